@@ -1,6 +1,6 @@
 //! The latest bytes that a process, a job or a node has printed.
 
-use crate::panics::{Panic, go, python};
+use crate::panics::{Panic, go, java, python};
 use crate::world::End;
 use squall_base::log_lines;
 
@@ -12,6 +12,8 @@ const LAST_BYTES_MAX: usize = 1_000;
 const PAUSE_MIN: u64 = 100_000_000;
 /// A program stops within this many nanoseconds after it has said why.
 const STOP_WITHIN: u64 = 1_000_000_000;
+/// How many of the last lines a logged exception of the JVM can take.
+const STACK_LINES_MAX: usize = 60;
 /// The phrases with which programs say why they stop, the most telling first.
 const CAUSES: [&str; 14] = [
     "is not true",
@@ -103,9 +105,16 @@ impl Output {
         }
         let text = to_plain_text(self.bytes_from(self.burst));
         let lowercase = text.to_ascii_lowercase();
-        let at = CAUSES.iter().find_map(|phrase| find_phrase(&lowercase, phrase))?;
-        let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
-        let line = text[start..].lines().next()?;
+        let of_phrase = CAUSES.iter().find_map(|phrase| find_phrase(&lowercase, phrase));
+        let line = match of_phrase {
+            Some(at) => text[text[..at].rfind('\n').map_or(0, |end| end + 1)..].lines().next()?,
+            // A server on the JVM logs an exception with its stack, and then only that it exits.
+            None => text
+                .lines()
+                .rev()
+                .take(STACK_LINES_MAX)
+                .find(|line| java::names_exception(line))?,
+        };
         Some(line[..line.floor_char_boundary(LAST_BYTES_MAX)].to_owned())
     }
 

@@ -50,7 +50,7 @@ pub(crate) fn write_if_due(run: &Run) {
             _ = write!(
                 io::stderr(),
                 "wrote the files, logs and cores to {shown}\n{commands}{UNMASKED}\n"
-            )
+            );
         }
         Err(error) => binding::warn_once(&format!("the dump in {shown} is incomplete: {error}")),
     }

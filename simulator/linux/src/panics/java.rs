@@ -52,3 +52,12 @@ fn is_of_runtime(message: &str) -> bool {
     let class = message.split(':').next().unwrap_or(message);
     RUNTIME_ERRORS.iter().any(|name| class.ends_with(name))
 }
+
+/// Returns whether a line is the first of an exception's stack, such as `java.io.IOException: No snapshot found`.
+pub(crate) fn names_exception(line: &str) -> bool {
+    let line = line.strip_prefix("Caused by: ").unwrap_or(line);
+    let class = line.split(": ").next().unwrap_or(line);
+    class.contains('.')
+        && !class.contains(char::is_whitespace)
+        && (class.ends_with("Exception") || class.ends_with("Error"))
+}

@@ -7,7 +7,7 @@
 mod c;
 mod erlang;
 pub(crate) mod go;
-mod java;
+pub(crate) mod java;
 mod node;
 pub(crate) mod python;
 mod rust;

@@ -181,3 +181,15 @@ fn a_finding_that_has_become_known_stays_open_and_ci_names_it() {
     assert_ends(&retried, 0, &["tried: the original seed note:", "so it stays open"]);
     assert!(lab.read("report.xml").contains("known: panic/src/app.rs:3/app/no-key"));
 }
+
+#[test]
+fn an_exit_of_the_jvm_is_named_after_the_exception_that_it_has_logged() {
+    let stack = "for frame in $(seq 40); do echo '  at org.example.store.Snapshots.load(Snapshots.java:7)'; done";
+    let logs = format!("sleep 1; echo java.io.IOException: no snapshot; {stack}; echo ERROR Exiting JVM; exit 1");
+    let lab = Lab::new(&format!("{}{TEST}", script(&logs)));
+    assert_ends(
+        &lab.run_calm(),
+        100,
+        &["stops/app/java-io-ioexception-no-snapshot", "IOException: no snapshot"],
+    );
+}
