@@ -118,16 +118,19 @@ impl Output {
         Some(line[..line.floor_char_boundary(LAST_BYTES_MAX)].to_owned())
     }
 
-    /// Like [`Self::find_cause`], but settles for the last error or the last line that the program has just printed.
+    /// Like [`Self::find_cause`], but settles for an error among the last lines, or for a line that was just printed.
     pub(crate) fn find_likely_cause(&self, now: u64) -> Option<String> {
         const LAST_LINES: usize = 5;
-        if now > self.added_at + STOP_WITHIN {
-            return None;
-        }
-        let burst = take_tail(&to_plain_text(self.bytes_from(self.burst)));
-        let last: Vec<&str> = burst.lines().rev().take(LAST_LINES).collect();
         let is_error = |line: &&&str| log_lines::is_warning(line) && !line.to_ascii_lowercase().contains("warn");
-        let line = last.iter().find(is_error).or(last.first());
+        let tail = self.tail();
+        let last: Vec<&str> = tail.lines().rev().take(LAST_LINES).collect();
+        let line = if now > self.added_at + STOP_WITHIN {
+            // A server may drain its connections after it has said why it stops. Any other old line says nothing.
+            last.iter().find(is_error)
+        } else {
+            let in_burst = to_plain_text(self.bytes_from(self.burst)).lines().count();
+            last.iter().take(in_burst).find(is_error).or(last.first())
+        };
         self.find_cause(now).or(line.map(|line| (*line).to_owned()))
     }
 

@@ -42,12 +42,13 @@ impl RecentCrash {
             _ => true,
         };
         // A job that has survived a crash, and then says something else, ends for that.
-        let is_last_word = ended
-            .last_words
-            .lines()
-            .last()
-            .is_none_or(|line| self.last_words.contains(line));
-        is_recent(Some(self.at), now) && (ends_process || is_last_word)
+        is_recent(Some(self.at), now) && (ends_process || self.is_last_word_of(ended))
+    }
+
+    /// Returns whether a job has printed nothing after this crash.
+    pub(crate) fn is_last_word_of(&self, ended: &JobEnd) -> bool {
+        let last_line = ended.last_words.lines().last();
+        last_line.is_none_or(|line| self.last_words.contains(line))
     }
 
     /// Returns whether a crash is only a wrapper that raises the signal of its child again.
@@ -109,12 +110,20 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
     place_on(failure, at)
 }
 
+/// Returns whether a child has ended for something that is not installed. A script may only have looked for that.
+pub(crate) fn may_be_probe(crash: &Crash) -> bool {
+    crash.child.is_some() && find_missing_tool(crash, "").is_some()
+}
+
 fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
-    let of_tool = match &crash.cause {
+    find_missing_tool(crash, who).unwrap_or_else(|| crashes::describe_crash(crash, who))
+}
+
+fn find_missing_tool(crash: &Crash, who: &str) -> Option<Failure> {
+    match &crash.cause {
         Cause::Panic(panic) => blame_missing_tool(who, &crash.last_words, Some(&panic.message)),
         _ => None,
-    };
-    of_tool.unwrap_or_else(|| crashes::describe_crash(crash, who))
+    }
 }
 
 /// Returns what tells a panic from the others of its place. One helper may raise all errors of a program, and C++ has
@@ -146,7 +155,9 @@ pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<F
         .gap
         .as_ref()
         .map(|gap| blame_gap(gap, who, how, &ended.last_words));
-    blame_missing_tool(who, &ended.last_words, None).or(of_gap)
+    // A script may have failed first, and then missed a tool as it cleaned up.
+    let of_tool = blame_missing_tool(who, &ended.last_words, None).filter(|_| find_verdict_line(ended).is_none());
+    of_tool.or(of_gap)
 }
 
 /// Returns the failure of a server that has exited without a crash.
@@ -231,14 +242,29 @@ pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Fa
         .map(str::trim)
         .filter(|line| names_failed_test(line))
         .collect();
+    // `make` only says that a recipe has failed.
+    let mut own_lines = ended
+        .last_words
+        .lines()
+        .rev()
+        .filter(|line| !line.starts_with("make: ") && !line.starts_with("make["));
+    let last = own_lines.find(|line| summarize(line).is_some());
+    let last_lines = [find_verdict_line(ended), last]
+        .map(Option::unwrap_or_default)
+        .join(" ");
     // A second test that fails must not pass for the first.
-    let words = summarize(&names.join(" ")).or_else(|| ended.last_words.lines().rev().find_map(summarize));
+    let words = summarize(&names.join(" ")).or_else(|| summarize(&last_lines));
     let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));
     let message = format!("{who} has {}", describe_exit(&ended.end));
     Failure {
         details: quote_last_words(&ended.last_words),
         ..Failure::new(FailureKind::Safety, TEST, &rule, message)
     }
+}
+
+/// Returns the line in which a script says that it has failed. It may print more as it cleans up.
+fn find_verdict_line(ended: &JobEnd) -> Option<&str> {
+    ended.last_words.lines().rev().find(|line| line.starts_with("FAIL"))
 }
 
 /// Returns whether a runner names a failed test in this line. Its last line only counts the failures.

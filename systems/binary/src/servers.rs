@@ -5,13 +5,15 @@ use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Port, Start};
 use crate::setup::Setup;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
+use squall_base::names::intern;
+use squall_engine::prelude::Obstacle;
 use squall_engine::verdict::Failure;
 use squall_files::Volume;
 use squall_hosting::crashes::find_excuse;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;
 use squall_hosting::{GRACE, RESTART_AFTER, is_recent};
-use squall_linux::{Cause, Crash, JobEnd, JobId, Origin};
+use squall_linux::{Cause, Crash, End, JobEnd, JobId, Origin};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
 use std::io;
@@ -21,12 +23,10 @@ use std::rc::Rc;
 const DOUBLINGS_MAX: u32 = 3;
 /// A supervised process that has run for this long is out of its loop of restarts.
 const STABLE_AFTER: Duration = Duration::from_millis(10_000);
+/// The same for one that exits with 0. That is how a worker is recycled after some jobs.
+const RECYCLED_AFTER: Duration = Duration::from_millis(2_000);
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);
-/// A loop fails once it has had this many exits since the faults ended, and has lasted this long. Until then the
-/// process may only be waiting for another, which takes its time to recover.
-const LATE_EXITS_MAX: u32 = 5;
-const LOOP_MAX: Duration = Duration::from_millis(30_000);
 
 pub(crate) struct Servers {
     pub machine: Machine,
@@ -41,6 +41,8 @@ pub(crate) struct Slot {
     pub job: JobId,
     pub process: &'static Process,
     restarts_at: Option<LocalTime>,
+    /// When it was last started again after an exit.
+    restarted_at: Option<LocalTime>,
     exits: u32,
     /// Whether it has been ready since its last start.
     was_ready: bool,
@@ -66,6 +68,8 @@ enum Judged {
     Failed,
     Known(Box<Failure>),
     AfterDiskError,
+    /// It ends the run like this only if the process ends for it.
+    Deferred(Box<Failure>),
 }
 
 impl Servers {
@@ -75,6 +79,7 @@ impl Servers {
             job: place as JobId,
             process,
             restarts_at: None,
+            restarted_at: None,
             exits: 0,
             was_ready: false,
             awaited_until: None,
@@ -131,7 +136,7 @@ impl Servers {
     }
 
     /// Says why the run must go on for the sake of a process. Otherwise its last recovery would never be tested.
-    pub(crate) fn find_unsettled(&self) -> Option<String> {
+    pub(crate) fn find_unsettled(&self) -> Option<Obstacle> {
         self.slots.iter().find_map(|slot| {
             let what = if slot.has_known_failure {
                 // It may never get over that.
@@ -143,7 +148,12 @@ impl Servers {
             } else {
                 return None;
             };
-            Some(format!("{} on {} {what}", slot.process.name, self.node))
+            let name = &slot.process.name;
+            Some(Obstacle {
+                place: intern(&format!("restarts/{name}")),
+                sentence: format!("{name} on {} {what}", self.node),
+                is_late: true,
+            })
         })
     }
 
@@ -177,6 +187,7 @@ impl Servers {
                     &format!("restarts its process {}", slot.process.name),
                 );
                 self.machine.setup.record().incidents.restart(&slot.process.name);
+                slot.restarted_at = Some(now);
                 slot.start(&mut self.machine);
                 slot.await_ready(now, &self.machine);
             }
@@ -232,6 +243,11 @@ impl Servers {
         }
         let gaps = self.machine.kernel.describe_gaps();
         let failure = endings::describe_crash(crash, name, self.node.into(), &gaps);
+        if endings::may_be_probe(crash) {
+            setup.record().incidents.excuse(name, Excuse::MissingTool);
+            slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
+            return;
+        }
         let is_known = setup.fail(failure.clone());
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
         setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
@@ -254,7 +270,7 @@ impl Servers {
         let who = format!("{name} on {}", self.node);
         let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
-            Some(Judged::Known(failure)) => Some(Failure::clone(failure)),
+            Some(Judged::Known(failure) | Judged::Deferred(failure)) => Some(Failure::clone(failure)),
             Some(Judged::AfterDiskError) => None,
             // A handler at the top of a program catches its mistakes too.
             None if follows_disk_error && ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime) => {
@@ -309,7 +325,8 @@ impl Slot {
     /// Returns what has become of the crash for which the process has ended, if it has for one.
     fn find_cause(&self, ended: &JobEnd, now: LocalTime) -> Option<&Judged> {
         let (crash, judged) = self.last_crash.as_ref()?;
-        crash.explains(ended, now).then_some(judged)
+        let has_done_without = matches!(judged, Judged::Deferred(_)) && !crash.is_last_word_of(ended);
+        (crash.explains(ended, now) && !has_done_without).then_some(judged)
     }
 
     fn await_ready(&mut self, now: LocalTime, machine: &Machine) {
@@ -324,12 +341,22 @@ impl Slot {
     /// Notes an exit that a supervisor deals with. Returns a failure if the process has been in a loop for too long.
     fn supervise(&mut self, ended: &JobEnd, machine: &Machine, port: &mut dyn Port) -> Option<Failure> {
         let time = &machine.setup.scenario.time;
+        let now = machine.now(port);
+        let has_worked = self.restarted_at.is_some_and(|at| now.0 >= at.0 + RECYCLED_AFTER.0);
+        if ended.end == End::Exited(0) && has_worked {
+            self.late_exits = 0;
+            self.was_stable = true;
+            return None;
+        }
+        // It may have been recycled during the faults, and be in a loop only now.
+        self.was_stable &= self.late_exits == 0;
         // The run must have the time to see it stable.
         let stable_after = STABLE_AFTER.0.min(time.settle_ns / 4);
-        self.stable_at = Some(LocalTime(machine.now(port).0 + self.find_pause().0 + stable_after));
+        self.stable_at = Some(LocalTime(now.0 + self.find_pause().0 + stable_after));
         let since_faults = port.true_time()?.0.checked_sub(time.chaos_ns)?;
         self.late_exits += 1;
-        if self.late_exits < LATE_EXITS_MAX || since_faults < LOOP_MAX.0.min(time.settle_ns / 2) {
+        // Until then it may only be waiting for another process, which takes its time to recover.
+        if self.late_exits < 2 || since_faults < time.settle_ns / 2 {
             return None;
         }
         let name = &self.process.name;

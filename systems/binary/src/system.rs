@@ -219,12 +219,8 @@ impl System for Described {
 
     fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
         for (_, node) in survivors.up() {
-            if let Some(sentence) = node.servers().borrow().as_ref().and_then(Servers::find_unsettled) {
-                return Some(Obstacle {
-                    place: "restarts",
-                    sentence,
-                    is_late: true,
-                });
+            if let Some(obstacle) = node.servers().borrow().as_ref().and_then(Servers::find_unsettled) {
+                return Some(obstacle);
             }
         }
         let (_, node) = survivors.up().next()?;

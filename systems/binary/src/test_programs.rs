@@ -38,8 +38,12 @@ struct Attempt {
     /// What its machine had sent until then, and how often known failures had ended a server.
     sent: u64,
     known_endings: u64,
+    /// Whether a server was down for one then. Its refusal may arrive when it is up again.
+    began_in_outage: bool,
     /// The latest crash of one of its processes, which may explain its exit code.
     crash: Option<RecentCrash>,
+    /// The latest child that has missed a tool, and how the run ends if the test fails for that.
+    missing_tool: Option<(RecentCrash, Failure)>,
     /// When it is taken for the known hang that it may be.
     cut_off_at: Option<Time>,
 }
@@ -176,7 +180,7 @@ impl Tests {
         let follows_disk_error = false;
         let excuse = match find_excuse(crash, follows_disk_error) {
             // The checks that the thread of a test was to make are lost with it.
-            Some(Excuse::BrokenConnection) => None,
+            Some(Excuse::BrokenConnection) if matches!(&crash.cause, Cause::Panic(panic) if panic.is_of_thread) => None,
             // A script sees the exit code of such a child, and usually tries again.
             None if crash.child.is_some() && endings::is_failed_connection(crash) => Some(Excuse::FailedConnection),
             other => other,
@@ -185,6 +189,11 @@ impl Tests {
             return machine.setup.record().incidents.excuse(name, excuse);
         }
         let now = machine.now(port);
+        if endings::may_be_probe(crash) {
+            let failure = endings::describe_crash_of_test(crash, name, &copy.describe());
+            copy.attempt.missing_tool = Some((RecentCrash::new(crash, now), failure));
+            return machine.setup.record().incidents.excuse(name, Excuse::MissingTool);
+        }
         let earlier = copy.attempt.crash.replace(RecentCrash::new(crash, now));
         if earlier.is_some_and(|earlier| earlier.is_repeated_by(crash, now)) {
             return;
@@ -255,7 +264,14 @@ impl Copy {
                 .as_ref()
                 .is_some_and(|crash| crash.explains(ended, now))
         {
-            let of_other = endings::find_other_party(ended, &self.describe(), "failed");
+            // A test that has said more since then has done without the tool.
+            let missing_tool = self
+                .attempt
+                .missing_tool
+                .as_ref()
+                .filter(|(crash, _)| crash.is_last_word_of(ended));
+            let of_tool = missing_tool.map(|(_, failure)| failure.clone());
+            let of_other = of_tool.or_else(|| endings::find_other_party(ended, &self.describe(), "failed"));
             let of_test = || endings::describe_exit_of_test(ended, name, &self.describe());
             self.fail(machine, of_other.unwrap_or_else(of_test));
         }
@@ -292,7 +308,8 @@ impl Copy {
         let mut record = machine.setup.record();
         // A test under faults must expect a server to be down for a while, but not for good.
         let was_disturbed = self.test.phase != Phase::Faults && record.known_endings > self.attempt.known_endings;
-        let has_met_outage = (was_disturbed || !record.known_outages.is_empty()) && machine.sent > self.attempt.sent;
+        let has_met_outage = (was_disturbed || self.attempt.began_in_outage || !record.known_outages.is_empty())
+            && machine.sent > self.attempt.sent;
         if has_met_outage && failure.kind != FailureKind::Inconclusive && !failure.is_known(&machine.setup.scenario) {
             record.incidents.excuse(&self.test.name, Excuse::KnownOutage);
             record.coverage.tests_excused.insert(&self.test.name);
@@ -318,10 +335,13 @@ impl Copy {
         }
         port.tell("test-starts", &format!("starts {}", self.describe()));
         machine.setup.record().tests.entry(&self.test.name).or_default().0 += 1;
+        let began_in_outage = !machine.setup.record().known_outages.is_empty();
         self.attempt = Attempt {
             sent: machine.sent,
             known_endings: machine.setup.record().known_endings,
+            began_in_outage,
             crash: None,
+            missing_tool: None,
             cut_off_at: self.find_cut_off(machine, port),
         };
         let names = Names {

@@ -28,6 +28,9 @@ pub fn find_excuse(crash: &Crash, follows_disk_error: bool) -> Option<Excuse> {
     match &crash.cause {
         Cause::BrokenConnection => Some(Excuse::BrokenConnection),
         Cause::Panic(panic) if panic.origin == Origin::BrokenConnection => Some(Excuse::BrokenConnection),
+        Cause::Panic(panic) if panic.origin == Origin::BrokenPipe && crash.child.is_some() => {
+            Some(Excuse::BrokenConnection)
+        }
         Cause::EndedByParent(_) => Some(Excuse::EndedByParent),
         cause if follows_disk_error && cause.is_deliberate() => Some(Excuse::DiskError),
         _ => None,

@@ -15,6 +15,8 @@ pub enum Excuse {
     BrokenConnection,
     /// A script has found nobody listening yet, and something will try again.
     FailedConnection,
+    /// A child has not found a module or a program, and the command has gone on without.
+    MissingTool,
     /// A parent has ended its child with a signal that otherwise means a crash.
     EndedByParent,
     /// A server has not said that it is ready since its last start.
@@ -32,8 +34,9 @@ impl Excuse {
     fn describe(self) -> &'static str {
         match self {
             Self::DiskError => "stopped or panicked after a disk error",
-            Self::BrokenConnection => "lost a thread or a child to a broken connection",
+            Self::BrokenConnection => "lost a thread or a child to a broken connection or pipe",
             Self::FailedConnection => "ended at a failed connection",
+            Self::MissingTool => "had a child that missed a module or a program",
             Self::EndedByParent => "aborted a child",
             Self::NotReadyAgain => "was not ready again at the end",
             Self::ClientExit => "exited",

@@ -218,7 +218,10 @@ impl Kernel {
         {
             return Some(panic);
         }
-        let may_be_go = go::may_be_of_panic(end) && self.processes[pid].actions.may_be_of_go();
+        // The first process of a node without jobs may be a script that passes on how its child has ended.
+        let process = &self.processes[pid];
+        let is_only_command = process.job.is_none() && pid == self.processes.first;
+        let may_be_go = go::may_be_of_panic(end) && (is_only_command || process.actions.may_be_of_go());
         let find = |output: &Output, is_own: bool| {
             let text = output.text();
             // Go's tools exit with 2 for a wrong flag, so a panic that another has printed long ago must not count.

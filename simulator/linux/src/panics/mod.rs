@@ -44,6 +44,8 @@ pub enum Origin {
     BrokenConnection,
     /// A connection could not be made or has failed, and that has ended a script of Python or Node.js.
     FailedConnection,
+    /// A script of Python or Node.js has written to a pipe without a reader. A program in C gets `SIGPIPE` there.
+    BrokenPipe,
 }
 
 impl Panic {

@@ -38,7 +38,9 @@ pub(super) fn find(lines: &[&str]) -> Option<Panic> {
         place.map_or(UNKNOWN_PLACE, file_name),
         is_of_runtime,
     );
-    if OF_NETWORK.iter().any(|code| message.contains(code)) {
+    if message.contains("EPIPE") {
+        panic.origin = Origin::BrokenPipe;
+    } else if OF_NETWORK.iter().any(|code| message.contains(code)) {
         panic.origin = Origin::FailedConnection;
     }
     Some(panic)

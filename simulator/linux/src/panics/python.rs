@@ -35,7 +35,13 @@ const RUNTIME_ERRORS: [&str; 9] = [
     "ZeroDivisionError",
 ];
 /// Libraries wrap an error of the network in classes of their own, and only its text tells what it is.
-const OF_NETWORK: [&str; 3] = ["connect", "no route to host", "timed out"];
+const OF_NETWORK: [&str; 5] = [
+    "connect",
+    "http error 5",
+    "server error",
+    "no route to host",
+    "timed out",
+];
 
 /// This is true of Java's line too.
 pub(super) fn begins_of_thread(line: &str) -> bool {
@@ -83,7 +89,9 @@ pub(crate) fn read_of_worker(lines: &[&str]) -> Option<Panic> {
 fn read_of_process(lines: &[&str]) -> Option<Panic> {
     let (mut panic, _) = read_any(lines)?;
     let message = panic.message.to_lowercase();
-    if panic.origin == Origin::Program && OF_NETWORK.iter().any(|words| message.contains(words)) {
+    if message.starts_with("brokenpipeerror") {
+        panic.origin = Origin::BrokenPipe;
+    } else if panic.origin == Origin::Program && OF_NETWORK.iter().any(|words| message.contains(words)) {
         panic.origin = Origin::FailedConnection;
     }
     // That is how SIGINT ends a script, and the signal is judged in its place.

@@ -187,9 +187,11 @@ fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<
 fn may_get_crash_reports(caller: &mut Caller<'_>, fd: Fd) -> Outcome<bool> {
     const STANDARD_ERROR: Fd = Fd(2);
     let open = caller.file(fd)?;
+    // After `2>&1` or `>&2`, the standard output is the same file.
+    let is_standard_error = fd.0 <= STANDARD_ERROR.0 && caller.file(STANDARD_ERROR).is_ok_and(|it| it.id == open.id);
     Ok(match &*open.file.borrow() {
         File::Device(device) if device.seems_pipe() => false,
-        _ if fd == STANDARD_ERROR => true,
+        _ if is_standard_error => true,
         // A sanitizer appends the ID of the process to that path.
         File::Regular(regular) => regular
             .path

@@ -54,7 +54,12 @@ fn a_loop_of_restarts_fails_only_if_it_goes_on_after_the_faults() {
             &["keeps-running/restarts/app/cannot-work", "restarts app"],
         );
     }
-    let recycled = script("sleep 11");
+    let looping = script("sleep 0.1; echo cannot work");
+    lab.describe(&format!("time.settle = '10s'\n{looping}supervised = true\n{TEST}"));
+    assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app/cannot-work"]);
+    lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3")));
+    assert_ends(&lab.run_calm(), 0, &["restarts app"]);
+    let recycled = script("sleep 11; exit 1");
     lab.describe(&format!(
         "{recycled}supervised = true\n{}",
         TEST.replace("true", "sleep 50")

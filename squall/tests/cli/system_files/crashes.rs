@@ -183,3 +183,38 @@ fn a_disk_error_excuses_only_the_process_that_has_met_it() {
         &["keeps-running/stops/app", "excused writer stopped"],
     );
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn the_ordinary_probes_of_a_script_are_no_crashes() {
+    let lab = Lab::new("");
+    for (line, excuse) in [
+        (
+            "python3 -c 'while True: print(1)' | head -1",
+            "broken connection or pipe",
+        ),
+        (
+            "python3 -c 'import nosuchmodule' 2>/dev/null || true",
+            "missed a module",
+        ),
+        (
+            "python3 -c 'import socket; socket.create_connection((\"n0\", 9))' || true",
+            "failed connection",
+        ),
+    ] {
+        let test =
+            format!("[[test]]\nname = 't'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{line}\n'''\n");
+        lab.describe(&format!("{SERVER}{test}"));
+        assert_ends(&lab.run_calm(), 0, &[excuse]);
+        lab.describe(&format!(
+            "{SERVER}{}",
+            test.replace(line, &format!("{line}; echo no order; exit 1"))
+        ));
+        assert_ends(&lab.run_calm(), 100, &["test/t/exit/no-order"]);
+    }
+    assert_ends(
+        &run(&lab, "calm", "sleep 1; python3 -c 'import nosuchmodule'"),
+        98,
+        &["missing-tool"],
+    );
+}

@@ -34,6 +34,11 @@ fn failures_of_one_test_differ_by_their_words() {
             100,
             "test/audit/exit/failed-a-py-sum ",
         ),
+        (
+            "echo FAIL: no sum; echo cleaning up; exit 1",
+            100,
+            "test/audit/exit/fail-no-sum-cleaning-up ",
+        ),
         ("sleep 999", 102, "test/audit/hang "),
     ] {
         lab.describe(&format!("{SERVER}{}", test("audit", line)));

@@ -203,6 +203,8 @@ const RULES: &[(&str, u64, Value)] = &[
     ("expect.reach", 4, Value::Situations),
     ("expect.never", 3, Value::Situations),
     ("expect.never_from", 20, Amount(1, 3_000, "ms")),
+    // An entry that a run could meet would hide its alarm.
+    ("expect.known", 3, Value::Some(&["test/audit", "panic/app.py"])),
     ("expect.verdict", 2, OfSchema),
     ("expect.online", 15, OfSchema),
     ("expect.bounded", 60, OfSchema),
