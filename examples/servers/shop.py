@@ -12,6 +12,9 @@ from typing import Any
 
 import psycopg2
 
+# The second is raised by the end of a transaction whose connection has closed.
+CONNECTION_LOST = (psycopg2.OperationalError, psycopg2.InterfaceError)
+
 
 def execute(statement: str, *arguments: object) -> list[Any]:
     """Runs a statement as one transaction."""
@@ -34,7 +37,7 @@ class Shop(BaseHTTPRequestHandler):
     def answer(self, statement: str, *arguments: object) -> None:
         try:
             rows = execute(statement, *arguments)
-        except psycopg2.OperationalError:
+        except CONNECTION_LOST:
             return self.send_error(503)
         self.send_response(200)
         self.end_headers()
@@ -46,7 +49,7 @@ try:
     execute("""SELECT pg_advisory_xact_lock(1);
         CREATE TABLE IF NOT EXISTS stock AS SELECT 0 AS count;
         CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY)""")
-except psycopg2.OperationalError as error:
+except CONNECTION_LOST as error:
     # Its supervisor starts it again. An uncaught exception would be a crash, which fails the run.
     sys.exit(f"cannot reach the database: {error}")
 ThreadingHTTPServer(("", 8080), Shop).serve_forever()

@@ -171,14 +171,13 @@ fn is_of_connection(panic: &Panic) -> bool {
 /// Reads a traceback with those that are chained to it. Also returns the number of their lines.
 fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
     let end = 1 + lines[1..].iter().position(|line| !line.starts_with(' '))?;
-    // Another follows after an empty line, a sentence about "the above exception", and one more empty line.
-    if lines.get(end + 4) == Some(&TRACEBACK) && lines[end + 2].contains("above exception") {
-        let (mut panic, length) = read_traceback(&lines[end + 4..])?;
+    if let Some(next) = find_chained(lines, end) {
+        let (mut panic, length) = read_traceback(&lines[next..])?;
         // `raise … from` only wraps a mistake, whereas an ordinary handler may have expected its `KeyError`.
-        if lines[end + 2].contains("direct cause") && is_of_runtime(lines[end]) {
+        if lines[next - 2].contains("direct cause") && is_of_runtime(lines[end]) {
             panic.origin = Origin::Runtime;
         }
-        return Some((panic, end + 4 + length));
+        return Some((panic, next + length));
     }
     // A frame begins with a line such as `  File "/srv/store.py", line 12, in put`. The innermost is the last.
     let frames = lines[..end].iter().rev().filter_map(|line| {
@@ -194,4 +193,11 @@ fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
     let place = format!("{}:{line}", file_name(file));
     let panic = Panic::new(lines[end].to_owned(), &place, is_of_runtime(lines[end]));
     Some((panic, end + 1))
+}
+
+/// Returns where a traceback begins that is chained to the one whose message begins at `message`.
+fn find_chained(lines: &[&str], message: usize) -> Option<usize> {
+    // A message may have several lines. After it come an empty line, a sentence and one more empty line.
+    let next = (message + 1..lines.len()).find(|index| lines[*index] == TRACEBACK)?;
+    (next >= message + 4 && lines[next - 2].contains("above exception")).then_some(next)
 }

@@ -18,6 +18,9 @@ def log(words="cannot put"):
     try: put()
     except KeyError: logging.exception(words)
 def refuse(): raise ExceptionGroup("all", [KeyError("k")])
+def answer_late():
+    try: raise OSError("no database\n\tIt may be down.\n")
+    except OSError: hang_up()
 time.sleep(1)
 exec(sys.argv[1])
 time.sleep(999)
@@ -216,6 +219,7 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     for code in [
         "log()",
         "threading.Thread(target=hang_up).start()",
+        "threading.Thread(target=answer_late).start()",
         "in_group(hang_up)",
         "threading.Thread(target=log, args=[\"Exception in thread A:\"]).start()",
     ] {
