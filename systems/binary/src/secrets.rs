@@ -1,6 +1,6 @@
 //! Keeps the secrets in `env` and `files` out of traces and failures, if a process prints them or sends them.
 //!
-//! Only what is shown is masked, so runs, digests and signatures stay as they are. Nothing marks a value as secret, and
+//! Only what is shown is masked, so runs and digests stay as they are. Nothing marks a value as secret, and
 //! to mask `true`, a path or the lines of a script would make a report useless. So a secret is one of these:
 //!
 //! - the value of a variable, or a file of one line, whose name says so, as `DB_PASSWORD` and `tls.key` do;

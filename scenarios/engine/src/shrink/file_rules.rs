@@ -7,7 +7,7 @@
 use crate::capsule::{Capsule, is_same_failure};
 use simulator::volume::FileRule;
 use simulator::{DiskFault, FaultAction, Ratio, Topic};
-use squall_run::run::RunOptions;
+use squall_run::run::{RunOptions, describe_file_rule};
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{self, PoolOptions};
 use std::sync::atomic::AtomicBool;
@@ -20,18 +20,27 @@ pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec
     }
     let capsule = capsule.clone();
     let found = watchdog::watch(PoolOptions::new(interrupted), move || find_needed(capsule), |_| {});
-    let Ok(Some(needed)) = found else {
+    let Ok(Some((needed, failure))) = found else {
         return Vec::new();
     };
     if needed.is_empty() {
         return vec!["it needs no rule of the file system: it also fails with those turned off".to_owned()];
     }
+    // The report of a server's crash names no setting that would hide it, and these lines follow suit.
+    let is_named = |rule: &FileRule| {
+        [&failure.message, &failure.details]
+            .iter()
+            .any(|text| text.contains(rule.about()))
+    };
+    let names_settings = FileRule::ALL.iter().any(is_named);
     let mut lines: Vec<String> = needed
         .iter()
-        .map(|rule| format!("it needs: {}", rule.about()))
+        .map(|rule| format!("it needs: {}", describe_file_rule(*rule, names_settings)))
         .collect();
     lines.push(if needed.iter().all(|rule| rule.is_of_ext4()) {
         "so it can happen on ext4 with its default options".to_owned()
+    } else if !names_settings {
+        "so this run is unlikely on ext4 with its default options, but another may not be".to_owned()
     } else {
         "so this run is unlikely on ext4 with its default options, but another may not be: turn off the rules that \
          ext4 lacks, and sweep again"
@@ -44,15 +53,17 @@ pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec
 /// and always the order of listings. The key of that order is a decision.
 fn may_have_met_rules(capsule: &Capsule) -> bool {
     let message = capsule.outcome.message.as_deref().unwrap_or_default();
-    let is_panic = capsule.signature().is_some_and(|it| it.starts_with("panic/"));
+    let is_panic = capsule
+        .signature()
+        .is_some_and(|it| it.starts_with("panic/") || it.starts_with("sanitizer/"));
     let mut subjects = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject);
     is_panic
-        || FileRule::ALL.iter().any(|rule| message.contains(rule.about()))
+        || FileRule::ALL.iter().any(|rule| mentions(message, *rule))
         || subjects.any(|subject| subject.topic == Topic::File)
 }
 
-/// Returns `None` if the run has met no rule.
-fn find_needed(mut capsule: Capsule) -> Option<Vec<FileRule>> {
+/// Returns the rules with the failure that needs them, or `None` if the run has met no rule.
+fn find_needed(mut capsule: Capsule) -> Option<(Vec<FileRule>, Failure)> {
     let mut failure = capsule.run(RunOptions::default()).failure?;
     if !FileRule::ALL.iter().any(|rule| has_met(&failure, *rule)) {
         return None;
@@ -71,7 +82,7 @@ fn find_needed(mut capsule: Capsule) -> Option<Vec<FileRule>> {
             None => needed.push(rule),
         }
     }
-    Some(needed)
+    Some((needed, failure))
 }
 
 /// Returns the capsule and its failure, if it fails like `original` without any of the rules in `unneeded`. The run
@@ -94,7 +105,11 @@ fn fail_without(mut capsule: Capsule, mut unneeded: Vec<FileRule>, original: &Fa
 
 /// A report has no field for the rules, and its type can get none.
 fn has_met(failure: &Failure, rule: FileRule) -> bool {
-    failure.message.contains(rule.about()) || failure.details.contains(rule.about())
+    mentions(&failure.message, rule) || mentions(&failure.details, rule)
+}
+
+fn mentions(text: &str, rule: FileRule) -> bool {
+    text.contains(rule.about()) || text.contains(&describe_file_rule(rule, false))
 }
 
 fn turn_off(mut capsule: Capsule, rule: FileRule) -> Capsule {

@@ -74,7 +74,7 @@ impl<S: System> Run<'_, S> {
             }
         }
         // Most servers list a directory, and few of their failures depend on that. So it stays out of the message.
-        if let Some(note) = self.describe_listing_order() {
+        if let Some(note) = self.describe_listing_order(names_settings) {
             if !failure.details.is_empty() && !failure.details.ends_with('\n') {
                 failure.details.push('\n');
             }

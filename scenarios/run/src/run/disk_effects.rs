@@ -25,6 +25,15 @@ const LOSSES: [(DiskEffect, &str, &str); 2] = [
     ),
 ];
 
+/// Describes a rule, with or without the setting that turns it off. Shrinking finds a rule in a failure by this text.
+#[doc(hidden)]
+pub fn describe_file_rule(rule: FileRule, names_setting: bool) -> String {
+    match rule.about().split_once("; off with ") {
+        Some((what, _setting)) if !names_setting => format!("{what})"),
+        _ => rule.about().to_owned(),
+    }
+}
+
 impl<S: System> Run<'_, S> {
     /// Tells the watcher of the effects that it does not know yet, after a step of `node` that may have had some.
     #[cold]
@@ -59,10 +68,11 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns a note if a program has listed a directory, and got another order than that of the names.
-    pub(super) fn describe_listing_order(&self) -> Option<String> {
+    pub(super) fn describe_listing_order(&self, names_settings: bool) -> Option<String> {
         let rule = FileRule::ListingOrder;
         let names = self.name_nodes(|node| self.world.has_applied(node, rule))?;
-        Some(format!("On {names}, {}. That may be unrelated.", rule.about()))
+        let what = describe_file_rule(rule, names_settings);
+        Some(format!("On {names}, {what}. That may be unrelated."))
     }
 
     /// Returns a note with the other rules that have had an effect on the files of programs.
@@ -72,11 +82,10 @@ impl<S: System> Run<'_, S> {
             *rule != FileRule::ListingOrder && self.world.nodes().any(|node| self.world.has_applied(node, *rule))
         });
         let names = self.name_nodes(|node| rules.iter().any(|rule| self.world.has_applied(node, *rule)))?;
-        let describe = |rule: &FileRule| match rule.about().split_once("; off with ") {
-            Some((what, _setting)) if !names_settings => format!("{what})"),
-            _ => rule.about().to_owned(),
-        };
-        let rules: Vec<String> = rules.iter().map(describe).collect();
+        let rules: Vec<String> = rules
+            .iter()
+            .map(|rule| describe_file_rule(*rule, names_settings))
+            .collect();
         Some(format!(
             "In this run, the files of {names} met these rules, which may be unrelated: {}.",
             rules.join("; ")

@@ -71,6 +71,8 @@ pub use compat::{
     guarded, guarded_with_deviations, guarded_with_sink, run, run_branched, run_futures, run_steered, run_with_plan,
 };
 pub use deviation::Deviation;
+#[doc(hidden)]
+pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
 #[doc(inline)]

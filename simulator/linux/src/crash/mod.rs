@@ -4,7 +4,7 @@
 //! happened. Whether that fails the run is for the host to decide.
 
 pub(crate) mod ending;
-mod symbols;
+pub(crate) mod symbols;
 mod watch;
 
 use crate::gaps::{Gap, Suspicion};

@@ -41,7 +41,7 @@ pub(super) fn name_function(tracee: &Tracee, address: u64, stack: u64) -> String
     }
 }
 
-pub(super) fn read_word(tracee: &Tracee, address: u64) -> Option<u64> {
+pub(crate) fn read_word(tracee: &Tracee, address: u64) -> Option<u64> {
     let mut bytes = [0; 8];
     tracee.memory().read(address, &mut bytes).ok()?;
     Some(u64::from_ne_bytes(bytes))

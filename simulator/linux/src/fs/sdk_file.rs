@@ -4,6 +4,7 @@
 //! The file seems to be a terminal, so stdio and Python flush each line. A stream of C++ asks no such question, so its
 //! buffer is turned off while it opens the file.
 
+use crate::crash::symbols::read_word;
 use squall_tracer::Tracee;
 
 /// How many words of the stack may lie between the call `open` and the frame of `std::filebuf::open`.
@@ -24,11 +25,7 @@ const DEFAULT_SIZES: [u64; 2] = [8_192, 1_024];
 /// The callers of `open` need the object afterwards, so its address is in a register or near the top of the stack.
 pub(crate) fn unbuffer_stream(tracee: &Tracee) {
     let memory = tracee.memory();
-    let stack = (0..STACK_WORDS).map_while(|index| {
-        let mut word = [0; 8];
-        memory.read(tracee.stack_pointer() + 8 * index, &mut word).ok()?;
-        Some(u64::from_ne_bytes(word))
-    });
+    let stack = (0..STACK_WORDS).map_while(|index| read_word(tracee, tracee.stack_pointer() + 8 * index));
     for address in tracee.list_registers().into_iter().chain(stack) {
         let mut words = [0_u64; CODECVT + 1];
         if memory.read(address, bytemuck::bytes_of_mut(&mut words)).is_ok() && is_unopened_filebuf(&words) {

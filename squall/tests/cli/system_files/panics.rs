@@ -334,3 +334,17 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
         assert!(!run.out.contains("main.main()"), "{run:?}");
     }
 }
+
+#[test]
+fn a_crash_names_the_rule_that_it_needs_but_no_setting_that_would_hide_it() {
+    let lab = Lab::new("");
+    let script = r#"sleep 1; mkdir d; cd d; touch a b c d e f; [ "$(ls -U)" = "$(ls)" ] || kill -SEGV $$; sleep 999"#;
+    describe(&lab, &format!("sh -c '{script}' "));
+    let swept = lab.squall("sweep calm --seeds 0..1 --shrink first");
+    assert_ends(
+        &swept,
+        100,
+        &["it needs: a directory is listed in any order (as on ext4)"],
+    );
+    assert!(!swept.out.contains("ordered_listings"), "{}", swept.out);
+}
