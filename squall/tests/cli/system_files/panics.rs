@@ -18,9 +18,9 @@ def log(words="cannot put"):
     try: put()
     except KeyError: logging.exception(words)
 def refuse(): raise ExceptionGroup("all", [KeyError("k")])
-def answer_late():
+def answer_late(then):
     try: raise OSError("no database\n\tIt may be down.\n")
-    except OSError: hang_up()
+    except OSError: then()
 time.sleep(1)
 exec(sys.argv[1])
 time.sleep(999)
@@ -206,6 +206,7 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     for code in [
         "threading.Thread(target=put).start()",
         "asyncio.run(start())",
+        "threading.Thread(target=answer_late, args=[put]).start()",
         "in_group(hang_up, put)",
         "put()",
         "threading.Thread(target=time.sleep, args=[999]).start(); put()",
@@ -219,7 +220,7 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     for code in [
         "log()",
         "threading.Thread(target=hang_up).start()",
-        "threading.Thread(target=answer_late).start()",
+        "threading.Thread(target=answer_late, args=[hang_up]).start()",
         "in_group(hang_up)",
         "threading.Thread(target=log, args=[\"Exception in thread A:\"]).start()",
     ] {
