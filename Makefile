@@ -33,7 +33,7 @@ demo: ## from a fresh clone: check two seeds of every built-in scenario, then fi
 	$(WITHOUT_SETTINGS) cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
 	@$(WITHOUT_SETTINGS) tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
-NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
+NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-files --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
 CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
@@ -74,14 +74,14 @@ test-tokio: ## the tests of Tokio nodes, of `squall new tokio` and of the server
 
 test-servers: ## run etcd, Redis, PostgreSQL and other real servers on the simulated Linux (ROWS for some; it names the packages that it needs)
 	cargo build -p squall-cli
-	systems/binary/servers/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/servers $(ROWS)
+	systems/servers/compatibility/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/servers $(ROWS)
 
 test-system-files: ## test the starter, the guide and the examples of system files (needs gdb, and the packages that they name)
 	$(TEST) --test cli -- --ignored system_files $(ARGS)
 
 test-sdks: ## run Antithesis's SDKs for Python and Rust from a system file (needs pip)
 	cargo build -p squall-cli
-	systems/binary/sdks/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/sdks
+	systems/servers/sdks/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/sdks
 
 test-patch: ## run axum, reqwest, tonic, tokio-util and rustls under the patch of `squall new tokio` (ten minutes of CPU)
 	cargo build -p squall-cli

@@ -10,7 +10,7 @@ use crate::fd::{Changes, OpenFile, OpenFiles};
 use crate::fs::address_space::list_mappings;
 use crate::kernel::Kernel;
 use crate::thread::ThreadId;
-use squall_files::VolumeCopy;
+use squall_fs::VolumeCopy;
 use squall_net::sockets::LinkCopies;
 use squall_tracer::{Tracee, copy_process};
 use std::any::Any;

@@ -18,7 +18,7 @@ use crate::world::{End, World, disturb};
 use simulator::delays::{Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
-use squall_files::{FileError, Volume};
+use squall_fs::{FileError, Volume};
 use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
-use squall_files::{Controller, Device};
+use squall_fs::{Controller, Device};
 use squall_net::Port;
 use squall_net::packet::Packet;
 use squall_tracer::Memory;

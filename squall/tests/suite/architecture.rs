@@ -82,7 +82,7 @@ const LAYERS: [(&str, &[&str]); 34] = [
         &[
             "squall-base",
             "squall-engine",
-            "squall-files",
+            "squall-fs",
             "squall-hosting",
             "squall-linux",
             "squall-net",
@@ -95,7 +95,7 @@ const LAYERS: [(&str, &[&str]); 34] = [
         &[
             "squall-base",
             "squall-engine",
-            "squall-files",
+            "squall-fs",
             "squall-linux",
             "squall-net",
             "simulator",
@@ -106,7 +106,7 @@ const LAYERS: [(&str, &[&str]); 34] = [
         &[
             "squall-base",
             "squall-engine",
-            "squall-files",
+            "squall-fs",
             "squall-hosting",
             "squall-linux",
             "squall-net",
@@ -115,17 +115,12 @@ const LAYERS: [(&str, &[&str]); 34] = [
         ],
     ),
     ("squall-net", &["simulator"]),
-    ("squall-files", &["simulator", "squall-net"]),
+    ("squall-fs", &["simulator"]),
+    ("squall-files", &["squall-fs", "squall-libc", "squall-net"]),
     ("squall-tracer", &[]),
     (
         "squall-linux",
-        &[
-            "squall-base",
-            "squall-files",
-            "squall-net",
-            "squall-tracer",
-            "simulator",
-        ],
+        &["squall-base", "squall-fs", "squall-net", "squall-tracer", "simulator"],
     ),
     ("squall-libc", &[]),
     ("squall-tokio-core", &["squall-files", "simulator"]),
@@ -134,7 +129,7 @@ const LAYERS: [(&str, &[&str]); 34] = [
         &[
             "squall-base",
             "squall-engine",
-            "squall-files",
+            "squall-fs",
             "squall-hosting",
             "squall-libc",
             "squall-linux",
@@ -257,6 +252,7 @@ fn the_tests_build_no_database_and_no_compiler() {
     let apart = [
         "squall-queue",
         "squall-program",
+        "squall-files",
         "squall-tokio",
         "squall-libc",
         "squall-tokio-core",

@@ -235,8 +235,8 @@ fn no_crate_of_the_harness_has_a_circle_of_modules() {
     let mut packages = Vec::new();
     for parent in [
         "scenarios",
-        "systems/binary",
-        "systems/files",
+        "systems/servers",
+        "simulator/fs",
         "systems/hosting",
         "systems/program",
         "systems/tokio",

@@ -28,7 +28,7 @@ pub mod settings;
 pub mod stalls;
 
 use simulator::{DiskError, Duration, LocalTime};
-use squall_files::FileError;
+use squall_fs::FileError;
 
 /// How long a supervisor waits before it restarts a process that has stopped.
 pub const RESTART_AFTER: Duration = Duration::from_millis(200);

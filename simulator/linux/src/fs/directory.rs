@@ -3,7 +3,7 @@
 use super::status::show_inode;
 use super::{Folder, proc};
 use crate::kernel::Kernel;
-use squall_files::Listed;
+use squall_fs::Listed;
 
 /// The entries that are not on the simulated disk are numbered from here on.
 const FIRST_OTHER: u64 = 1 << 62;

@@ -1,4 +1,4 @@
-//! Carries operations to the node's simulated disk, whose files are those of `squall-files`.
+//! Carries operations to the node's simulated disk, whose files are those of `squall-fs`.
 //!
 //! All are over at once, except that a sync blocks its thread for a simulated time.
 
@@ -8,7 +8,7 @@ use crate::outcome::{Detour, Outcome};
 use crate::thread::{Resumption, ThreadId, Wait};
 use crate::world::World;
 use simulator::{LocalTime, SyncToken};
-use squall_files::{Device, Extent, FileError, Files};
+use squall_fs::{Device, Extent, FileError, Files};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 

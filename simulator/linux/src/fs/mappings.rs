@@ -12,7 +12,7 @@ use crate::limits;
 use crate::outcome::{Outcome, refuse};
 use crate::world::World;
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
-use squall_files::Handle;
+use squall_fs::Handle;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::Range;

@@ -37,7 +37,7 @@ use mappings::Mappings;
 use memory::MemoryFiles;
 use real::RealFiles;
 use regular::Content;
-use squall_files::{Controller, Directory, Volume};
+use squall_fs::{Controller, Directory, Volume};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};

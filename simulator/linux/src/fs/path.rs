@@ -7,7 +7,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, fail, require};
 use crate::thread::ThreadId;
 use crate::world::World;
-use squall_files::{Directory, Entry, FileError, Files, normalize};
+use squall_fs::{Directory, Entry, FileError, Files, normalize};
 use std::path::Path;
 
 /// A path, in the forms that each place of files needs.

@@ -65,7 +65,7 @@ pub(crate) struct RealFiles {
 
 impl RealFiles {
     pub(crate) fn declare(&mut self, path: &str) {
-        let spelled = format!("/{}", squall_files::normalize(path).join("/"));
+        let spelled = format!("/{}", squall_fs::normalize(path).join("/"));
         // Programs follow links themselves, and then look at where those lead.
         let resolved = fs::canonicalize(path).map(|path| path.to_string_lossy().into_owned());
         for path in [spelled].into_iter().chain(resolved) {

@@ -6,7 +6,7 @@ use crate::copy::Copier;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail};
 use crate::world::World;
-use squall_files::Handle;
+use squall_fs::Handle;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 

@@ -5,7 +5,7 @@ use super::{Node, proc};
 use crate::abi::PAGE_BYTES;
 use crate::kernel::{Kernel, USER};
 use simulator::LocalTime;
-use squall_files::{Entry, FileTime};
+use squall_fs::{Entry, FileTime};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;

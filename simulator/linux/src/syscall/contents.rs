@@ -10,7 +10,7 @@ use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::job::Channel;
 use crate::outcome::{Outcome, fail, lack, require};
-use squall_files::Extent;
+use squall_fs::Extent;
 
 const WRITE: i32 = libc::SYNC_FILE_RANGE_WRITE as i32;
 const WAIT_BEFORE: i32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE as i32;

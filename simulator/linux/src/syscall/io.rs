@@ -9,7 +9,7 @@ use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::regular::{Content, Regular};
 use crate::outcome::{Detour, Outcome, fail, require};
-use squall_files::Extent;
+use squall_fs::Extent;
 use std::ops::Range;
 
 /// With `O_DIRECT`, each buffer, length and offset is a multiple of this.

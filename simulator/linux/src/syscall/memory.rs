@@ -14,7 +14,7 @@ use crate::kernel::USER;
 use crate::limits;
 use crate::outcome::{Detour, Outcome, fail, lack, require};
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
-use squall_files::{Extent, Handle};
+use squall_fs::{Extent, Handle};
 use squall_tracer::{Call, SHARED_FILE, SHARED_FILE_READ_ONLY};
 use std::io;
 use std::ops::Range;

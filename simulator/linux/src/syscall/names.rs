@@ -10,7 +10,7 @@ use crate::fs::path::Place;
 use crate::fs::real::Visibility;
 use crate::fs::{Folder, Found, Node, spelling};
 use crate::outcome::{Detour, Outcome, fail, lack, require};
-use squall_files::{FileError, Files, Renaming};
+use squall_fs::{FileError, Files, Renaming};
 use std::path::Path;
 
 /// What a `linux_dirent64` has before its name.

@@ -15,7 +15,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
 use crate::thread::Wait;
 use libc::{O_ACCMODE, O_CREAT, O_EXCL, O_PATH, O_RDONLY, O_TRUNC, O_WRONLY};
-use squall_files::{Entry, Files, Opening};
+use squall_fs::{Entry, Files, Opening};
 use std::rc::{Rc, Weak};
 
 /// Linux sets this flag for every file. The C library has 0 for it, since it needs none.

@@ -11,7 +11,7 @@ use crate::fs::{Found, Node};
 use crate::outcome::{Outcome, require};
 use bytemuck::Zeroable;
 use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW};
-use squall_files::FileTime;
+use squall_fs::FileTime;
 
 const BLOCKS: u64 = DISK_BYTES / PAGE_BYTES;
 

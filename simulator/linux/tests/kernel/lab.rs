@@ -4,7 +4,7 @@ use serde_json::Value;
 use simulator::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
-use squall_files::{Controller, Device, Volume, VolumeCopy};
+use squall_fs::{Controller, Device, Volume, VolumeCopy};
 use squall_linux::{Boot, End, Identity, Kernel, Launcher, Reading, World};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;

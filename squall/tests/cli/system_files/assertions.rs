@@ -1,4 +1,4 @@
-//! The lines of Antithesis's SDKs. `systems/binary/sdks/test` has the real SDKs write them.
+//! The lines of Antithesis's SDKs. `systems/servers/sdks/test` has the real SDKs write them.
 
 use super::processes::script;
 use super::{Lab, assert_ends};

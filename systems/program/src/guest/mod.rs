@@ -18,7 +18,7 @@ use serde_json::Value;
 use simulator::delays::Delays;
 use simulator::{LocalTime, NodeId, Stream, SyncToken};
 use squall_engine::machine::Identity;
-use squall_files::{Device, FileError, Files, Volume};
+use squall_fs::{Device, FileError, Files, Volume};
 use squall_hosting::incidents::Excuse;
 
 /// The most bytes that a guest may write in one event.

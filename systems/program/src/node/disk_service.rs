@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use simulator::{Context, Process, SyncToken};
-use squall_files::{Controller, Device, Directory, Entry, Extent, FileError, Files, Handle, Opening, Renaming, Volume};
+use squall_fs::{Controller, Device, Directory, Entry, Extent, FileError, Files, Handle, Opening, Renaming, Volume};
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::task::{Poll, Waker};

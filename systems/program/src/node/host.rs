@@ -4,7 +4,7 @@ use super::Ctx;
 use crate::guest::Host;
 use serde_json::Value;
 use simulator::{LocalTime, Stream};
-use squall_files::{Controller, Device};
+use squall_fs::{Controller, Device};
 
 pub(super) struct NodeHost<'a, 'c> {
     pub ctx: &'a mut Ctx<'c>,

@@ -45,7 +45,7 @@ use simulator::trace::LogLevel;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
 use squall_engine::system::binding;
-use squall_files::{Controller, Device, FileError, Files, Volume};
+use squall_fs::{Controller, Device, FileError, Files, Volume};
 use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
 use squall_hosting::to_file_error;

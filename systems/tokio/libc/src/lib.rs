@@ -11,6 +11,7 @@
 
 mod clock_page;
 mod futex;
+mod raw;
 mod thread;
 
 cfg_select! {

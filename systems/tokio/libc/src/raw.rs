@@ -1,8 +1,7 @@
 //! The unsafe traits of Tokio's sockets and files, for the types that take their place in a crate without `unsafe`.
 //!
-//! This file lies with the other unsafe code, but is a module of `squall-files`. Its macro is for `squall-tokio-core`,
-//! which cannot name this crate: the patch of release ea309e0 does not depend on it. Nor may `squall-files` depend on
-//! this crate, since that would replace the C library's functions in the `squall` binary.
+//! `squall-tokio-core` gets the macro through `squall-files`, since the patch of release ea309e0 does not depend on this
+//! crate.
 
 /// Implements `FromRawFd`, or its like on Windows, with a function that takes a `TcpStream` or a `File` of `std`.
 #[macro_export]

@@ -5,7 +5,7 @@
 
 use crate::fd::socket::netlink::Interface;
 use crate::kernel::Kernel;
-use squall_files::normalize;
+use squall_fs::normalize;
 
 const IN_DEV: &str = "console core cpu cpu_dma_latency disk fuse hugepages kmsg kvm log loop-control mapper mem mqueue \
     net pts rtc rtc0 vda";

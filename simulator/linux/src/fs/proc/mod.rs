@@ -28,7 +28,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail, lack};
 use crate::process::Pid;
 use crate::thread::ThreadId;
-use squall_files::normalize;
+use squall_fs::normalize;
 
 /// The text of a file.
 #[derive(Clone, Copy)]

@@ -4,7 +4,7 @@ use super::{Boot, Clocks, Crash, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_engine::{real_files, watchdog};
-use squall_files::{Controller, Device, FileError};
+use squall_fs::{Controller, Device, FileError};
 use squall_hosting::add_lines;
 use squall_hosting::crashes::{describe_crash, describe_death, find_excuse};
 use squall_hosting::linux::{self, describe_exit};

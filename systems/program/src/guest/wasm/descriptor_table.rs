@@ -1,7 +1,7 @@
 //! The files and directories that a module has open.
 
 use super::errors::{BAD_DESCRIPTOR, Failed};
-use squall_files::{Directory, Entry, FileError, Files, Handle};
+use squall_fs::{Directory, Entry, FileError, Files, Handle};
 use std::collections::BTreeMap;
 
 /// The descriptor of `/`, the only directory that is open from the start.

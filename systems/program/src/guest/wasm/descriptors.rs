@@ -5,7 +5,7 @@ use super::errors::{AGAIN, BAD_DESCRIPTOR, Failed, INVALID, NOT_SEEKABLE, NOT_SU
 use super::host::{Arguments, Host};
 use crate::guest::{Ending, OUTPUT_MAX};
 use simulator::LocalTime;
-use squall_files::{Directory, Entry, Extent, FileError, FileTime, Files, Opening, Renaming, Status};
+use squall_fs::{Directory, Entry, Extent, FileError, FileTime, Files, Opening, Renaming, Status};
 
 const STDIN: u64 = 0;
 const STDOUT: u64 = 1;

@@ -1,6 +1,6 @@
 //! How a WASI function fails: with an error number, or by ending the module that called it.
 
-use squall_files::FileError;
+use squall_fs::FileError;
 use wasmtime::Error;
 
 /// Why a call did not succeed.

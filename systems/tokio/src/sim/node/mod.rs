@@ -33,7 +33,7 @@ use simulator::process::Polled;
 use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_files::FileError;
+use squall_fs::FileError;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::{RESTART_AFTER, add_lines, to_file_error};
 use std::any::Any;

@@ -10,7 +10,7 @@ use crate::sim::settings::is_first_edition;
 use simulator::{Endpoint, Stream};
 use squall_engine::machine::Identity;
 use squall_engine::system::Cluster;
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_hosting::incidents::Incidents;
 use squall_hosting::network::Network;
 use std::sync::atomic::AtomicBool;

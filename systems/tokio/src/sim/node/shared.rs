@@ -13,7 +13,7 @@ use simulator::process::Polled;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
 use squall_base::log_lines::is_runtime_error_of_rust;
 use squall_engine::panics::Swallowed;
-use squall_files::FileError;
+use squall_fs::FileError;
 use squall_hosting::{is_recent, network};
 use std::cell::Cell;
 use std::pin::Pin;

@@ -18,7 +18,7 @@ use crate::machine::refuse_call;
 use parking::Parking;
 use simulator::Stream;
 use squall_engine::machine::Identity;
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_libc::{Clock, ClockPage, Escape, Futex, Kernel, Waited};
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -32,7 +32,7 @@ use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
 use squall_engine::machine::Identity;
 use squall_engine::panics::{self, FirstPanic, Swallowed};
-use squall_files::Volume;
+use squall_fs::Volume;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};

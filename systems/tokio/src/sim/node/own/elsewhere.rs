@@ -4,7 +4,7 @@ use super::run::Run;
 use super::{Ctx, Reported, Stop};
 use crate::machine::packet::Packet;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
-use squall_files::FileError;
+use squall_fs::FileError;
 use std::io::Write;
 use std::sync::{Arc, Once};
 

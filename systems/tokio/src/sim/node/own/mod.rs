@@ -25,7 +25,7 @@ use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
 use squall_base::names::DISTURBANCE;
 use squall_engine::panics;
 use squall_engine::verdict::Failure;
-use squall_files::FileError;
+use squall_fs::FileError;
 use squall_hosting::crashes::{describe_crash, describe_death};
 use squall_hosting::linux::{
     self, convert_identity, describe_exit, describe_panic, describe_refusal, describe_unstarted, read_clock,

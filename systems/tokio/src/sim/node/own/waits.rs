@@ -8,7 +8,7 @@ use crate::machine::packet::Packet;
 use crate::sim::message::Message;
 use serde_json::Value;
 use simulator::{Endpoint, Stream};
-use squall_files::{Controller, Device};
+use squall_fs::{Controller, Device};
 use squall_linux::{Heard, Kernel, World};
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
 use squall_base::names::{DISTURBANCE, intern};
-use squall_files::{Controller, Device};
+use squall_fs::{Controller, Device};
 use squall_hosting::network;
 use squall_linux::{End, Heard, Memory, Panic, World};
 use std::io::Write;

@@ -12,7 +12,7 @@ use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::panics;
 use squall_engine::prelude::Cluster;
 use squall_engine::verdict::Failure;
-use squall_files::Volume;
+use squall_fs::Volume;
 use std::cell::RefCell;
 use std::rc::Rc;
 

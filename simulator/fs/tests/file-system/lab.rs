@@ -4,7 +4,7 @@ use simulator::{
     Context, DiskError, DiskFault, DiskImage, DiskModel, Duration, FaultAction, FaultAim, Never, NodeId, Process,
     Ratio, SyncToken, Target, TraceEvent, World, WorldConfig,
 };
-use squall_files::{Controller, Directory, Entry, Extent, FileError, Files, Handle, Opening, Renaming, Volume};
+use squall_fs::{Controller, Directory, Entry, Extent, FileError, Files, Handle, Opening, Renaming, Volume};
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
 use std::rc::Rc;

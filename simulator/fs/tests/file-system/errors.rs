@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, NODE, ROOT, append, keep, open, sync_file};
 use simulator::{DiskFault, Duration, FaultAction, Ratio, Target};
-use squall_files::FileError::{Io, NoSpace};
+use squall_fs::FileError::{Io, NoSpace};
 
 const LONG: Duration = Duration::from_secs(100);
 

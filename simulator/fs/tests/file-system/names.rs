@@ -3,7 +3,7 @@
 use crate::lab::{Disk, Lab, NODE, ROOT, append, keep, open, rename, sync};
 use proptest::prelude::*;
 use simulator::volume::FileRule;
-use squall_files::{Directory, Entry, Extent, Files, Renaming};
+use squall_fs::{Directory, Entry, Extent, Files, Renaming};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// At first, `a/x` is a file.

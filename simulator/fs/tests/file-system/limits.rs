@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, NODE, ROOT, append, keep, open, sync_file};
 use simulator::Halt;
-use squall_files::{Entry, FILE_BYTES_MAX, FileError};
+use squall_fs::{Entry, FILE_BYTES_MAX, FileError};
 
 const MIB: u64 = 1 << 20;
 

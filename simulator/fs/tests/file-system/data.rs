@@ -4,7 +4,7 @@ use crate::lab::{Disk, NODE, append, keep, open, rename, sync, sync_file};
 use proptest::prelude::*;
 use simulator::volume::FileRule;
 use simulator::{Duration, FaultAction, Target};
-use squall_files::Extent;
+use squall_fs::Extent;
 use std::collections::BTreeSet;
 
 const SECTOR: usize = 512;
@@ -213,7 +213,7 @@ fn a_sync_covers_no_other_file_and_shortening_is_none() {
 
 #[test]
 fn a_sync_of_a_range_covers_its_pages_and_sync_file_range_none_unless_set() {
-    let read_marks = |disk: Disk, extent: fn(squall_files::Handle, std::ops::Range<u64>) -> Extent| {
+    let read_marks = |disk: Disk, extent: fn(squall_fs::Handle, std::ops::Range<u64>) -> Extent| {
         let mut lab = disk.start(0);
         lab.run(async move |files| {
             let file = keep(files, "file", &[0; 8_192]).await;

@@ -17,7 +17,7 @@ use squall_base::names::{DISTURBANCE, PROCESS};
 use squall_engine::machine::Identity;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
-use squall_files::{Controller, Device, FileError, Volume, VolumeCopy};
+use squall_fs::{Controller, Device, FileError, Volume, VolumeCopy};
 use squall_hosting::linux;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
 use squall_linux::{Boot, Crash, End, JobEnd, JobId, Kernel, Reading};

@@ -11,7 +11,7 @@ use simulator::LocalTime;
 use squall_engine::machine::DATE;
 use squall_engine::scenario::{Setting, SettingValue};
 use squall_engine::{machine, real_files};
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_hosting::settings::TIMER_SLACK;
 use squall_linux::{Launcher, SavedMemory};
 use squall_net::sockets::LinkCopies;

@@ -8,7 +8,7 @@ use simulator::{Duration, Endpoint, LocalTime, NodeId};
 use squall_base::names::intern;
 use squall_engine::prelude::Obstacle;
 use squall_engine::verdict::Failure;
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_hosting::crashes::find_excuse;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;

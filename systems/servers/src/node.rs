@@ -11,7 +11,7 @@ use serde_json::Value;
 use simulator::Endpoint;
 use simulator::trace::LogLevel;
 use squall_engine::prelude::*;
-use squall_files::{Controller, Device, FileError};
+use squall_fs::{Controller, Device, FileError};
 use squall_hosting::{linux, network, to_file_error};
 use squall_linux::Reading;
 use squall_net::packet::Packet;

@@ -19,7 +19,7 @@ use simulator::{ClientId, Duration, Endpoint, LocalTime, NodeId, Stream, Time};
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::scenario::Setting;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_hosting::add_lines;
 use squall_hosting::linux::quote_last_words;
 use squall_linux::Reading;

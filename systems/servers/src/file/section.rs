@@ -31,7 +31,7 @@ pub(super) fn shown(text: &str) -> String {
 
 /// Returns the absolute form of a path on a node's disk.
 pub(super) fn from_root(path: &str) -> String {
-    format!("/{}", squall_files::normalize(path).join("/"))
+    format!("/{}", squall_fs::normalize(path).join("/"))
 }
 
 pub(super) struct Section<'a> {

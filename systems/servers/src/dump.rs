@@ -4,7 +4,7 @@ use crate::run::Run;
 use simulator::{Endpoint, NodeId};
 use squall_base::{plain, shell};
 use squall_engine::system::binding;
-use squall_files::{Directory, Entry, Files, REGULAR, Volume};
+use squall_fs::{Directory, Entry, Files, REGULAR, Volume};
 use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::fs;

@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, Lab, ROOT, append, keep, rename, sync, sync_file};
 use simulator::TraceEvent;
-use squall_files::Files;
+use squall_fs::Files;
 
 /// Returns the trace of a script and a power cut, after which nothing unsynced is left.
 fn trace(script: impl AsyncFnOnce(&Files) + Copy + 'static, syncs_fail: bool) -> Vec<TraceEvent> {

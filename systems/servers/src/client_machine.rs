@@ -7,7 +7,7 @@ use crate::setup::Setup;
 use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::verdict::Failure;
-use squall_files::Volume;
+use squall_fs::Volume;
 use squall_linux::Reading;
 use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;

@@ -2,7 +2,7 @@
 
 use simulator::volume::{Drive, SyncEnding};
 use simulator::{DiskConfig, DiskEffect, DiskModel, FaultClass, Ratio, Stream, SyncToken, Time, Topic};
-use squall_files::{Controller, Directory, Entry, Extent, FileError, Files, Opening, REGULAR, Volume};
+use squall_fs::{Controller, Directory, Entry, Extent, FileError, Files, Opening, REGULAR, Volume};
 use std::pin::pin;
 use std::sync::PoisonError;
 use std::task::{Context, Poll, Waker};

@@ -15,7 +15,7 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::real_files;
 use squall_engine::system::binding;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_files::{Controller, Device};
+use squall_fs::{Controller, Device};
 use squall_hosting::crashes::is_missing_program;
 use squall_linux::{Channel, JobEnd, JobId, World};
 use squall_net::packet::{Body, Packet};

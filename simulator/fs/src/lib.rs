@@ -1,0 +1,185 @@
+//! The file system of a node that runs a program: paths, links, sparse files, and what a crash leaves of them.
+//! `docs/reference/crashes.md` states its rules.
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | `files` | [`Files`], a task's view, with a method for each operation |
+//! | `paths` | what a path means, and which of several errors comes first |
+//! | `device` | carrying a task's operation to the node, which alone has the simulator's context |
+//! | `model` | the `FileSystem`: its page cache, its disk, and the rules between them |
+
+#![expect(missing_docs, reason = "only Squall's own hosts use it")]
+
+mod device;
+mod files;
+mod model;
+mod paths;
+
+pub use device::{Controller, Device};
+pub use files::Files;
+pub use model::{Volume, VolumeCopy};
+pub use paths::normalize;
+
+use simulator::LocalTime;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+pub const PAGE_BYTES: u64 = 4_096;
+/// The greatest length of a file, as on ext4. Only the pages that were written take memory.
+pub const FILE_BYTES_MAX: u64 = (16 << 40) - PAGE_BYTES;
+
+/// The parts of a mode, as on Linux.
+const KIND: u32 = 0o170_000;
+pub const REGULAR: u32 = 0o100_000;
+const DIRECTORY: u32 = 0o040_000;
+const LINK: u32 = 0o120_000;
+
+/// Each stands for an `errno`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileError {
+    Missing,
+    Exists,
+    IsDirectory,
+    NoDirectory,
+    NotEmpty,
+    BadName,
+    TooLarge,
+    NoSpace,
+    Io,
+    Busy,
+    Invalid,
+    Loop,
+    NotPermitted,
+}
+
+type Result<T> = std::result::Result<T, FileError>;
+
+/// The number of a file or directory. No two of a run have the same.
+type Inode = u32;
+
+/// The identity of a directory, whatever its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Directory(Inode);
+
+impl Directory {
+    pub const ROOT: Self = Self(0);
+    /// `/tmp`, which many programs take for granted. Others use the root as their working directory, and expect it to
+    /// be empty. So this is not listed, and gives way to anything that is created under its name.
+    const TMP: Self = Self(u32::MAX >> 2);
+}
+
+/// An open file, or a symbolic link. Its clones are one *open file description*, as after `dup`.
+#[derive(Clone, Debug)]
+pub struct Handle(Arc<Description>);
+
+#[derive(Debug)]
+struct Description {
+    inode: Inode,
+    /// How many of the file's failed syncs it knows of.
+    errors_seen: AtomicU64,
+    /// A file without a name stays as long as anybody has a clone of this.
+    _pin: Arc<()>,
+}
+
+#[derive(Clone, Debug)]
+pub enum Entry {
+    /// Anything but a directory. Its mode says what.
+    File(Handle),
+    Directory(Directory),
+}
+
+impl Entry {
+    pub fn inode(&self) -> u32 {
+        match self {
+            Self::File(file) => file.inode(),
+            Self::Directory(directory) => directory.0,
+        }
+    }
+}
+
+impl Handle {
+    pub fn inode(&self) -> u32 {
+        self.0.inode
+    }
+}
+
+/// How a path is opened.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are the flags of `open`")]
+pub struct Opening {
+    pub creates: bool,
+    pub is_exclusive: bool,
+    pub truncates: bool,
+    pub needs_directory: bool,
+    /// If the last name is a symbolic link, this opens the link itself.
+    pub stops_at_link: bool,
+    /// Of a new file, with its kind. By default it is a regular one that only its owner may change.
+    pub mode: Option<u32>,
+}
+
+/// What a rename does if its target exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Renaming {
+    Replaces,
+    Fails,
+    Exchanges,
+}
+
+/// What a sync covers.
+#[derive(Clone, Debug)]
+pub enum Extent {
+    Whole(Entry),
+    /// As for `msync` and `O_DSYNC`.
+    Part(Handle, Range<u64>),
+    /// `sync_file_range`, which takes its time and reports errors, but promises nothing.
+    WriteOut(Handle, Range<u64>),
+    All,
+}
+
+/// A time that a file has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileTime {
+    /// By the node's clock.
+    Local(LocalTime),
+    /// Since 1970, as a program has set it.
+    Set(Duration),
+}
+
+/// The facts of `stat`.
+#[derive(Clone, Copy, Debug)]
+pub struct Status {
+    pub inode: u32,
+    /// With the kind of file.
+    pub mode: u32,
+    pub links: u32,
+    /// 0 for a directory.
+    pub len: u64,
+    /// The bytes that it has on the disk, without its holes.
+    pub allocated: u64,
+    /// Reading does not change it, as with `noatime`.
+    pub accessed: FileTime,
+    pub modified: FileTime,
+    pub changed: FileTime,
+}
+
+impl Status {
+    pub fn is_directory(&self) -> bool {
+        self.mode & KIND == DIRECTORY
+    }
+
+    pub fn is_link(&self) -> bool {
+        self.mode & KIND == LINK
+    }
+}
+
+/// A name in a listing.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// Rises through a listing and stays with its name, so that one can go on from it while the directory changes.
+    /// It is above 0 and below 2^62.
+    pub position: u64,
+    pub name: String,
+    pub status: Status,
+}
