@@ -39,12 +39,12 @@ const LINK: u32 = 0o120_000;
 /// Each stands for an `errno`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileError {
-    Missing,
+    NotFound,
     Exists,
-    IsDirectory,
-    NoDirectory,
+    IsADirectory,
+    NotADirectory,
     NotEmpty,
-    BadName,
+    NameTooLong,
     TooLarge,
     NoSpace,
     Io,

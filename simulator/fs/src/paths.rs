@@ -43,10 +43,10 @@ fn check_text(path: &str) -> Result<()> {
     }
     // Linux finds nothing at the empty path, which a program gets as the parent of a bare name such as `log`.
     if path.is_empty() {
-        return Err(FileError::Missing);
+        return Err(FileError::NotFound);
     }
     if path.len() > PATH_BYTES_MAX {
-        return Err(FileError::BadName);
+        return Err(FileError::NameTooLong);
     }
     Ok(())
 }
@@ -96,11 +96,11 @@ impl FileSystem {
             ".." => self
                 .parent_of(directory)
                 .map(|parent| parent.0)
-                .ok_or(FileError::Missing),
-            _ if name.len() > NAME_BYTES_MAX => Err(FileError::BadName),
+                .ok_or(FileError::NotFound),
+            _ if name.len() > NAME_BYTES_MAX => Err(FileError::NameTooLong),
             _ => match self.look_up(directory, name) {
                 None if directory == Directory::ROOT && name == "tmp" => Ok(Directory::TMP.0),
-                found => found.ok_or(FileError::Missing),
+                found => found.ok_or(FileError::NotFound),
             },
         }
     }
@@ -119,7 +119,7 @@ impl FileSystem {
         }
         // A directory that was removed while it was open takes no new names.
         if name != "." && self.status(parent.0).links == 0 {
-            return Err(FileError::Missing);
+            return Err(FileError::NotFound);
         }
         Ok(Last {
             place: Place::new(parent, name),
@@ -130,7 +130,7 @@ impl FileSystem {
     /// Returns what has the last name of a path. Unlike `step`, it knows nothing of a `/tmp` that nobody has created.
     fn find_named(&self, last: &Last) -> Result<Option<Inode>> {
         if last.place.name.len() > NAME_BYTES_MAX {
-            return Err(FileError::BadName);
+            return Err(FileError::NameTooLong);
         }
         Ok(self.look_up(last.place.directory, &last.place.name))
     }
@@ -173,10 +173,10 @@ impl FileSystem {
                 return Err(if is_exclusive {
                     FileError::Exists
                 } else {
-                    FileError::IsDirectory
+                    FileError::IsADirectory
                 });
             } else if last.has_slash {
-                return Err(FileError::IsDirectory);
+                return Err(FileError::IsADirectory);
             }
             if self.find_named(&last)?.is_none() {
                 let new = NewFile::Plain(how.mode.unwrap_or(REGULAR | 0o644));
@@ -187,8 +187,8 @@ impl FileSystem {
             }
         }
         match self.find(base, path, follows)? {
-            Entry::File(_) if how.needs_directory => Err(FileError::NoDirectory),
-            Entry::Directory(_) if how.creates || how.truncates => Err(FileError::IsDirectory),
+            Entry::File(_) if how.needs_directory => Err(FileError::NotADirectory),
+            Entry::Directory(_) if how.creates || how.truncates => Err(FileError::IsADirectory),
             Entry::File(file) if how.truncates && self.target_of(file.inode()).is_none() => {
                 self.lay_out(file.inode(), Layout::Resize(0), drive)?;
                 Ok(Entry::File(file))
@@ -206,7 +206,7 @@ impl FileSystem {
         if last.is_special() || self.find_named(&last)?.is_some() {
             return Err(FileError::Exists);
         } else if last.has_slash && !matches!(new, NewFile::Directory(_)) {
-            return Err(FileError::Missing);
+            return Err(FileError::NotFound);
         }
         self.create(last.place, new, drive).map(drop)
     }
@@ -215,7 +215,7 @@ impl FileSystem {
         let mut directory = Directory::ROOT;
         for name in normalize(path) {
             directory = match self.step(directory, name) {
-                Err(FileError::Missing) => self.create_old_directory(&Place::new(directory, name), 0o700, drive),
+                Err(FileError::NotFound) => self.create_old_directory(&Place::new(directory, name), 0o700, drive),
                 found => self.to_directory(found?)?,
             };
         }
@@ -226,9 +226,9 @@ impl FileSystem {
         let last = self.walk(base, path, false)?;
         let inode = self.step(last.place.directory, &last.place.name)?;
         if self.to_directory(inode).is_ok() {
-            return Err(FileError::IsDirectory);
+            return Err(FileError::IsADirectory);
         } else if last.has_slash {
-            return Err(FileError::NoDirectory);
+            return Err(FileError::NotADirectory);
         }
         self.remove(last.place, drive);
         Ok(())
@@ -243,7 +243,7 @@ impl FileSystem {
             ".." => return Err(FileError::NotEmpty),
             _ => {}
         }
-        let directory = self.to_directory(self.find_named(&last)?.ok_or(FileError::Missing)?)?;
+        let directory = self.to_directory(self.find_named(&last)?.ok_or(FileError::NotFound)?)?;
         if !self.is_empty(directory) {
             return Err(FileError::NotEmpty);
         }
@@ -268,17 +268,17 @@ impl FileSystem {
             let is_taken = how == Renaming::Fails && !source.is_special();
             return Err(if is_taken { FileError::Exists } else { FileError::Busy });
         }
-        let moved = self.find_named(&source)?.ok_or(FileError::Missing)?;
+        let moved = self.find_named(&source)?.ok_or(FileError::NotFound)?;
         let replaced = self.find_named(&target)?;
         let exchanges = how == Renaming::Exchanges;
         match (how, replaced) {
             (Renaming::Fails, Some(_)) => return Err(FileError::Exists),
-            (Renaming::Exchanges, None) => return Err(FileError::Missing),
+            (Renaming::Exchanges, None) => return Err(FileError::NotFound),
             _ => {}
         }
         let is_directory = self.to_directory(moved).is_ok();
         if !is_directory && (source.has_slash || target.has_slash && !exchanges) {
-            return Err(FileError::NoDirectory);
+            return Err(FileError::NotADirectory);
         }
         // A directory cannot move into itself.
         if self.is_within(target.place.directory, moved) {
@@ -300,7 +300,7 @@ impl FileSystem {
             match self.to_directory(replaced) {
                 _ if exchanges => {}
                 Err(error) if is_directory => return Err(error),
-                Ok(_) if !is_directory => return Err(FileError::IsDirectory),
+                Ok(_) if !is_directory => return Err(FileError::IsADirectory),
                 Ok(directory) if !self.is_empty(directory) => return Err(FileError::NotEmpty),
                 _ => {}
             }

@@ -11,7 +11,7 @@ use std::time::Duration;
 const SPIN_READINGS: u64 = 100_000;
 /// The nanoseconds by which each further reading moves it at first. Code that calibrates a counter needs fine steps.
 const SPIN_STEP: u64 = 1_000;
-/// How far spinning may take a node ahead of the world, before its thread must wait for that.
+/// How far spinning may take a node ahead of the host, before its thread must wait for that.
 const LEAD_MAX: u64 = 5_000_000;
 /// Nothing that is due after ten years can matter, and sums must not overflow.
 const HORIZON: u64 = 10 * 365 * 86_400 * 1_000_000_000;
@@ -167,7 +167,7 @@ impl Clock {
         step
     }
 
-    /// Returns the time that the programs have seen, if the world must catch up with it before they go on.
+    /// Returns the time that the programs have seen, if the host must catch up with it before they go on.
     pub(crate) fn find_excessive_lead(&self) -> Option<u64> {
         (self.seen - self.now > LEAD_MAX).then_some(self.seen)
     }

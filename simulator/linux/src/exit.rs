@@ -1,11 +1,11 @@
 //! The end of a thread and of a process: what is released, and who is told.
 
 use crate::abi::Siginfo;
+use crate::host::{End, Host, disturb};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
 use crate::process::{Pid, Zombie};
 use crate::thread::{Resumption, State, ThreadId, Wait};
-use crate::world::{End, World, disturb};
 
 /// How a process ends.
 #[derive(Clone, Copy)]
@@ -16,14 +16,14 @@ pub(crate) enum Exit {
 
 impl Kernel {
     /// Ends one thread. With the last, its process ends too.
-    pub(crate) fn exit_thread(&mut self, id: ThreadId, code: i32, world: &mut dyn World) -> Result<(), End> {
+    pub(crate) fn exit_thread(&mut self, id: ThreadId, code: i32, host: &mut dyn Host) -> Result<(), End> {
         let pid = self.threads[id].pid;
         let is_alone = self
             .threads
             .list_of(pid)
             .all(|(other, thread)| other == id || matches!(thread.state, State::Zombie));
         if is_alone {
-            return self.exit_process(pid, Exit::Code(code), world);
+            return self.exit_process(pid, Exit::Code(code), host);
         }
         self.examine_abandoned_handler(id);
         self.release_futexes(id);
@@ -39,7 +39,7 @@ impl Kernel {
 
     /// Ends a process with all its threads. If it is the first, the node ends, and this returns why. If it leads a job,
     /// that job ends.
-    pub(crate) fn exit_process(&mut self, pid: Pid, exit: Exit, world: &mut dyn World) -> Result<(), End> {
+    pub(crate) fn exit_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) -> Result<(), End> {
         let end = match exit {
             Exit::Code(code) => End::Exited(code & 0xff),
             Exit::Signal(signal) => End::Killed(signal),
@@ -47,13 +47,13 @@ impl Kernel {
         self.examine_end(pid, &end);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
-            Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, world),
-            _ => self.remove_process(pid, exit, world),
+            Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, host),
+            _ => self.remove_process(pid, exit, host),
         }
         Ok(())
     }
 
-    pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, world: &mut dyn World) {
+    pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) {
         self.end_watch(pid);
         let threads: Vec<ThreadId> = self.threads.list_of(pid).map(|(id, _)| id).collect();
         for id in threads {
@@ -75,7 +75,7 @@ impl Kernel {
         if let Exit::Signal(signal @ (libc::SIGABRT | libc::SIGSEGV | libc::SIGBUS | libc::SIGILL | libc::SIGFPE)) =
             exit
         {
-            disturb(world, "child-dies", None, &|| {
+            disturb(host, "child-dies", None, &|| {
                 format!("its process \"{}\" is ended by signal {signal}", process.name())
             });
         }

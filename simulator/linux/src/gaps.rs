@@ -186,9 +186,9 @@ impl Gaps {
     }
 
     /// Returns the call that has just failed in a process, unless the process has survived that.
-    pub(crate) fn find_recent(&self, pid: Pid, suspicion: Suspicion, now: u64, last_words: &str) -> Option<&Gap> {
+    pub(crate) fn find_recent(&self, pid: Pid, suspicion: Suspicion, now: u64, output_tail: &str) -> Option<&Gap> {
         let mut latest_first = self.failed_calls.iter().rev().filter(|it| it.occasion.pid == pid);
-        let found = latest_first.find(|it| it.may_explain(suspicion, now, last_words))?;
+        let found = latest_first.find(|it| it.may_explain(suspicion, now, output_tail))?;
         Some(&found.gap)
     }
 
@@ -212,10 +212,10 @@ impl Gaps {
 }
 
 impl FailedCall {
-    fn may_explain(&self, suspicion: Suspicion, now: u64, last_words: &str) -> bool {
+    fn may_explain(&self, suspicion: Suspicion, now: u64, output_tail: &str) -> bool {
         let is_near = match (&self.gap.path, suspicion) {
             (None, _) => self.calls_after <= CALLS_AFTER_MAX,
-            (Some(path), _) if last_words.contains(path) => suspicion != Suspicion::RuntimeError,
+            (Some(path), _) if output_tail.contains(path) => suspicion != Suspicion::RuntimeError,
             (Some(_), Suspicion::Exit) => self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
             // As when a program reads from the null pointer that `fopen` has returned.
             (Some(_), Suspicion::Signal) => self.calls_after == 0,

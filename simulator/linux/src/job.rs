@@ -10,12 +10,12 @@ use crate::fd::pipe::{Pipe, PipeEnd};
 use crate::fd::table::Fd;
 use crate::fs::device::Device;
 use crate::gaps::{Gap, Suspicion};
+use crate::host::{End, Heard, Host};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::output::Output;
 use crate::panics::Panic;
 use crate::process::Pid;
-use crate::world::{End, Heard, World};
 use squall_tracer::exchange;
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -57,7 +57,7 @@ pub struct JobEnd {
     /// The exit or the signal of its first process.
     pub end: End,
     /// The last lines that it has printed.
-    pub last_words: String,
+    pub output_tail: String,
     /// All of its output that was kept, which is at least the last 128 KiB.
     pub output: String,
     /// The line among those that says why it has stopped, if one seems to.
@@ -161,9 +161,9 @@ impl Kernel {
     }
 
     /// Kills all processes of a job, if it runs. The host is not told of that end.
-    pub fn kill_job(&mut self, id: JobId, world: &mut dyn World) {
+    pub fn kill_job(&mut self, id: JobId, host: &mut dyn Host) {
         for pid in self.list_processes_of(id) {
-            self.remove_process(pid, Exit::Signal(libc::SIGKILL), world);
+            self.remove_process(pid, Exit::Signal(libc::SIGKILL), host);
         }
         self.jobs.remove(&id);
     }
@@ -210,7 +210,7 @@ impl Kernel {
         channel: Channel,
         bytes: &[u8],
         writer: Pid,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) {
         // Another job may have been sent the descriptor, and outlive this one.
         let Some(job) = self.jobs.get_mut(&id) else { return };
@@ -227,28 +227,28 @@ impl Kernel {
             self.watch_output(writer, bytes);
             self.has_printed = true;
         }
-        self.is_event_over |= world.take_output(id, channel, bytes);
+        self.is_event_over |= host.take_output(id, channel, bytes);
     }
 
-    pub(crate) fn end_job(&mut self, id: JobId, end: End, world: &mut dyn World) {
+    pub(crate) fn end_job(&mut self, id: JobId, end: End, host: &mut dyn Host) {
         let mut pids = self.list_processes_of(id);
         let job = &self.jobs[&id];
         pids.retain(|pid| *pid != job.leader);
         let now = self.clock.now();
-        let last_words = job.output.last_words(now);
+        let output_tail = job.output.output_tail(now);
         let ended = JobEnd {
             logged: job.output.find_logged_exception(&end),
             end,
             explanation: job.output.find_likely_cause(now),
             gap: self
                 .gaps
-                .find_recent(job.leader, Suspicion::Exit, now, &last_words)
+                .find_recent(job.leader, Suspicion::Exit, now, &output_tail)
                 .cloned(),
-            last_words,
+            output_tail,
             output: job.output.text(),
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
         };
-        self.kill_job(id, world);
-        world.end_job(id, ended);
+        self.kill_job(id, host);
+        host.end_job(id, ended);
     }
 }

@@ -7,6 +7,7 @@ use crate::fd::table::Descriptors;
 use crate::fd::{ClosedFile, File, OpenFiles};
 use crate::fs::FileSystem;
 use crate::gaps::Gaps;
+use crate::host::{End, Host, disturb};
 use crate::job::{Job, JobId};
 use crate::launcher::Launcher;
 use crate::output::Output;
@@ -14,7 +15,6 @@ use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
-use crate::world::{End, World, disturb};
 use simulator::delays::{Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
@@ -237,7 +237,7 @@ impl Kernel {
         &mut self,
         reading: Reading,
         packet: Option<(Endpoint, Packet)>,
-        mut world: &mut dyn World,
+        mut host: &mut dyn Host,
     ) -> Result<(), End> {
         let step = self.clock.follow(reading);
         if step != 0 {
@@ -245,45 +245,45 @@ impl Kernel {
             self.timers.follow_step(step);
         }
         let now = self.clock.now();
-        self.network.cuts.refill(world.stream());
+        self.network.cuts.refill(host.stream());
         if std::mem::replace(&mut self.has_started, true) {
-            self.draw_delay(packet.is_some(), world);
+            self.draw_delay(packet.is_some(), host);
         } else {
             // Let a server begin to listen, without delays, before its first packet is delivered.
-            self.run_threads(world)?;
+            self.run_threads(host)?;
         }
         let sockets = &mut self.network.sockets;
-        sockets.expire(now, &mut world);
+        sockets.expire(now, &mut host);
         if let Some((from, packet)) = packet {
             // A server such as hyper drops the request's handler, and no packet would show that.
             if from.node().is_none() && sockets.is_hang_up(&packet) {
-                disturb(world, "hang-up", None, &|| {
+                disturb(host, "hang-up", None, &|| {
                     format!("sees {from} hang up before its answer")
                 });
             }
-            sockets.receive(from, packet, now, &mut world);
+            sockets.receive(from, packet, now, &mut host);
         }
         if self.busy_until.is_some() {
             // The operating system answers packets, although no thread runs.
-            self.flush_sockets(world);
+            self.flush_sockets(host);
             return Ok(());
         }
-        self.run_threads(world)
+        self.run_threads(host)
     }
 
-    fn draw_delay(&mut self, is_packet: bool, world: &mut dyn World) {
+    fn draw_delay(&mut self, is_packet: bool, host: &mut dyn Host) {
         let now = self.clock.now();
         if self.busy_until.take_if(|until| *until <= now).is_some() {
-            disturb(world, "busy-ends", None, &|| "runs its tasks again".to_owned());
+            disturb(host, "busy-ends", None, &|| "runs its tasks again".to_owned());
         }
         if self.busy_until.is_some() {
             return;
         }
         let first = self.processes.find(self.processes.first);
-        match self.delays.draw_for_event(is_packet, world.stream()) {
+        match self.delays.draw_for_event(is_packet, host.stream()) {
             Some(Drawn::Busy(length)) => {
                 self.busy_until = Some(now + length);
-                disturb(world, "busy", Some(length), &|| {
+                disturb(host, "busy", Some(length), &|| {
                     format!("is busy, and runs no task for {}", span(length.into()))
                 });
             }
@@ -291,13 +291,13 @@ impl Kernel {
             Some(Drawn::LateTask(delay))
                 if !self.jobs.is_empty()
                     || first.is_some_and(|first| first.has_executed)
-                    || draw_is_for_thread(world.stream()) =>
+                    || draw_is_for_thread(host.stream()) =>
             {
                 self.threads.next_delay = Some(delay);
             }
             Some(Drawn::LateTask(delay)) => {
                 if let Some(memory) = self.first_memory() {
-                    world.delay_task(delay, memory);
+                    host.delay_task(delay, memory);
                 }
             }
             None => {}
@@ -305,46 +305,46 @@ impl Kernel {
     }
 
     /// Gives turns to the threads until none can go on.
-    pub(crate) fn run_threads(&mut self, world: &mut dyn World) -> Result<(), End> {
+    pub(crate) fn run_threads(&mut self, host: &mut dyn Host) -> Result<(), End> {
         let mut has_run = false;
         self.threads.calls = 0;
         self.threads.private_calls = 0;
         self.is_event_over = false;
         loop {
-            self.finish_disk_work(world);
+            self.finish_disk_work(host);
             // A disk operation may have cut the power. No code may run after that: it could see its writes vanish.
-            if world.has_lost_power() {
+            if host.has_lost_power() {
                 return Ok(());
             }
             if self.is_event_over {
                 // The threads that are ready go on in another event of this instant.
-                self.flush_sockets(world);
+                self.flush_sockets(host);
                 return Ok(());
             }
             self.expire_timers();
             self.wake_threads();
-            if let Some(thread) = self.threads.pick(self.clock.now(), self.delays, world) {
+            if let Some(thread) = self.threads.pick(self.clock.now(), self.delays, host) {
                 if !std::mem::replace(&mut has_run, true) {
                     self.clock.publish(&self.shared);
                 }
-                self.give_turn(thread, world)?;
+                self.give_turn(thread, host)?;
                 continue;
             }
             if self.threads.wake_spinners() {
                 continue;
             } else if has_run {
-                self.write_back_mappings(world);
+                self.write_back_mappings(host);
             }
             // What it has sent to itself may wake a thread.
-            if !self.flush_sockets(world) {
+            if !self.flush_sockets(host) {
                 return Ok(());
             }
         }
     }
 
     /// Sends what the threads have written, and returns whether any of that was for this machine.
-    pub(crate) fn flush_sockets(&mut self, mut world: &mut dyn World) -> bool {
-        self.network.sockets.flush(self.clock.now(), &mut world)
+    pub(crate) fn flush_sockets(&mut self, mut host: &mut dyn Host) -> bool {
+        self.network.sockets.flush(self.clock.now(), &mut host)
     }
 
     /// Finishes closing the files to which nothing refers any more. That may close others, which were sent to them.
@@ -371,10 +371,10 @@ impl Kernel {
     }
 
     /// Does what Linux does for programs that end by themselves: their stores and their last bytes are not lost.
-    pub fn shut_down(&mut self, world: &mut dyn World) {
+    pub fn shut_down(&mut self, host: &mut dyn Host) {
         self.finish_reports();
-        self.write_back_mappings(world);
-        self.flush_sockets(world);
+        self.write_back_mappings(host);
+        self.flush_sockets(host);
     }
 
     pub(crate) fn draw_bytes(&mut self, len: usize) -> Vec<u8> {

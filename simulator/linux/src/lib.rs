@@ -2,7 +2,7 @@
 //!
 //! The programs are real processes, which `squall-tracer` stops at their system calls. All state is on this side, and
 //! one thread of a node runs at a time, so the real machine decides nothing. The user of this crate boots a [`Kernel`],
-//! gives it each event of its node, and is its [`World`].
+//! gives it each event of its node, and is its [`Host`].
 //!
 //! Tracing covers raw calls and the C library's own locks, and needs no rebuild of a program. The kernel is safe code
 //! that reads the processes' memory, and it has the same sockets and disk as the simulated Tokio. The price is two
@@ -41,6 +41,7 @@ mod fd;
 mod fs;
 mod futex;
 mod gaps;
+mod host;
 mod job;
 mod kernel;
 mod launcher;
@@ -56,12 +57,12 @@ mod syscall;
 mod thread;
 mod timer;
 mod turn;
-mod world;
 
 pub use clock::Reading;
 pub use crash::{Cause, Crash, FatalSignal};
 pub use fs::real::is_in_system_folder;
 pub use gaps::Gap;
+pub use host::{End, Heard, Host, Limit};
 pub use job::{Channel, Command, JobEnd, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
@@ -70,4 +71,3 @@ pub use panics::{Origin, Panic};
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor, make_probe};
 pub use syscall::reference::write_reference;
-pub use world::{End, Heard, World};

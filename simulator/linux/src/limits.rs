@@ -3,8 +3,8 @@
 //! A soft limit is raised where it is in the way. A hard limit ends the run, with advice that names it. The exception
 //! is a call for memory: runtimes probe with huge reservations and survive the failure, so that is only noted as a gap.
 
+use crate::host::{End, Limit};
 use crate::outcome::Detour;
-use crate::world::End;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 
@@ -24,7 +24,7 @@ const ADDRESS_SPACE_AND_DATA: &str = "the real machine limits the address space 
 
 /// Returns the end of a run that has met a limit.
 pub(crate) fn exceed(advice: &str) -> End {
-    End::Refused("limit", advice.to_owned())
+    End::Exceeded(Limit::RealMachine, advice.to_owned())
 }
 
 /// Returns the advice for an error of a real call, if a limit has caused it.

@@ -1,8 +1,8 @@
 //! The ways in which a system call can end.
 
+use crate::host::End;
 use crate::limits;
 use crate::thread::Wait;
-use crate::world::End;
 use std::io::{self, ErrorKind};
 
 /// How a call ends, if not with a result at once.

@@ -1,7 +1,7 @@
 //! The latest bytes that a process, a job or a node has printed.
 
+use crate::host::End;
 use crate::panics::{Panic, go, java, python};
-use crate::world::End;
 use squall_base::log_lines;
 
 /// How many of the latest bytes are kept, at least. Go prints the stacks of all goroutines after its message.
@@ -139,7 +139,7 @@ impl Output {
     }
 
     /// Returns the tail of a program that has stopped. A long report may have pushed out its cause, so that is added.
-    pub(crate) fn last_words(&self, now: u64) -> String {
+    pub(crate) fn output_tail(&self, now: u64) -> String {
         let text = self.text();
         // Go's stacks end in `main`, and say less than the lines before them.
         let tail = take_tail(if go::ends_as_go_does(&text) {

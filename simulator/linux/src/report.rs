@@ -4,11 +4,11 @@
 use crate::fd::{File, OUT, OpenFile};
 use crate::futex::FutexKey;
 use crate::gaps::{Gap, Suspicion};
+use crate::host::End;
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::panics::Panic;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
-use crate::world::End;
-use crate::world::World;
 use squall_tracer::Memory;
 
 const PARKED: &str = "is parked: idle, or waiting for a channel or a lock";
@@ -39,7 +39,7 @@ impl Kernel {
 
     /// Returns the last lines that the node has printed.
     pub fn output_tail(&self) -> String {
-        self.output.last_words(self.clock.now())
+        self.output.output_tail(self.clock.now())
     }
 
     /// Returns the call of the first process that has just failed for lack of support. If the node ends now, that may
@@ -147,7 +147,7 @@ impl Kernel {
 
     /// Ends the timed wait of the first process's thread with this name, and runs all threads once more. That is how a
     /// host has its own code in there report. The run must be over, since the node is not the same afterwards.
-    pub fn run_once_more(&mut self, name: &str, world: &mut dyn World) {
+    pub fn run_once_more(&mut self, name: &str, host: &mut dyn Host) {
         let mut threads = self.threads.list_of(self.processes.first);
         let found: Option<ThreadId> = threads.find(|(_, thread)| thread.name == name).map(|(id, _)| id);
         drop(threads);
@@ -158,6 +158,6 @@ impl Kernel {
         }
         self.threads.next_delay = None;
         // If the process ends now, what it has said is still worth showing.
-        _ = self.run_threads(world);
+        _ = self.run_threads(host);
     }
 }

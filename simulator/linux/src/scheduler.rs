@@ -5,9 +5,9 @@
 //! first, a thread is late when it is woken, or it is held up after a system call.
 
 use crate::copy::Copier;
+use crate::host::{Host, disturb};
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
-use crate::world::{World, disturb};
 use simulator::delays::{Delay, Delays, Moment};
 use squall_base::clock::add_delegated_time;
 use squall_base::plain;
@@ -224,14 +224,14 @@ impl Threads {
     }
 
     /// Takes the thread whose turn it is.
-    pub(crate) fn pick(&mut self, now: u64, delays: Delays, world: &mut dyn World) -> Option<ThreadId> {
+    pub(crate) fn pick(&mut self, now: u64, delays: Delays, host: &mut dyn Host) -> Option<ThreadId> {
         loop {
-            let place = delays.draw_place(self.ready.len(), world.stream());
+            let place = delays.draw_place(self.ready.len(), host.stream());
             let id = self.ready.remove(place)?;
             let State::Ready(resumption) = self[id].state else {
                 unreachable!("only a ready thread is in the queue");
             };
-            if !self.hold_if_hit(id, Moment::Wake, resumption, now, world) {
+            if !self.hold_if_hit(id, Moment::Wake, resumption, now, host) {
                 return Some(id);
             }
         }
@@ -244,7 +244,7 @@ impl Threads {
         moment: Moment,
         resumption: Resumption,
         now: u64,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> bool {
         let Some(delay) = self.next_delay.as_mut().filter(|delay| delay.moment == moment) else {
             return false;
@@ -256,7 +256,7 @@ impl Threads {
         let length = delay.length;
         self.next_delay = None;
         self.get(id).state = State::Late(now + length, resumption);
-        disturb(world, "thread-late", Some(length), &|| {
+        disturb(host, "thread-late", Some(length), &|| {
             let thread = self.describe(id);
             let length = span(length.into());
             match moment {

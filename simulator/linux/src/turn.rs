@@ -3,12 +3,12 @@
 use crate::clock::Timeline;
 use crate::exit::Exit;
 use crate::fd::Poller;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Restart, lose_control};
 use crate::signal::delivery::Signals;
 use crate::syscall::{self, Effect};
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
-use crate::world::{End, World};
 use simulator::delays::Moment;
 use squall_base::clock::cpu_time_of;
 use squall_tracer::{Call, Stop};
@@ -49,42 +49,42 @@ pub(crate) enum Next {
 }
 
 impl Kernel {
-    pub(crate) fn give_turn(&mut self, id: ThreadId, world: &mut dyn World) -> Result<(), End> {
+    pub(crate) fn give_turn(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<(), End> {
         let leader = self.processes[self.threads[id].pid].leader;
-        world.note_running(Some(self.threads[leader].tracee.id()));
-        let result = self.run_thread(id, world);
-        world.note_running(None);
+        host.note_running(Some(self.threads[leader].tracee.id()));
+        let result = self.run_thread(id, host);
+        host.note_running(None);
         result
     }
 
-    fn run_thread(&mut self, id: ThreadId, world: &mut dyn World) -> Result<(), End> {
+    fn run_thread(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<(), End> {
         let State::Ready(resumption) = std::mem::replace(&mut self.threads.get(id).state, State::Running) else {
             unreachable!("only a ready thread gets a turn");
         };
         let mut last_spin = self.threads.get(id).spin.take();
         // A thread that has been killed or stopped must not carry out its call first.
-        let mut next = self.take_signals(id, Signals::WithoutHandlers, resumption, world)?;
+        let mut next = self.take_signals(id, Signals::WithoutHandlers, resumption, host)?;
         if next == Next::GoesOn {
             next = match resumption {
                 Resumption::Plain => Next::GoesOn,
                 Resumption::Answer(result) => self.answer(id, result),
-                Resumption::Retry => self.handle_call(id, world)?,
+                Resumption::Retry => self.handle_call(id, host)?,
             };
         }
-        while next == Next::GoesOn && !world.has_lost_power() {
+        while next == Next::GoesOn && !host.has_lost_power() {
             self.release_files();
             if self.is_event_over {
                 self.threads.make_ready(id, Resumption::Plain);
                 break;
             }
-            if self.take_signals(id, Signals::All, Resumption::Plain, world)? == Next::GivesWay {
+            if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
             next = match self.resume(id)? {
                 Stop::Call(call) => {
                     last_spin = None;
                     self.threads.get(id).call = Some(call);
-                    self.handle_call(id, world)?
+                    self.handle_call(id, host)?
                 }
                 Stop::Spinning(spin) => {
                     self.threads.get(id).spin = Some(spin);
@@ -94,14 +94,14 @@ impl Kernel {
                     return Ok(());
                 }
                 Stop::Counter => self.answer_counter(id),
-                Stop::Fault(signal) => self.take_fault(id, signal, world)?,
+                Stop::Fault(signal) => self.take_fault(id, signal, host)?,
                 // Only the real machine ends a thread unasked, as it does when it runs out of memory.
                 Stop::Ended(status) => {
                     let signal = status.signal().unwrap_or(libc::SIGKILL);
                     if signal == libc::SIGKILL {
-                        return Err(End::Refused("limit", KILLED_FROM_OUTSIDE.to_owned()));
+                        return Err(crate::limits::exceed(KILLED_FROM_OUTSIDE));
                     }
-                    self.exit_process(self.threads[id].pid, Exit::Signal(signal), world)?;
+                    self.exit_process(self.threads[id].pid, Exit::Signal(signal), host)?;
                     Next::GivesWay
                 }
                 Stop::Computing => unreachable!("`resume` goes on from there"),
@@ -166,11 +166,11 @@ impl Kernel {
     }
 
     /// Answers the call at which a thread has stopped, or makes the thread wait.
-    fn handle_call(&mut self, id: ThreadId, world: &mut dyn World) -> Result<Next, End> {
+    fn handle_call(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Next, End> {
         let call = self.threads[id].call.expect("it has stopped at one");
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
-        let (outcome, effect) = syscall::dispatch(self, id, call, world);
+        let (outcome, effect) = syscall::dispatch(self, id, call, host);
         // A short write has no error number.
         if self.disk_failed_at() != failed_before {
             self.note_disk_error(pid);
@@ -220,11 +220,11 @@ impl Kernel {
             self.charge_call(id);
             let answer = Resumption::Answer(result);
             let now = self.clock.now();
-            if self.threads.hold_if_hit(id, Moment::Operation, answer, now, world) {
+            if self.threads.hold_if_hit(id, Moment::Operation, answer, now, host) {
                 return Ok(Next::GivesWay);
             }
             // A thread that this one has just woken may run first.
-            if self.threads.has_ready() && self.delays.draw_switch(world.stream()) {
+            if self.threads.has_ready() && self.delays.draw_switch(host.stream()) {
                 self.threads.make_ready(id, answer);
                 return Ok(Next::GivesWay);
             }

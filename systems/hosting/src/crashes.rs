@@ -1,7 +1,7 @@
 //! What the crash of a process means for its run, for every host of a kernel.
 
 use crate::incidents::Excuse;
-use crate::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use crate::linux::{blame_gap, describe_exit, describe_panic, quote_output_tail};
 use squall_base::names::SANITIZER;
 use squall_base::{plain, signatures};
 use squall_engine::account::NOT_EXERCISED;
@@ -48,7 +48,7 @@ pub fn describe_crash(crash: &Crash, who: &str) -> Failure {
             Cause::Panic(panic) => format!("panicked at {}", panic.place),
             _ => "stopped".to_owned(),
         };
-        return blame_gap(gap, &who, &how, &crash.last_words);
+        return blame_gap(gap, &who, &how, &crash.output_tail);
     }
     let failure = match &crash.cause {
         Cause::Sanitizer(report) => return describe_report(report, &who),
@@ -59,7 +59,7 @@ pub fn describe_crash(crash: &Crash, who: &str) -> Failure {
         }
     };
     Failure {
-        details: quote_last_words(&crash.last_words),
+        details: quote_output_tail(&crash.output_tail),
         ..failure
     }
 }
@@ -98,17 +98,17 @@ fn describe_signal(signal: &FatalSignal) -> String {
 
 /// Returns the end of a run in which `who` has failed because a program or a library is not installed, if its last
 /// words say so. `exception` is the message of the exception that has ended it, if there is one.
-pub fn blame_missing_tool(who: &str, last_words: &str, exception: Option<&str>) -> Option<Failure> {
+pub fn blame_missing_tool(who: &str, output_tail: &str, exception: Option<&str>) -> Option<Failure> {
     let says_so = |line: &&str| is_missing_program(line) || MISSING_CODE.iter().any(|words| line.contains(words));
     // Python and Node.js say of a missing program only that a file is missing.
     let is_of_spawn = |line: &&str| {
-        line.starts_with("FileNotFoundError") && last_words.contains(", in _execute_child")
+        line.starts_with("FileNotFoundError") && output_tail.contains(", in _execute_child")
             || line.contains(": spawn") && line.ends_with(" ENOENT")
     };
     let line = match exception {
         Some(message) => Some(message).filter(|message| says_so(message) || is_of_spawn(message))?,
         // A program that has said more has done without.
-        None => last_words.lines().last().filter(says_so)?,
+        None => output_tail.lines().last().filter(says_so)?,
     };
     let message = format!(
         "{who} needs something that it cannot find: {}. That says nothing about the servers. Install it, or name its \
@@ -116,7 +116,7 @@ pub fn blame_missing_tool(who: &str, last_words: &str, exception: Option<&str>) 
         plain::line(line)
     );
     Some(Failure {
-        details: quote_last_words(last_words),
+        details: quote_output_tail(output_tail),
         ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "missing-tool", message)
     })
 }

@@ -8,7 +8,7 @@ use squall_engine::machine;
 use squall_engine::panics::PANIC;
 use squall_engine::system::Cluster;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_linux::{End, Gap, Identity, MEMORY_BYTES, Panic, Reading, Rules};
+use squall_linux::{End, Gap, Identity, Limit, MEMORY_BYTES, Panic, Reading, Rules};
 
 /// Returns whether the user wants each system call in the trace.
 pub fn traces_calls() -> bool {
@@ -63,9 +63,27 @@ pub fn describe_unstarted(error: &std::io::Error, remedy: &str) -> Failure {
 pub fn describe_refusal(name: &str, call: &str, advice: &str) -> Failure {
     let advice = plain::line(advice);
     match call {
-        // These are no system calls.
-        "limit" | "memory" | "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
+        // That is no system call.
+        "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
         _ => unsupported(call, format!("{name}'s call of `{call}` was refused: {advice}")),
+    }
+}
+
+/// Returns the end of a run in which the machine `name` has met a limit.
+pub fn describe_limit(name: &str, limit: Limit, advice: &str) -> Failure {
+    let rule = match limit {
+        Limit::RealMachine => "limit",
+        Limit::Memory => "memory",
+    };
+    unsupported(rule, format!("{name} was stopped: {}", plain::line(advice)))
+}
+
+/// Returns the end of the run, if the machine `name` has ended for a reason that says nothing about its program.
+pub fn find_unsupported(name: &str, end: &End) -> Option<Failure> {
+    match end {
+        End::Refused(call, advice) => Some(describe_refusal(name, call, advice)),
+        End::Exceeded(limit, advice) => Some(describe_limit(name, *limit, advice)),
+        _ => None,
     }
 }
 
@@ -79,19 +97,19 @@ pub fn describe_panic(Panic { message, place, .. }: &Panic, gaps: &[String]) -> 
 }
 
 /// Returns what becomes of a program's end if a call has just failed for lack of support: no verdict.
-pub fn blame_gap(gap: &Gap, name: &str, how: &str, last_words: &str) -> Failure {
+pub fn blame_gap(gap: &Gap, name: &str, how: &str, output_tail: &str) -> Failure {
     Failure {
-        details: quote_last_words(last_words),
+        details: quote_output_tail(output_tail),
         ..unsupported(gap.call, format!("{name} has {how} right after {gap}"))
     }
 }
 
 /// Returns a program's last lines under a heading, or nothing if there are none.
-pub fn quote_last_words(last_words: &str) -> String {
-    if last_words.is_empty() {
+pub fn quote_output_tail(output_tail: &str) -> String {
+    if output_tail.is_empty() {
         return String::new();
     }
-    format!("it last printed:\n{}", plain::block(last_words))
+    format!("it last printed:\n{}", plain::block(output_tail))
 }
 
 /// Says how a process has ended, in words that follow its name.
@@ -108,7 +126,7 @@ pub fn describe_exit(end: &End) -> String {
         End::Killed(SIGILL) => "run an illegal instruction".to_owned(),
         End::Killed(SIGFPE) => "divided by zero".to_owned(),
         End::Killed(signal) => format!("died of signal {signal}"),
-        End::Returned(_) | End::Refused(..) | End::Stuck(_) => unreachable!("{end:?} is no exit"),
+        End::Returned(_) | End::Refused(..) | End::Exceeded(..) | End::Stuck(_) => unreachable!("{end:?} is no exit"),
     }
 }
 

@@ -7,7 +7,7 @@ use squall_engine::run::activity::{Counter, PARTIAL_IO_FAULT};
 use squall_engine::scenario::Scenario;
 use squall_net::addresses::{Directory, name_of};
 use squall_net::packet::{Describe, Packet};
-use squall_net::sockets::{Farewell, Sockets, Wiring};
+use squall_net::sockets::{Orphan, Sockets, Wiring};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -34,7 +34,7 @@ pub struct Network {
     connections: Arc<AtomicU64>,
     cuts_made: Arc<AtomicU64>,
     /// For each node, the connections of its last process.
-    farewells: Vec<Mutex<Vec<Farewell>>>,
+    orphans: Vec<Mutex<Vec<Orphan>>>,
 }
 
 impl Network {
@@ -47,7 +47,7 @@ impl Network {
             clients: Arc::default(),
             connections: Arc::default(),
             cuts_made: Arc::default(),
-            farewells: (0..directory.nodes).map(|_| Mutex::default()).collect(),
+            orphans: (0..directory.nodes).map(|_| Mutex::default()).collect(),
         }
     }
 
@@ -98,32 +98,32 @@ impl Network {
         }
     }
 
-    fn farewells(&self, node: NodeId) -> MutexGuard<'_, Vec<Farewell>> {
-        self.farewells[node.index()]
+    fn orphans(&self, node: NodeId) -> MutexGuard<'_, Vec<Orphan>> {
+        self.orphans[node.index()]
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes the connections of a process that has crashed. It cannot send anything now.
     pub fn crash(&self, node: NodeId, sockets: &Sockets) {
-        *self.farewells(node) = sockets.list_farewells();
+        *self.orphans(node) = sockets.list_orphans();
     }
 
     /// Drops those of a crashed node's connections that lead to a client which the run does not have.
     pub fn forget_absent_clients(&self, node: NodeId, clients: usize) {
-        self.farewells(node)
-            .retain(|farewell| !is_absent_client(farewell.peer, clients));
+        self.orphans(node)
+            .retain(|orphan| !is_absent_client(orphan.peer, clients));
     }
 
     /// Deals with the connections that a booting node had before its crash. If only the process was killed, the peers
     /// are told that they are gone. After a cut of the power they stay half open. A coin decides which it was, unless
     /// a test has killed the process (`is_killed`).
     pub fn boot(&self, is_killed: bool, ctx: &mut Context<'_, impl Wired>) {
-        let farewells = std::mem::take(&mut *self.farewells(ctx.id()));
+        let orphans = std::mem::take(&mut *self.orphans(ctx.id()));
         let half = Ratio::from_ppm(500_000);
-        if !farewells.is_empty() && (is_killed || !ctx.stream().on(Topic::Link, |stream| stream.chance(half))) {
-            for farewell in farewells {
-                send(farewell.peer, farewell.after_crash(), ctx);
+        if !orphans.is_empty() && (is_killed || !ctx.stream().on(Topic::Link, |stream| stream.chance(half))) {
+            for orphan in orphans {
+                send(orphan.peer, orphan.after_crash(), ctx);
             }
         }
     }
@@ -131,9 +131,9 @@ impl Network {
 
 /// Ends the connections of a process that exits by itself.
 pub fn exit(sockets: &Sockets, ctx: &mut Context<'_, impl Wired>) {
-    for farewell in sockets.list_farewells() {
-        for packet in farewell.after_exit() {
-            send(farewell.peer, packet, ctx);
+    for orphan in sockets.list_orphans() {
+        for packet in orphan.after_exit() {
+            send(orphan.peer, packet, ctx);
         }
     }
 }

@@ -87,7 +87,7 @@ impl IdealDisk {
         self.carry_out(async |files| {
             files.adopt_directories(&format!("{folder}/")).await?;
             let Entry::File(file) = files.open(Directory::ROOT, path, how).await? else {
-                return Err(FileError::IsDirectory);
+                return Err(FileError::IsADirectory);
             };
             files.write_all(&file, Some(0), text.into()).await.map(drop)
         })

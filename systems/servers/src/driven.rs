@@ -104,11 +104,11 @@ impl Driven {
     /// Gives the process the request that waits, if it is free for one. Returns whether it has.
     pub(crate) fn hand_over(&mut self, machine: &mut Machine, now: Time, port: &mut dyn Port) -> bool {
         if self.find_restart(machine).is_some_and(|at| at <= now) {
-            let last_words = machine.kernel.job_tail(JOB);
+            let output_tail = machine.kernel.job_tail(JOB);
             self.note_error(
                 machine,
                 "it was silent for twice `workload.timeout`. Does it flush its replies, each with a `body`?",
-                &last_words,
+                &output_tail,
             );
             port.tell("client-restarts", "is silent, so its process is restarted");
             machine.setup.record().incidents.excuse(NAME, Excuse::ClientSilent);
@@ -196,7 +196,7 @@ impl Driven {
             how += &format!(" right after {gap}");
         }
         port.tell("process-ends", &how);
-        self.note_error(machine, &how, &ended.last_words);
+        self.note_error(machine, &how, &ended.output_tail);
         // The call is left to time out. If it ended now, a program that always exits would be started without a pause.
         self.busy = None;
         if std::mem::take(&mut self.has_crashed) {
@@ -222,10 +222,10 @@ impl Driven {
         }
     }
 
-    fn note_error(&mut self, machine: &Machine, what: &str, last_words: &str) {
+    fn note_error(&mut self, machine: &Machine, what: &str, output_tail: &str) {
         self.errors += 1;
         self.last_error = plain::line(what).chars().take(ERROR_CHARS_MAX).collect();
-        machine.setup.record().client_error = [&*self.last_error, &*plain::block(last_words)].join("\n");
+        machine.setup.record().client_error = [&*self.last_error, &*plain::block(output_tail)].join("\n");
     }
 
     pub(crate) fn take_outcome(&mut self, now: Time) -> Option<Outcome> {

@@ -6,7 +6,7 @@ use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::crashes::{self, KEEPS_RUNNING, blame_missing_tool};
-use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_output_tail};
 use squall_hosting::{add_lines, is_recent};
 use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin, Panic};
 
@@ -21,7 +21,7 @@ const AFTER_RACE: End = End::Exited(66);
 pub(crate) struct RecentCrash {
     at: LocalTime,
     cause: Cause,
-    last_words: String,
+    output_tail: String,
 }
 
 impl RecentCrash {
@@ -29,7 +29,7 @@ impl RecentCrash {
         Self {
             at: now,
             cause: crash.cause.clone(),
-            last_words: crash.last_words.clone(),
+            output_tail: crash.output_tail.clone(),
         }
     }
 
@@ -47,8 +47,8 @@ impl RecentCrash {
 
     /// Returns whether a job has printed nothing after this crash.
     pub(crate) fn is_last_word_of(&self, ended: &JobEnd) -> bool {
-        let last_line = ended.last_words.lines().last();
-        last_line.is_none_or(|line| self.last_words.contains(line))
+        let last_line = ended.output_tail.lines().last();
+        last_line.is_none_or(|line| self.output_tail.contains(line))
     }
 
     /// Returns whether a crash is only a wrapper that raises the signal of its child again.
@@ -121,7 +121,7 @@ fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
 
 fn find_missing_tool(crash: &Crash, who: &str) -> Option<Failure> {
     match &crash.cause {
-        Cause::Panic(panic) => blame_missing_tool(who, &crash.last_words, Some(&panic.message)),
+        Cause::Panic(panic) => blame_missing_tool(who, &crash.output_tail, Some(&panic.message)),
         _ => None,
     }
 }
@@ -154,15 +154,15 @@ pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<F
     let of_gap = ended
         .gap
         .as_ref()
-        .map(|gap| blame_gap(gap, who, how, &ended.last_words));
+        .map(|gap| blame_gap(gap, who, how, &ended.output_tail));
     // A script may have failed first, and then missed a tool as it cleaned up.
-    let of_tool = blame_missing_tool(who, &ended.last_words, None).filter(|_| find_verdict_line(ended).is_none());
+    let of_tool = blame_missing_tool(who, &ended.output_tail, None).filter(|_| find_verdict_line(ended).is_none());
     of_tool.or(of_gap)
 }
 
 /// Returns the failure of a server that has exited without a crash.
 pub(crate) fn describe_stop(ended: &JobEnd, name: &str, at: Endpoint) -> Failure {
-    let details = quote_last_words(&ended.last_words);
+    let details = quote_output_tail(&ended.output_tail);
     if let Some(panic) = &ended.logged {
         let mut failure = describe_panic(panic, &[]);
         failure.signature += &format!("/{name}");
@@ -206,7 +206,7 @@ pub(crate) fn describe_restart_loop(ended: &JobEnd, name: &str, at: Endpoint, ti
         describe_exit(&ended.end)
     );
     let failure = Failure {
-        details: quote_last_words(&ended.last_words),
+        details: quote_output_tail(&ended.output_tail),
         ..Failure::new(FailureKind::Liveness, KEEPS_RUNNING, &rule, message)
     };
     place_on(failure, at)
@@ -244,7 +244,7 @@ pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Fa
         .collect();
     // `make` only says that a recipe has failed.
     let mut own_lines = ended
-        .last_words
+        .output_tail
         .lines()
         .rev()
         .filter(|line| !line.starts_with("make: ") && !line.starts_with("make["));
@@ -257,14 +257,14 @@ pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Fa
     let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));
     let message = format!("{who} has {}", describe_exit(&ended.end));
     Failure {
-        details: quote_last_words(&ended.last_words),
+        details: quote_output_tail(&ended.output_tail),
         ..Failure::new(FailureKind::Safety, TEST, &rule, message)
     }
 }
 
 /// Returns the line in which a script says that it has failed. It may print more as it cleans up.
 fn find_verdict_line(ended: &JobEnd) -> Option<&str> {
-    ended.last_words.lines().rev().find(|line| line.starts_with("FAIL"))
+    ended.output_tail.lines().rev().find(|line| line.starts_with("FAIL"))
 }
 
 /// Returns whether a runner names a failed test in this line. Its last line only counts the failures.
@@ -277,10 +277,10 @@ fn names_failed_test(line: &str) -> bool {
 }
 
 /// Returns the failure of a test that has not ended by a time, which `when` describes.
-pub(crate) fn describe_hang(name: &str, when: &str, last_words: &str) -> Failure {
+pub(crate) fn describe_hang(name: &str, when: &str, output_tail: &str) -> Failure {
     let message = format!("the test {name} has not ended {when}");
     Failure {
-        details: quote_last_words(last_words),
+        details: quote_output_tail(output_tail),
         ..Failure::new(FailureKind::Liveness, TEST, &format!("{name}/hang"), message)
     }
 }

@@ -114,13 +114,13 @@ impl Servers {
     }
 
     /// Returns the name and the last lines of each process.
-    pub(crate) fn list_last_words(&self) -> impl Iterator<Item = (&str, String)> {
+    pub(crate) fn list_output_tail(&self) -> impl Iterator<Item = (&str, String)> {
         self.slots
             .iter()
-            .map(|slot| (slot.process.name.as_str(), self.find_last_words(slot)))
+            .map(|slot| (slot.process.name.as_str(), self.find_output_tail(slot)))
     }
 
-    pub(crate) fn find_last_words(&self, slot: &Slot) -> String {
+    pub(crate) fn find_output_tail(&self, slot: &Slot) -> String {
         match &slot.last_end {
             Some((_, words)) if !self.machine.is_running(slot.job) => words.clone(),
             _ => self.machine.kernel.job_tail(slot.job),
@@ -265,7 +265,7 @@ impl Servers {
         let name = slot.process.name.as_str();
         let how = describe_exit(&ended.end);
         port.tell("process-ends", &format!("its process {name} has {how}"));
-        slot.last_end = Some((how, ended.last_words.clone()));
+        slot.last_end = Some((how, ended.output_tail.clone()));
         let setup = &self.machine.setup;
         let who = format!("{name} on {}", self.node);
         let failure = match slot.find_cause(ended, now) {

@@ -321,7 +321,7 @@ impl HostHooks<Node> for Described {
                 let unready = format!("{name} on {id} has not got ready since it was last started.");
                 failure.details = format!("{}\n{unready}", failure.details).trim().to_owned();
             }
-            for (name, words) in servers.list_last_words().filter(|_| is_stalled) {
+            for (name, words) in servers.list_output_tail().filter(|_| is_stalled) {
                 let lines: Vec<String> = words
                     .lines()
                     .map(|line| squall_base::plain::line(line).into())

@@ -21,7 +21,7 @@ use squall_engine::scenario::Setting;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::Volume;
 use squall_hosting::add_lines;
-use squall_hosting::linux::quote_last_words;
+use squall_hosting::linux::quote_output_tail;
 use squall_linux::Reading;
 use squall_net::packet::Packet;
 use std::collections::VecDeque;
@@ -123,7 +123,7 @@ impl WarmUp {
         };
         let (name, at) = (&slot.process.name, node.machine.me);
         let message = format!("{name} on {at} did not get ready, although there was no fault: {why}");
-        let mut details = quote_last_words(&node.find_last_words(slot));
+        let mut details = quote_output_tail(&node.find_output_tail(slot));
         add_lines(
             &mut details,
             "What may have troubled it",

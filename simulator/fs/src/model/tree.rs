@@ -133,7 +133,7 @@ impl FileSystem {
     pub(crate) fn to_directory(&self, inode: Inode) -> Result<Directory> {
         match self.nodes.get(&inode).map(|node| &node.body) {
             Some(Body::Directory(_)) | None => Ok(Directory(inode)),
-            Some(_) => Err(FileError::NoDirectory),
+            Some(_) => Err(FileError::NotADirectory),
         }
     }
 
@@ -317,7 +317,7 @@ impl FileSystem {
             NewFile::Existing(Entry::File(file)) => {
                 // Only a file that has never had a name may get one while it has none.
                 if self.status(file.inode()).links == 0 && self.place_of(file.inode()).is_some() {
-                    return Err(FileError::Missing);
+                    return Err(FileError::NotFound);
                 }
                 file.inode()
             }

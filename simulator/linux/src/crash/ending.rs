@@ -7,13 +7,13 @@ use super::{Cause, FatalSignal, symbols};
 use crate::abi::Siginfo;
 use crate::fd::File;
 use crate::fd::table::Fd;
+use crate::host::End;
 use crate::kernel::Kernel;
 use crate::output::Output;
 use crate::panics::{self, Panic, go};
 use crate::process::Pid;
 use crate::signal::SignalSet;
 use crate::thread::{State, Thread, ThreadId};
-use crate::world::End;
 
 /// The signals that mean a mistake of the process that gets them.
 const OF_MISTAKES: SignalSet = SignalSet::of(&[

@@ -32,7 +32,7 @@ pub struct Crash {
     /// What has happened.
     pub cause: Cause,
     /// The last lines that the process has printed.
-    pub last_words: String,
+    pub output_tail: String,
     /// The call that has just failed for lack of support, if that may be why.
     pub gap: Option<Gap>,
 }
@@ -160,9 +160,9 @@ impl Kernel {
             return;
         }
         recent.push((cause.clone(), now));
-        let mut last_words = self.watch(pid).output.last_words(now);
-        if last_words.is_empty() {
-            last_words = self.shared_output(pid).last_words(now);
+        let mut output_tail = self.watch(pid).output.output_tail(now);
+        if output_tail.is_empty() {
+            output_tail = self.shared_output(pid).output_tail(now);
         }
         let suspicion = match &cause {
             // A failed call may lead to a null pointer, but not to a race or an overflow.
@@ -171,13 +171,13 @@ impl Kernel {
             Cause::Panic(_) => Some(Suspicion::RuntimeError),
             _ => Some(Suspicion::Signal),
         };
-        let gap = suspicion.and_then(|it| self.gaps.find_recent(pid, it, now, &last_words));
+        let gap = suspicion.and_then(|it| self.gaps.find_recent(pid, it, now, &output_tail));
         let process = &self.processes[pid];
         self.crashes.untaken.push(Crash {
             job: process.job,
             child: (!self.is_first_process(pid)).then(|| process.name()),
             cause,
-            last_words,
+            output_tail,
             gap: gap.cloned(),
         });
     }

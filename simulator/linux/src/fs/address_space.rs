@@ -3,8 +3,8 @@
 //! Linux moves and removes mappings without telling us, so they are read from its `/proc`.
 
 use crate::abi::PAGE_BYTES;
+use crate::host::{End, Limit};
 use crate::kernel::Kernel;
-use crate::world::End;
 use squall_tracer::Tracee;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -141,6 +141,6 @@ impl Kernel {
         let why = format!(
             "its processes use more than the {mebibytes} MiB that a node has. Look for a leak, or have them use less"
         );
-        Err(End::Refused("memory", why))
+        Err(End::Exceeded(Limit::Memory, why))
     }
 }

@@ -1,9 +1,9 @@
 //! The devices in `/dev`, and a node's own output.
 
+use crate::host::Host;
 use crate::job::{Channel, JobId};
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
-use crate::world::World;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Device {
@@ -87,16 +87,16 @@ impl Kernel {
         device: Device,
         bytes: &[u8],
         writer: crate::process::Pid,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Outcome<()> {
         match device {
             Device::Output => {
-                world.print(bytes);
+                host.print(bytes);
                 self.output.add(bytes, self.clock.now());
                 self.watch_output(writer, bytes);
                 self.has_printed = true;
             }
-            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, world),
+            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, host),
             _ => return require(device != Device::Full, libc::ENOSPC),
         }
         Ok(())

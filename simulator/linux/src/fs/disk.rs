@@ -3,10 +3,10 @@
 //! All are over at once, except that a sync blocks its thread for a simulated time.
 
 use super::FileSystem;
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome};
 use crate::thread::{Resumption, ThreadId, Wait};
-use crate::world::World;
 use simulator::{LocalTime, SyncToken};
 use squall_fs::{Device, Extent, FileError, Files};
 use std::pin::{Pin, pin};
@@ -50,13 +50,13 @@ impl FileSystem {
         &mut self,
         mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>,
         device: &Device,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Option<T> {
-        while !world.has_lost_power() {
+        while !host.has_lost_power() {
             if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
                 return Some(result);
             }
-            if !world.serve_disk(&mut self.controller, device) {
+            if !host.serve_disk(&mut self.controller, device) {
                 break;
             }
         }
@@ -72,24 +72,24 @@ impl Kernel {
 
     /// Prepares for a call that changes the disk. The power may be cut at this very operation. A reply that was written
     /// before it has left by then, or acknowledging too early would go unnoticed.
-    pub(crate) fn begin_changing(&mut self, world: &mut dyn World) {
-        self.flush_sockets(world);
+    pub(crate) fn begin_changing(&mut self, host: &mut dyn Host) {
+        self.flush_sockets(host);
     }
 
     /// Carries out an operation that is no sync. If the disk is gone, as after a cut of the power, it fails.
     pub(crate) fn on_disk<T>(
         &mut self,
-        world: &mut dyn World,
+        host: &mut dyn Host,
         work: impl AsyncFnOnce(&Files) -> Result<T, FileError>,
     ) -> Outcome<T> {
         let files = self.view_files();
-        let result = self.files.advance(pin!(work(&files)), &files.device, world);
+        let result = self.files.advance(pin!(work(&files)), &files.device, host);
         Ok(result.unwrap_or(Err(FileError::Io))?)
     }
 
     /// Blocks the thread until `extent` is durable, and then gives its call `result`.
-    pub(crate) fn sync(&mut self, thread: ThreadId, extent: Extent, result: i64, world: &mut dyn World) -> Outcome {
-        self.write_back_mappings(world);
+    pub(crate) fn sync(&mut self, thread: ThreadId, extent: Extent, result: i64, host: &mut dyn Host) -> Outcome {
+        self.write_back_mappings(host);
         let files = self.view_files();
         let mut job = Job {
             thread,
@@ -98,26 +98,26 @@ impl Kernel {
             device: files.device.clone(),
             future: Box::pin(async move { files.sync(extent).await }),
         };
-        let ended = self.files.advance(job.future.as_mut(), &job.device, world);
+        let ended = self.files.advance(job.future.as_mut(), &job.device, host);
         assert!(ended.is_none(), "a sync ends in a later event");
         self.files.jobs.push(job);
         Err(Detour::Wait(Wait::Disk))
     }
 
     /// Syncs all files, and tells the thread of no error.
-    pub(crate) fn sync_blindly(&mut self, thread: ThreadId, world: &mut dyn World) -> Outcome {
-        let waits = self.sync(thread, Extent::All, 0, world);
+    pub(crate) fn sync_blindly(&mut self, thread: ThreadId, host: &mut dyn Host) -> Outcome {
+        let waits = self.sync(thread, Extent::All, 0, host);
         self.files.jobs.last_mut().expect("it has just begun").ignores_errors = true;
         waits
     }
 
     /// Wakes the threads whose syncs have ended.
-    pub(crate) fn finish_disk_work(&mut self, world: &mut dyn World) {
+    pub(crate) fn finish_disk_work(&mut self, host: &mut dyn Host) {
         if !std::mem::take(&mut self.files.has_sync_ended) {
             return;
         }
         for mut job in std::mem::take(&mut self.files.jobs) {
-            let answer = match self.files.advance(job.future.as_mut(), &job.device, world) {
+            let answer = match self.files.advance(job.future.as_mut(), &job.device, host) {
                 None => {
                     self.files.jobs.push(job);
                     continue;
@@ -141,12 +141,12 @@ impl From<FileError> for Detour {
 
 fn to_errno(error: FileError) -> i32 {
     match error {
-        FileError::Missing => libc::ENOENT,
+        FileError::NotFound => libc::ENOENT,
         FileError::Exists => libc::EEXIST,
-        FileError::IsDirectory => libc::EISDIR,
-        FileError::NoDirectory => libc::ENOTDIR,
+        FileError::IsADirectory => libc::EISDIR,
+        FileError::NotADirectory => libc::ENOTDIR,
         FileError::NotEmpty => libc::ENOTEMPTY,
-        FileError::BadName => libc::ENAMETOOLONG,
+        FileError::NameTooLong => libc::ENAMETOOLONG,
         FileError::TooLarge => libc::EFBIG,
         FileError::NoSpace => libc::ENOSPC,
         FileError::Io => libc::EIO,

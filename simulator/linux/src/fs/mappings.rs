@@ -7,10 +7,10 @@
 
 use super::address_space::{Mapping, list_mappings};
 use crate::copy::Copier;
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::limits;
 use crate::outcome::{Outcome, refuse};
-use crate::world::World;
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 use squall_fs::Handle;
 use std::collections::BTreeMap;
@@ -165,15 +165,15 @@ impl Kernel {
     }
 
     /// Writes all stores to mappings to the disk.
-    pub(crate) fn write_back_mappings(&mut self, world: &mut dyn World) {
+    pub(crate) fn write_back_mappings(&mut self, host: &mut dyn Host) {
         let writable = self.files.mappings.slots.values().filter(|slot| slot.is_writable);
         for file in writable.map(|slot| slot.file.clone()).collect::<Vec<_>>() {
-            self.write_back(&file, world);
+            self.write_back(&file, host);
         }
     }
 
     /// Puts the stores to the mappings of a file into its page cache, where a `read` sees them.
-    pub(crate) fn write_back(&mut self, file: &Handle, world: &mut dyn World) {
+    pub(crate) fn write_back(&mut self, file: &Handle, host: &mut dyn Host) {
         if !self
             .files
             .mappings
@@ -188,7 +188,7 @@ impl Kernel {
         let slot = slots.get_mut(&file.inode()).expect("it is mapped");
         for (offset, bytes) in slot.take_changes(shared, len) {
             // This fails only once the power is cut.
-            _ = self.on_disk(world, async |files| files.store(file, offset, bytes).await);
+            _ = self.on_disk(host, async |files| files.store(file, offset, bytes).await);
         }
     }
 
@@ -202,8 +202,8 @@ impl Kernel {
     }
 
     /// Makes a part of a file zeros in its mappings.
-    pub(crate) fn clear_mapping(&mut self, file: &Handle, range: Range<u64>, world: &mut dyn World) {
-        self.write_back(file, world);
+    pub(crate) fn clear_mapping(&mut self, file: &Handle, range: Range<u64>, host: &mut dyn Host) {
+        self.write_back(file, host);
         let range = range.start..range.end.min(SLOT_BYTES);
         let slot = self.files.mappings.slots.get_mut(&file.inode());
         let Some(slot) = slot.filter(|_| !range.is_empty()) else {
@@ -218,12 +218,12 @@ impl Kernel {
     }
 
     /// Returns the slot of a file, and fills it first if it is new.
-    pub(crate) fn make_slot(&mut self, file: &Handle, world: &mut dyn World) -> Outcome<&mut Slot> {
+    pub(crate) fn make_slot(&mut self, file: &Handle, host: &mut dyn Host) -> Outcome<&mut Slot> {
         if self.view_files().measure(file) > SLOT_BYTES {
             return refuse("a file that is mapped can be at most 256 GiB long. Have the program make it shorter");
         }
         if !self.is_mapped(file) {
-            self.free_unmapped_slots(world);
+            self.free_unmapped_slots(host);
             let mut slot = Slot {
                 file: file.clone(),
                 start: self.files.mappings.allocate()?,
@@ -254,12 +254,12 @@ impl Kernel {
     }
 
     /// Frees the slots that no process needs any more. Each would take memory, and be compared after every event.
-    pub(super) fn free_unmapped_slots(&mut self, world: &mut dyn World) {
+    pub(super) fn free_unmapped_slots(&mut self, host: &mut dyn Host) {
         let is_unused = |file: &Rc<_>| Rc::strong_count(file) == 1;
         if self.files.mappings.slots.is_empty() && !self.files.memory.all.iter().any(is_unused) {
             return;
         }
-        self.write_back_mappings(world);
+        self.write_back_mappings(host);
         let mut mappings = Vec::new();
         for process in self.processes.list() {
             mappings.extend(list_mappings(&self.threads[process.leader].tracee));

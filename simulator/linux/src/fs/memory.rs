@@ -4,11 +4,11 @@
 
 use super::mappings::{SLOT_BYTES, clear};
 use crate::copy::Copier;
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::limits;
 use crate::outcome::{Outcome, refuse, require};
 use crate::process::Pid;
-use crate::world::World;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -115,8 +115,8 @@ impl MemoryFiles {
 }
 
 impl Kernel {
-    pub(crate) fn create_memory_file(&mut self, mode: u32, world: &mut dyn World) -> Outcome<Rc<MemoryFile>> {
-        self.free_unmapped_slots(world);
+    pub(crate) fn create_memory_file(&mut self, mode: u32, host: &mut dyn Host) -> Outcome<Rc<MemoryFile>> {
+        self.free_unmapped_slots(host);
         let file = Rc::new(MemoryFile {
             inode: self.open_files.make_id(),
             start: self.files.mappings.allocate()?,

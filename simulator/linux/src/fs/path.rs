@@ -3,10 +3,10 @@
 use super::real::Visibility;
 use super::regular::Content;
 use super::{Folder, Found, Node, proc};
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, fail, require};
 use crate::thread::ThreadId;
-use crate::world::World;
 use squall_fs::{Directory, Entry, FileError, Files, normalize};
 use std::path::Path;
 
@@ -89,7 +89,7 @@ impl Kernel {
     /// Opens an entry of the simulated disk, which may be a link. Returns `None` if there is none.
     pub(crate) fn find_on_disk(&self, place: &Place) -> Outcome<Option<Found>> {
         match self.view_files().find(place.base, &place.path, false) {
-            Err(FileError::Missing) => Ok(None),
+            Err(FileError::NotFound) => Ok(None),
             entry => Ok(Some(Found::on_disk(entry?, place))),
         }
     }
@@ -141,10 +141,10 @@ impl Kernel {
         &mut self,
         thread: ThreadId,
         place: &Place,
-        world: &mut dyn World,
+        host: &mut dyn Host,
         work: impl AsyncFn(&Files) -> Result<T, FileError>,
     ) -> Outcome<T> {
-        match self.on_disk(world, &work) {
+        match self.on_disk(host, &work) {
             Err(Detour::Error(libc::ENOENT)) => {}
             result => return result,
         }
@@ -153,7 +153,7 @@ impl Kernel {
         let found = self.look_beyond_disk(thread, &parent, true)?;
         require(matches!(found.node, Node::Directory(_)), libc::ENOTDIR)?;
         require(!proc::is_kernels(&parent.absolute), libc::EACCES)?;
-        self.on_disk(world, async |files| files.adopt_directories(&parent.absolute).await)?;
-        self.on_disk(world, work)
+        self.on_disk(host, async |files| files.adopt_directories(&parent.absolute).await)?;
+        self.on_disk(host, work)
     }
 }

@@ -7,9 +7,9 @@
 use super::path::{Place, strip_folder};
 use super::regular::Content;
 use super::{Folder, Node};
+use crate::host::Host;
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
-use crate::world::World;
 use rustix::process::{Resource, getrlimit};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,7 +150,7 @@ impl RealFiles {
     }
 
     /// Opens a file for the kernel, unless that is done, and tells the host if it is new.
-    pub(crate) fn open<'a>(&mut self, real: &'a RealFile, world: &mut dyn World) -> Outcome<&'a File> {
+    pub(crate) fn open<'a>(&mut self, real: &'a RealFile, host: &mut dyn Host) -> Outcome<&'a File> {
         if let Some(file) = real.file.get() {
             return Ok(file);
         }
@@ -160,13 +160,13 @@ impl RealFiles {
         if u64::from(file.as_raw_fd().unsigned_abs()) + SPARE_DESCRIPTORS > most {
             return Err(limits::exceed(limits::OPEN_FILES).into());
         }
-        self.note(&real.path, real.is_declared, world);
+        self.note(&real.path, real.is_declared, host);
         Ok(real.file.get_or_init(|| file))
     }
 
-    pub(crate) fn note(&mut self, path: &str, is_declared: bool, world: &mut dyn World) {
+    pub(crate) fn note(&mut self, path: &str, is_declared: bool, host: &mut dyn Host) {
         if self.noted.insert(path.to_owned()) {
-            world.note_real_file(path, is_declared);
+            host.note_real_file(path, is_declared);
         }
     }
 }

@@ -3,9 +3,9 @@
 use super::memory::MemoryFile;
 use super::real::RealFile;
 use crate::copy::Copier;
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail};
-use crate::world::World;
 use squall_fs::Handle;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
@@ -52,20 +52,20 @@ impl Kernel {
         content: &Content,
         start: u64,
         most: usize,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Outcome<Vec<u8>> {
         let len = (most as u64).min(self.measure(content).saturating_sub(start));
         if let Content::Disk(handle) = content {
             self.files.has_used_disk = true;
-            self.write_back(handle, world);
+            self.write_back(handle, host);
         }
         if len == 0 {
             return Ok(Vec::new());
         }
         let (file, offset) = match content {
-            Content::Disk(handle) => return self.on_disk(world, async |files| files.read(handle, start, len).await),
+            Content::Disk(handle) => return self.on_disk(host, async |files| files.read(handle, start, len).await),
             Content::Text(text) => return Ok(text[start as usize..][..len as usize].to_vec()),
-            Content::Real(real) => (self.files.real.open(real, world)?, start),
+            Content::Real(real) => (self.files.real.open(real, host)?, start),
             Content::Memory(file) => (&*self.shared, file.start + start),
         };
         let mut bytes = vec![0; len as usize];
@@ -80,12 +80,12 @@ impl Kernel {
         content: &Content,
         start: u64,
         bytes: Vec<u8>,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Outcome<u64> {
         match content {
             Content::Disk(handle) => {
                 let for_mapping = self.is_mapped(handle).then(|| bytes.clone());
-                let written = self.on_disk(world, async |files| files.write(handle, Some(start), bytes).await)?;
+                let written = self.on_disk(host, async |files| files.write(handle, Some(start), bytes).await)?;
                 let len = written.end - written.start;
                 if let Some(bytes) = for_mapping {
                     self.update_mapping(handle, start, &bytes[..len as usize])?;
@@ -97,11 +97,11 @@ impl Kernel {
         }
     }
 
-    pub(crate) fn resize(&mut self, content: &Content, len: u64, world: &mut dyn World) -> Outcome<()> {
+    pub(crate) fn resize(&mut self, content: &Content, len: u64, host: &mut dyn Host) -> Outcome<()> {
         match content {
             Content::Disk(handle) => {
-                self.clear_mapping(handle, len..u64::MAX, world);
-                self.on_disk(world, async |files| files.resize(handle, len).await)
+                self.clear_mapping(handle, len..u64::MAX, host);
+                self.on_disk(host, async |files| files.resize(handle, len).await)
             }
             Content::Memory(file) => file.resize(&self.shared, len),
             Content::Real(_) | Content::Text(_) => fail(libc::EACCES),
@@ -110,11 +110,11 @@ impl Kernel {
 
     /// Forgets the writes to a file that are readable although their sync has failed. That is how a careful program
     /// learns what is really on its disk. Linux keeps the pages that are mapped.
-    pub(crate) fn drop_cache(&mut self, file: &Handle, world: &mut dyn World) -> Outcome<()> {
+    pub(crate) fn drop_cache(&mut self, file: &Handle, host: &mut dyn Host) -> Outcome<()> {
         if self.is_mapped(file) {
             return Ok(());
         }
-        self.on_disk(world, async |files| files.drop_cache(file).await)
+        self.on_disk(host, async |files| files.drop_cache(file).await)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The panics and fatal errors of Go.
 
 use super::{Panic, UNKNOWN_PLACE};
-use crate::world::End;
+use crate::host::End;
 
 const FATAL: &str = "fatal error: ";
 const OF_HANDLER: &str = ": panic serving ";

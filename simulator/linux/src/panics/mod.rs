@@ -13,7 +13,7 @@ pub(crate) mod python;
 mod rust;
 pub(crate) mod sanitizer;
 
-use crate::world::End;
+use crate::host::End;
 use squall_base::log_lines::is_runtime_error_of_rust;
 use squall_base::names::portable_path;
 

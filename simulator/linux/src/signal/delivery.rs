@@ -3,12 +3,12 @@
 use super::{CONTINUED, Disposition, SignalSet};
 use crate::abi::{Sigaction, Siginfo};
 use crate::exit::Exit;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
 use crate::process::Pid;
 use crate::thread::{Resumption, State, ThreadId, Wait};
 use crate::turn::Next;
-use crate::world::{End, World};
 use bytemuck::Zeroable;
 
 /// Where a `ucontext_t` has the mask that is restored when the handler returns.
@@ -149,7 +149,7 @@ impl Kernel {
         id: ThreadId,
         which: Signals,
         later: Resumption,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Result<Next, End> {
         let pid = self.threads[id].pid;
         loop {
@@ -188,12 +188,12 @@ impl Kernel {
                     self.processes.get(pid).is_stopped = true;
                     self.report_change(pid, libc::W_STOPCODE(signal));
                 }
-                Disposition::Terminate => return self.terminate(pid, signal, world),
+                Disposition::Terminate => return self.terminate(pid, signal, host),
                 Disposition::Handle => {
                     let tracee = &mut self.threads.get(id).tracee;
                     let has_frame = tracee.handle_signal(signal, &bytemuck::cast(info));
                     if !has_frame.map_err(lose_control)? {
-                        return self.terminate(pid, libc::SIGSEGV, world);
+                        return self.terminate(pid, libc::SIGSEGV, host);
                     }
                     self.begin_handler(id, signal)?;
                 }
@@ -202,22 +202,22 @@ impl Kernel {
     }
 
     /// Acts on a signal that a thread's own instruction has caused. It can be neither ignored nor put off.
-    pub(crate) fn take_fault(&mut self, id: ThreadId, signal: i32, world: &mut dyn World) -> Result<Next, End> {
+    pub(crate) fn take_fault(&mut self, id: ThreadId, signal: i32, host: &mut dyn Host) -> Result<Next, End> {
         let thread = self.threads.get(id);
         let pid = thread.pid;
         thread.note_fault(signal);
         if thread.mask.has(signal) || !self.processes[pid].actions.get(signal).has_handler() {
-            return self.terminate(pid, signal, world);
+            return self.terminate(pid, signal, host);
         }
         if !thread.tracee.handle_fault(signal).map_err(lose_control)? {
-            return self.terminate(pid, libc::SIGSEGV, world);
+            return self.terminate(pid, libc::SIGSEGV, host);
         }
         self.begin_handler(id, signal)?;
         Ok(Next::GoesOn)
     }
 
-    fn terminate(&mut self, pid: Pid, signal: i32, world: &mut dyn World) -> Result<Next, End> {
-        self.exit_process(pid, Exit::Signal(signal), world)?;
+    fn terminate(&mut self, pid: Pid, signal: i32, host: &mut dyn Host) -> Result<Next, End> {
+        self.exit_process(pid, Exit::Signal(signal), host)?;
         Ok(Next::GivesWay)
     }
 

@@ -8,12 +8,12 @@ use crate::fd::{File, OpenFile};
 use crate::fs::path::Place;
 use crate::fs::regular::Content;
 use crate::fs::{Folder, Found, Node, spelling};
+use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, Restart, fail, lose_control, require};
 use crate::process::{Pid, Process};
 use crate::signal::SignalSet;
 use crate::thread::{Thread, ThreadId, Wait};
-use crate::world::World;
 use bytemuck::Pod;
 use squall_tracer::{Call, Memory, SCRATCH, SCRATCH_BYTES};
 use std::rc::Rc;
@@ -26,7 +26,7 @@ const IOVECS_MAX: usize = 1_024;
 
 pub(super) struct Caller<'a> {
     pub kernel: &'a mut Kernel,
-    pub world: &'a mut dyn World,
+    pub host: &'a mut dyn Host,
     pub id: ThreadId,
     pub pid: Pid,
     pub call: Call,
@@ -42,12 +42,12 @@ impl<'a> Caller<'a> {
         id: ThreadId,
         call: Call,
         name: &'static str,
-        world: &'a mut dyn World,
+        host: &'a mut dyn Host,
     ) -> Self {
         Self {
             pid: kernel.threads[id].pid,
             kernel,
-            world,
+            host,
             id,
             call,
             name,

@@ -24,13 +24,13 @@ pub(super) fn fsync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
         libc::EINVAL,
     )?;
     let Some(entry) = node.entry() else { return Ok(0) };
-    caller.kernel.begin_changing(caller.world);
-    caller.kernel.sync(caller.id, Extent::Whole(entry), 0, caller.world)
+    caller.kernel.begin_changing(caller.host);
+    caller.kernel.sync(caller.id, Extent::Whole(entry), 0, caller.host)
 }
 
 pub(super) fn sync(caller: &mut Caller<'_>) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
-    caller.kernel.sync_blindly(caller.id, caller.world)
+    caller.kernel.begin_changing(caller.host);
+    caller.kernel.sync_blindly(caller.id, caller.host)
 }
 
 pub(super) fn syncfs(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
@@ -41,8 +41,8 @@ pub(super) fn syncfs(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
     ) {
         return Ok(0);
     }
-    caller.kernel.begin_changing(caller.world);
-    caller.kernel.sync(caller.id, Extent::All, 0, caller.world)
+    caller.kernel.begin_changing(caller.host);
+    caller.kernel.sync(caller.id, Extent::All, 0, caller.host)
 }
 
 /// Linux promises nothing of this call: it saves neither a file's length nor the cache of the disk itself.
@@ -59,9 +59,9 @@ pub(super) fn sync_file_range(
     match node {
         Node::File(Content::Disk(file)) if flags.has(WRITE) && flags.has(WAIT_AFTER) => {
             let end = if len == 0 { i64::MAX } else { start + len };
-            caller.kernel.begin_changing(caller.world);
+            caller.kernel.begin_changing(caller.host);
             let extent = Extent::WriteOut(file, start as u64..end as u64);
-            caller.kernel.sync(caller.id, extent, 0, caller.world)
+            caller.kernel.sync(caller.id, extent, 0, caller.host)
         }
         _ => Ok(0),
     }
@@ -75,7 +75,7 @@ pub(super) fn fadvise64(caller: &mut Caller<'_>, fd: Fd, _start: i64, len: i64, 
         libc::EINVAL,
     )?;
     if let (Node::File(Content::Disk(handle)), libc::POSIX_FADV_DONTNEED) = (node, advice) {
-        caller.kernel.drop_cache(&handle, caller.world)?;
+        caller.kernel.drop_cache(&handle, caller.host)?;
     }
     Ok(0)
 }
@@ -107,12 +107,12 @@ pub(super) fn truncate(caller: &mut Caller<'_>, path: Text, len: i64) -> Outcome
 
 fn resize(caller: &mut Caller<'_>, content: &Content, path: &str, len: i64) -> Outcome {
     let len = u64::try_from(len).or(fail(libc::EINVAL))?;
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     if len > caller.kernel.measure(content) {
         check_size_limit(caller, len)?;
     }
     caller.kernel.files.watchers.announce(path, libc::IN_MODIFY);
-    caller.kernel.resize(content, len, caller.world).map(|()| 0)
+    caller.kernel.resize(content, len, caller.host).map(|()| 0)
 }
 
 pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, len: i64) -> Outcome {
@@ -125,7 +125,7 @@ pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, 
         Node::Pipe(_) => return fail(libc::ESPIPE),
         _ => return fail(libc::ENODEV),
     };
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let range = start as u64..start.saturating_add(len) as u64;
     let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
     let grows = !keeps_length && range.end > caller.kernel.measure(&content);
@@ -146,13 +146,13 @@ pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, 
         check_size_limit(caller, range.end)?;
     }
     if action != 0 {
-        caller.kernel.clear_mapping(file, range.clone(), caller.world);
+        caller.kernel.clear_mapping(file, range.clone(), caller.host);
         caller
             .kernel
-            .on_disk(caller.world, async |files| files.punch(file, range.clone()).await)?;
+            .on_disk(caller.host, async |files| files.punch(file, range.clone()).await)?;
     }
     if action != libc::FALLOC_FL_PUNCH_HOLE {
-        caller.kernel.on_disk(caller.world, async |files| {
+        caller.kernel.on_disk(caller.host, async |files| {
             files.allocate(file, range, keeps_length).await
         })?;
     }

@@ -48,7 +48,7 @@ impl Side {
             File::Regular(it) => {
                 caller
                     .kernel
-                    .read_content(&it.content, self.offset.unwrap_or(it.position), most, caller.world)
+                    .read_content(&it.content, self.offset.unwrap_or(it.position), most, caller.host)
             }
             File::Pipe(end) => end.pipe.borrow().peek(most),
             File::Socket(socket) if socket.kind == libc::SOCK_STREAM => {

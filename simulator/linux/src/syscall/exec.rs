@@ -116,7 +116,7 @@ fn find_executable(
             Node::Link(_) => return fail(libc::ELOOP),
             _ => return fail(libc::EACCES),
         };
-        let header = caller.kernel.read_content(&content, 0, HEADER_BYTES, caller.world)?;
+        let header = caller.kernel.read_content(&content, 0, HEADER_BYTES, caller.host)?;
         let Some(line) = header.strip_prefix(b"#!") else {
             check_elf(&header)?;
             program.path = match &content {
@@ -160,7 +160,7 @@ fn locate(caller: &mut Caller<'_>, program: &Program) -> Outcome<(String, Option
     if let Content::Real(real) = content {
         return Ok((real.path.clone(), None));
     }
-    let bytes = caller.kernel.read_content(content, 0, BYTES_MAX, caller.world)?;
+    let bytes = caller.kernel.read_content(content, 0, BYTES_MAX, caller.host)?;
     let copy = rustix::fs::memfd_create("program", rustix::fs::MemfdFlags::CLOEXEC);
     let mut copy = std::fs::File::from(copy.map_err(|errno| limits::pass_on(errno.into()))?);
     limits::allow_file_size(bytes.len() as u64).map_err(limits::pass_on)?;
@@ -267,7 +267,7 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
             real.note(
                 &mapping.path,
                 real.classify(&mapping.path) == Visibility::Declared,
-                caller.world,
+                caller.host,
             );
         }
     }

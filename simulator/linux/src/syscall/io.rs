@@ -128,9 +128,7 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
         File::Regular(regular) => {
             let start = offset.unwrap_or(regular.position);
             check_alignment(&open, regular, iovecs, start)?;
-            let bytes = caller
-                .kernel
-                .read_content(&regular.content, start, room, caller.world)?;
+            let bytes = caller.kernel.read_content(&regular.content, start, room, caller.host)?;
             let len = caller.scatter(iovecs, &bytes)?;
             if len > 0 {
                 caller.kernel.files.watchers.announce(&regular.path, libc::IN_ACCESS);
@@ -233,7 +231,7 @@ fn write_to_file(
         }
         File::Device(device) => {
             let bytes = caller.gather(iovecs, BYTES_MAX)?;
-            caller.kernel.write_device(*device, &bytes, caller.pid, caller.world)?;
+            caller.kernel.write_device(*device, &bytes, caller.pid, caller.host)?;
             Ok(bytes.len() as i64)
         }
         File::Eventfd(eventfd) => {
@@ -266,7 +264,7 @@ pub(super) fn write_regular(
     mut bytes: Vec<u8>,
     offset: Option<u64>,
 ) -> Outcome<Range<u64>> {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     // Linux appends even if the call has an offset.
     let start = if mode & libc::O_APPEND == 0 {
         offset.unwrap_or(regular.position)
@@ -279,7 +277,7 @@ pub(super) fn write_regular(
     }
     let len = caller
         .kernel
-        .write_content(&regular.content, start, bytes, caller.world)?;
+        .write_content(&regular.content, start, bytes, caller.host)?;
     if len > 0 {
         caller.kernel.files.watchers.announce(&regular.path, libc::IN_MODIFY);
     }
@@ -308,7 +306,7 @@ pub(super) fn sync_if_asked(caller: &mut Caller<'_>, regular: &Regular, mode: i3
         Content::Disk(file) if mode & libc::O_DSYNC != 0 && len > 0 => {
             caller
                 .kernel
-                .sync(caller.id, Extent::Part(file.clone(), written), len, caller.world)
+                .sync(caller.id, Extent::Part(file.clone(), written), len, caller.host)
         }
         _ => Ok(len),
     }
@@ -323,7 +321,7 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
             content: Content::Disk(file),
             ..
         }) if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) => {
-            caller.kernel.write_back(file, caller.world);
+            caller.kernel.write_back(file, caller.host);
             caller.kernel.view_files().find_data(file, offset as u64)
         }
         _ => Some(offset as u64..u64::MAX),

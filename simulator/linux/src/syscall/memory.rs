@@ -57,7 +57,7 @@ pub(super) fn mmap(
         require(!is_shared || flags & libc::MAP_HUGETLB == 0, libc::ENOMEM)?;
         // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
         if is_shared && caller.process().job.is_some() && len <= SLOT_BYTES {
-            let start = caller.kernel.create_memory_file(0, caller.world)?.start;
+            let start = caller.kernel.create_memory_file(0, caller.host)?.start;
             return map(caller, flags & !MAP_ANONYMOUS, SHARED_FILE.into(), start);
         }
         return pass_on_allocation(caller, len);
@@ -87,7 +87,7 @@ pub(super) fn mmap(
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.start)?,
         Content::Memory(file) => file.start,
         Content::Disk(handle) => {
-            let slot = caller.kernel.make_slot(handle, caller.world)?;
+            let slot = caller.kernel.make_slot(handle, caller.host)?;
             slot.is_writable |= is_writable;
             let start = slot.start;
             if is_shared && !is_writable && open.is_writable() {
@@ -196,7 +196,7 @@ pub(super) fn msync(
         // This does nothing on Linux either, but says whether the range is mapped.
         return Err(Detour::Native);
     }
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let mappings = list_overlapping(caller, address, len.max(1));
     require(
         mappings
@@ -222,13 +222,11 @@ pub(super) fn msync(
     // A thread waits for one sync, so that of several parts covers what lies between them too.
     for (other, part) in parts {
         if other.inode() != file.inode() {
-            return caller.kernel.sync(caller.id, Extent::All, 0, caller.world);
+            return caller.kernel.sync(caller.id, Extent::All, 0, caller.host);
         }
         range = range.start.min(part.start)..range.end.max(part.end);
     }
-    caller
-        .kernel
-        .sync(caller.id, Extent::Part(file, range), 0, caller.world)
+    caller.kernel.sync(caller.id, Extent::Part(file, range), 0, caller.host)
 }
 
 pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -> Outcome {
@@ -245,7 +243,7 @@ pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -
     require(flags & libc::IPC_CREAT != 0 || key == libc::IPC_PRIVATE, libc::ENOENT)?;
     require(size > 0, libc::EINVAL)?;
     require(flags & libc::SHM_HUGETLB == 0, libc::ENOMEM)?;
-    let file = caller.kernel.create_memory_file(flags as u32 & 0o777, caller.world)?;
+    let file = caller.kernel.create_memory_file(flags as u32 & 0o777, caller.host)?;
     file.resize(&caller.kernel.shared, size)?;
     let id = file.inode as i32;
     let segment = Segment {

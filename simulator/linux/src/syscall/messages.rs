@@ -235,17 +235,17 @@ pub(super) fn put(
         File::Pipe(end) => end.pipe.borrow_mut().write(bytes),
         File::Device(device) => caller
             .kernel
-            .write_device(*device, bytes, caller.pid, caller.world)
+            .write_device(*device, bytes, caller.pid, caller.host)
             .map(|()| bytes.len()),
         File::Socket(socket) => match &mut socket.protocol {
-            Protocol::Tcp(tcp) => tcp.send(bytes, offered, blocks(open, flags), open, network, caller.world),
+            Protocol::Tcp(tcp) => tcp.send(bytes, offered, blocks(open, flags), open, network, caller.host),
             Protocol::Udp(udp) => {
                 // This binds it, after which `epoll` has something to watch.
                 if !udp.is_bound() {
                     open.changes.note();
                 }
                 let to = envelope.to.clone().map(Address::into_inet).transpose()?;
-                udp.send(socket.family, bytes, to, &socket.options, network, caller.world)
+                udp.send(socket.family, bytes, to, &socket.options, network, caller.host)
             }
             Protocol::Unix(unix) => unix.send(bytes, rights, receiver, caller.pid),
             Protocol::Netlink(netlink) => netlink.send(bytes, network.own_ip()).inspect(|_| open.changes.note()),

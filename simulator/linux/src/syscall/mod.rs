@@ -36,10 +36,10 @@ mod wait;
 
 use crate::fd::table::Fd;
 use crate::gaps::Occasion;
+use crate::host::{End, Heard, Host, disturb};
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, lack, refuse};
 use crate::thread::ThreadId;
-use crate::world::{End, Heard, World, disturb};
 use arguments::Ptr;
 use caller::Caller;
 use serde_json::json;
@@ -61,10 +61,10 @@ pub(crate) enum Effect {
 }
 
 /// Carries out the call at which a thread has stopped, as far as that is possible now.
-pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, world: &mut dyn World) -> (Outcome, Effect) {
+pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: &mut dyn Host) -> (Outcome, Effect) {
     let entry = table::find(call.number);
     let name = entry.map_or("syscall", Entry::name);
-    let caller = &mut Caller::new(kernel, thread, call, name, world);
+    let caller = &mut Caller::new(kernel, thread, call, name, host);
     // The call may end the thread, or replace the memory in which its arguments lie.
     let shown = caller
         .kernel
@@ -85,7 +85,7 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, world:
     };
     if let Some((tid, shown)) = shown {
         let fields = json!({ "pid": caller.pid.0, "tid": tid.0, "call": shown, "result": show_outcome(&outcome) });
-        caller.world.trace("syscall", &|| fields.clone());
+        caller.host.trace("syscall", &|| fields.clone());
     }
     // A program says why it ends, and that may take many calls.
     let has_printed = caller.kernel.has_printed;
@@ -143,7 +143,7 @@ fn find_occasion(caller: &Caller<'_>) -> Occasion {
 fn note_gap(caller: &mut Caller<'_>, why: &'static str, has_failed: bool) {
     let occasion = find_occasion(caller);
     if let Some(gap) = caller.kernel.gaps.note(caller.name, why, has_failed, occasion) {
-        disturb(caller.world, "unsupported-call", None, &|| gap.to_string());
+        disturb(caller.host, "unsupported-call", None, &|| gap.to_string());
     }
 }
 
@@ -152,7 +152,7 @@ fn hear(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, r
     let message = caller.load_bytes(message, len)?;
     let heard = match caller.process().job {
         Some(job) => caller.kernel.hear_job(job, &message),
-        None => caller.world.hear(&message),
+        None => caller.host.hear(&message),
     };
     match heard {
         Heard::Reply(bytes) => caller.store_bytes(reply, &bytes[..bytes.len().min(room)]),
@@ -165,7 +165,7 @@ fn hear(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, r
             let path = caller.kernel.expand(place, true)?.absolute;
             caller
                 .kernel
-                .on_disk(caller.world, async |files| files.adopt_directories(&path).await)?;
+                .on_disk(caller.host, async |files| files.adopt_directories(&path).await)?;
             Ok(0)
         }
         Heard::Ends(end) => Err(end.into()),
@@ -187,7 +187,7 @@ fn show_outcome(outcome: &Outcome) -> String {
         Ok(0x1_0000_0000..) => "*".to_owned(),
         Ok(result) | Err(Detour::Idle(result) | Detour::Late(_, result)) => result.to_string(),
         Err(Detour::Error(errno) | Detour::Lacks(errno, _)) => std::io::Error::from_raw_os_error(*errno).to_string(),
-        Err(Detour::Refused(_) | Detour::End(End::Refused(..))) => "is refused".to_owned(),
+        Err(Detour::Refused(_) | Detour::End(End::Refused(..) | End::Exceeded(..))) => "is refused".to_owned(),
         Err(Detour::Wait(_)) => "waits".to_owned(),
         Err(Detour::Interrupted(_)) => "is interrupted by a signal".to_owned(),
         Err(Detour::Native) => "is passed on to Linux".to_owned(),

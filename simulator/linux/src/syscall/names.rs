@@ -21,14 +21,14 @@ pub(super) fn mkdir(caller: &mut Caller<'_>, path: Text, mode: u32) -> Outcome {
 }
 
 pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let place = caller.place(base, path)?;
     // Every machine has it, although the disk would let a program create it.
     require(place.absolute != "/tmp", libc::EEXIST)?;
     let mode = caller.apply_umask(mode & 0o1777);
     caller
         .kernel
-        .create_on_disk(caller.id, &place, caller.world, async |files| {
+        .create_on_disk(caller.id, &place, caller.host, async |files| {
             files.create_directory(place.base, &place.path, mode).await
         })?;
     caller
@@ -48,9 +48,9 @@ pub(super) fn rmdir(caller: &mut Caller<'_>, path: Text) -> Outcome {
 }
 
 pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Flags<{ libc::AT_REMOVEDIR }>) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let place = caller.place(base, path)?;
-    let removed = caller.kernel.on_disk(caller.world, async |files| match flags.0 {
+    let removed = caller.kernel.on_disk(caller.host, async |files| match flags.0 {
         0 => files.remove_file(place.base, &place.path).await,
         _ => files.remove_directory(place.base, &place.path).await,
     });
@@ -111,7 +111,7 @@ pub(super) fn renameat2(
     to: Text,
     flags: Flags<{ NO_REPLACE | EXCHANGE }>,
 ) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let from = caller.place(from_base, from)?;
     let to = caller.place(to_base, to)?;
     let how = match flags.0 {
@@ -121,13 +121,13 @@ pub(super) fn renameat2(
         _ => return fail(libc::EINVAL),
     };
     let rename = async |files: &Files| files.rename((from.base, &from.path), (to.base, &to.path), how).await;
-    let Caller { kernel, world, id, .. } = caller;
+    let Caller { kernel, host, id, .. } = caller;
     if matches!(kernel.find_on_disk(&from), Ok(Some(_))) {
         require(MemoryFiles::name_of(&to.absolute).is_none(), libc::EXDEV)?;
-        kernel.create_on_disk(*id, &to, *world, rename)?;
+        kernel.create_on_disk(*id, &to, *host, rename)?;
     } else {
         // Linux looks for both folders before it looks at a name, so the error may be another.
-        return match kernel.on_disk(*world, rename) {
+        return match kernel.on_disk(*host, rename) {
             Err(Detour::Error(libc::ENOENT)) if how == Renaming::Exchanges && caller.look_up(&from, false).is_ok() => {
                 lack(
                     libc::EINVAL,
@@ -212,7 +212,7 @@ pub(super) fn linkat(
     to: Text,
     flags: Flags<{ libc::AT_SYMLINK_FOLLOW | libc::AT_EMPTY_PATH }>,
 ) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     // Unlike other calls, this one follows a link only on request.
     let following = if flags.has(libc::AT_SYMLINK_FOLLOW) {
         0
@@ -242,7 +242,7 @@ pub(super) fn symlink(caller: &mut Caller<'_>, target: Text, path: Text) -> Outc
 }
 
 pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: Text) -> Outcome {
-    caller.kernel.begin_changing(caller.world);
+    caller.kernel.begin_changing(caller.host);
     let target = caller.load_text(target)?;
     require(!target.is_empty(), libc::ENOENT)?;
     let place = caller.place(base, path)?;
@@ -258,7 +258,7 @@ pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: T
 fn create_name(caller: &mut Caller<'_>, place: &Place, work: impl AsyncFn(&Files) -> Result<(), FileError>) -> Outcome {
     // The disk does not know of the real files and the kernel's.
     require(caller.look_up(place, false).is_err(), libc::EEXIST)?;
-    caller.kernel.create_on_disk(caller.id, place, caller.world, work)?;
+    caller.kernel.create_on_disk(caller.id, place, caller.host, work)?;
     caller.kernel.files.watchers.announce_creation(&place.absolute, 0);
     Ok(0)
 }

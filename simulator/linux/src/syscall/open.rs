@@ -64,7 +64,7 @@ fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32)
     let mode = libc::S_IFREG | caller.apply_umask(mode);
     let file = caller
         .kernel
-        .on_disk(caller.world, async |files| files.create_nameless(mode).await)?;
+        .on_disk(caller.host, async |files| files.create_nameless(mode).await)?;
     let found = Found {
         path: format!("{}/#{} (deleted)", found.path.trim_end_matches('/'), file.inode()),
         node: Node::File(Content::Disk(file)),
@@ -80,8 +80,8 @@ pub(super) fn create_node(caller: &mut Caller<'_>, place: &Place, mode: u32) -> 
 
 /// Finds a file that is to be written, or creates it with `mode`. Returns it, and whether it is new.
 fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32) -> Outcome<(Found, bool)> {
-    let Caller { kernel, world, id, .. } = caller;
-    kernel.begin_changing(*world);
+    let Caller { kernel, host, id, .. } = caller;
+    kernel.begin_changing(*host);
     let how = Opening {
         creates: flags & O_CREAT != 0,
         is_exclusive: flags & O_EXCL != 0,
@@ -105,7 +105,7 @@ fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32
     let opened = if is_device {
         fail(libc::ENOENT)
     } else {
-        kernel.on_disk(*world, open)
+        kernel.on_disk(*host, open)
     };
     if !matches!(opened, Err(Detour::Error(libc::ENOENT))) {
         return Ok(note_opening(kernel, opened?, place, is_new));
@@ -130,10 +130,10 @@ fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32
         found => return Ok((found?, false)),
     }
     let Some(name) = MemoryFiles::name_of(&place.absolute).filter(|_| mode & libc::S_IFMT == libc::S_IFREG) else {
-        let entry = kernel.create_on_disk(*id, place, *world, open)?;
+        let entry = kernel.create_on_disk(*id, place, *host, open)?;
         return Ok(note_opening(kernel, entry, place, true));
     };
-    let file = kernel.create_memory_file(mode, *world)?;
+    let file = kernel.create_memory_file(mode, *host)?;
     kernel.files.memory.named.insert(name.to_owned(), Rc::clone(&file));
     kernel.files.watchers.announce_creation(&place.absolute, 0);
     let found = Found {
@@ -197,9 +197,9 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
             return open_fifo(caller, status.key.inode, flags);
         }
         match &content {
-            Content::Real(real) => _ = caller.kernel.files.real.open(real, caller.world)?,
+            Content::Real(real) => _ = caller.kernel.files.real.open(real, caller.host)?,
             // Its reads bypass the cache.
-            Content::Disk(handle) if flags & libc::O_DIRECT != 0 => caller.kernel.drop_cache(handle, caller.world)?,
+            Content::Disk(handle) if flags & libc::O_DIRECT != 0 => caller.kernel.drop_cache(handle, caller.host)?,
             _ => {}
         }
     }
@@ -208,7 +208,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         caller.kernel.files.watchers.announce(&path, libc::IN_MODIFY);
     }
     if flags & O_TRUNC != 0 {
-        caller.kernel.resize(&content, 0, caller.world)?;
+        caller.kernel.resize(&content, 0, caller.host)?;
     }
     let regular = Regular {
         content,
@@ -276,7 +276,7 @@ pub(super) fn memfd_create(
     name: Text,
     flags: Flags<{ MFD_CLOEXEC | MFD_ALLOW_SEALING }>,
 ) -> Outcome {
-    let file = caller.kernel.create_memory_file(0o777, caller.world)?;
+    let file = caller.kernel.create_memory_file(0o777, caller.host)?;
     if flags.has(MFD_ALLOW_SEALING) {
         file.seals.set(0);
     }

@@ -15,12 +15,12 @@ const NAME_BYTES: usize = 16;
 const UNCHANGED: u32 = u32::MAX;
 
 pub(super) fn exit(caller: &mut Caller<'_>, code: i32) -> Outcome {
-    caller.kernel.exit_thread(caller.id, code, caller.world)?;
+    caller.kernel.exit_thread(caller.id, code, caller.host)?;
     Err(Detour::Exited)
 }
 
 pub(super) fn exit_group(caller: &mut Caller<'_>, code: i32) -> Outcome {
-    caller.kernel.exit_process(caller.pid, Exit::Code(code), caller.world)?;
+    caller.kernel.exit_process(caller.pid, Exit::Code(code), caller.host)?;
     Err(Detour::Exited)
 }
 

@@ -97,7 +97,7 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
         }
     };
     if let Some(job) = caller.process().job.filter(|_| matches!(family, AF_INET | AF_INET6)) {
-        caller.world.note_socket(job);
+        caller.host.note_socket(job);
     }
     let socket = Socket::new(family, kind, protocol);
     caller.install(File::Socket(socket), flags & OPEN_FLAGS | libc::O_RDWR)
@@ -203,13 +203,13 @@ pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
         Protocol::Tcp(tcp) => {
             tcp.listen(socket.family, room, &socket.options, &mut caller.kernel.network)?;
             if let Some(job) = caller.process().job {
-                caller.world.note_listening(job);
+                caller.host.note_listening(job);
             }
         }
         Protocol::Unix(unix) => {
             unix.listen(room, caller.pid)?;
             if let Some(job) = caller.process().job {
-                caller.world.note_socket(job);
+                caller.host.note_socket(job);
             }
         }
         Protocol::Udp(_) | Protocol::Netlink(_) => return fail(libc::EOPNOTSUPP),

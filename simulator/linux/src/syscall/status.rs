@@ -115,7 +115,7 @@ fn store_file_system(caller: &mut Caller<'_>, found: &Found, result: Ptr<Statfs>
     };
     let room = caller
         .kernel
-        .on_disk(caller.world, async |files| files.find_room().await)?;
+        .on_disk(caller.host, async |files| files.find_room().await)?;
     let room = room.filter(|_| kind == libc::EXT4_SUPER_MAGIC);
     let free = room.map_or(BLOCKS - BLOCKS / 16, |bytes| bytes / PAGE_BYTES);
     let facts = Statfs {
@@ -184,10 +184,10 @@ pub(super) fn fchmodat2(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32
     let node = found.node;
     let permissions = mode & 0o7777;
     if let Some(entry) = node.entry() {
-        caller.kernel.begin_changing(caller.world);
+        caller.kernel.begin_changing(caller.host);
         caller
             .kernel
-            .on_disk(caller.world, async |files| files.set_mode(&entry, permissions).await)?;
+            .on_disk(caller.host, async |files| files.set_mode(&entry, permissions).await)?;
     } else if let Node::File(Content::Memory(file)) = node {
         file.mode.set(permissions);
     }

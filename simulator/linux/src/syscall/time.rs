@@ -72,7 +72,7 @@ fn prepare_cpu_reading(caller: &mut Caller<'_>) {
     }
 }
 
-/// Gives the call its result, but only once the world has caught up with what the node has seen.
+/// Gives the call its result, but only once the host has caught up with what the node has seen.
 fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
     match caller.kernel.clock.find_excessive_lead() {
         Some(until) => Err(Detour::Late(until, result)),

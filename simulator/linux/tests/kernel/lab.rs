@@ -5,7 +5,7 @@ use simulator::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
 use squall_fs::{Controller, Device, Volume, VolumeCopy};
-use squall_linux::{Boot, End, Identity, Kernel, Launcher, Reading, World};
+use squall_linux::{Boot, End, Host, Identity, Kernel, Launcher, Reading};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
@@ -213,7 +213,7 @@ impl Node {
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Context<'_, Self>) {
         let record = &mut *self.shared.record.borrow_mut();
         let reading = read_clock(ctx);
-        match self.kernel.run(reading, packet, &mut Host { ctx, record }) {
+        match self.kernel.run(reading, packet, &mut LabHost { ctx, record }) {
             Ok(()) => {
                 ctx.set_timer(self.kernel.deadline());
                 if self.shared.run.is_copied && record.copies < COPIES_MAX {
@@ -240,12 +240,12 @@ impl Node {
     }
 }
 
-struct Host<'a, 'c> {
+struct LabHost<'a, 'c> {
     ctx: &'a mut Context<'c, Node>,
     record: &'a mut Record,
 }
 
-impl World for Host<'_, '_> {
+impl Host for LabHost<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         self.ctx.send(to.node().unwrap(), packet);
     }

@@ -146,7 +146,7 @@ fn the_processes_of_a_node_together_have_only_its_memory() {
     assert_eq!(with_mebibytes(128), Some(End::Exited(0)));
     let end = with_mebibytes(64);
     assert!(
-        matches!(&end, Some(End::Refused("memory", why)) if why.contains("64 MiB")),
+        matches!(&end, Some(End::Exceeded(squall_linux::Limit::Memory, why)) if why.contains("64 MiB")),
         "{end:?}"
     );
 }

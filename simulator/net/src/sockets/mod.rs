@@ -6,15 +6,15 @@ mod arrivals;
 mod connections;
 mod copy;
 mod errors;
-mod farewell;
 mod keep_alive;
+mod orphans;
 mod ports;
 mod timers;
 mod udp;
 
 pub use connections::Key;
 pub use copy::LinkCopies;
-pub use farewell::Farewell;
+pub use orphans::Orphan;
 pub use ports::Mailbox;
 
 use super::Port;

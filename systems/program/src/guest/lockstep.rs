@@ -51,7 +51,7 @@ impl Pool {
             } else {
                 "did not answer with `done`"
             };
-            let last = describe_last_words(&String::from_utf8_lossy(&output.stderr));
+            let last = describe_output_tail(&String::from_utf8_lossy(&output.stderr));
             return Err(format!("when told to boot, it {what}. {remedy}{last}"));
         }
         // A child that answered only after its input was closed has passed, but cannot be used again.
@@ -187,7 +187,7 @@ fn take_step(child: &mut Child, line: &str, patience: Duration, output: &mut Out
 }
 
 /// Returns a sentence with the last line that names an error, or else the last line at all. It is empty without one.
-fn describe_last_words(stderr: &str) -> String {
+fn describe_output_tail(stderr: &str) -> String {
     let error = stderr.lines().rfind(|line| line.contains("Error"));
     let Some(line) = error.or_else(|| stderr.lines().rfind(|line| !line.trim().is_empty())) else {
         return String::new();

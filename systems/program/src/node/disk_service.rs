@@ -172,14 +172,14 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
 async fn open(files: &Files, path: &str, opening: Opening) -> Result<Handle, FileError> {
     match files.open(Directory::ROOT, path, opening).await? {
         Entry::File(file) => Ok(file),
-        Entry::Directory(_) => Err(FileError::IsDirectory),
+        Entry::Directory(_) => Err(FileError::IsADirectory),
     }
 }
 
 /// Returns the reply for an error. `CRASH` leaves open whether the request had an effect, and the other codes deny it.
 fn describe(error: FileError) -> Value {
     match error {
-        FileError::Missing => write_error(KEY_DOES_NOT_EXIST, "there is no such file"),
+        FileError::NotFound => write_error(KEY_DOES_NOT_EXIST, "there is no such file"),
         FileError::Io => write_error(CRASH, "I/O error"),
         FileError::NoSpace => write_error(CRASH, "the disk is full"),
         FileError::TooLarge => write_error(ABORT, "the file would be too large"),

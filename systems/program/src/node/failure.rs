@@ -155,7 +155,7 @@ impl Node {
                 self.excuse(Excuse::DiskError, ctx);
                 ctx.restart(RESTART_AFTER);
             }
-            ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
+            ending => self.fault = Some(Fault::of_ending(ending, &self.output_tail)),
         }
     }
 
@@ -180,7 +180,7 @@ impl Node {
                 (None, Stop::Ended(own @ (Ending::Exit(_) | Ending::Trap(_))), _) => (own.clone(), None),
                 (None, _, of_crash) => (of_crash, Some(crash.identity)),
             };
-            let mut fault = Fault::of_ending(ending, &self.last_words);
+            let mut fault = Fault::of_ending(ending, &self.output_tail);
             fault.report = format!("{}\n", crash.report);
             if let Some(identity) = identity {
                 fault.rule = intern(&format!("{}/{identity}", fault.rule));
@@ -275,7 +275,7 @@ impl Property<Node> for Unbroken {
                 ..
             }) => {
                 let broken = Broken::new(rule, format!("{id} {what}")).of(id);
-                Err(broken.reported_as(*kind, format!("{report}{}", node.last_words.show(id))))
+                Err(broken.reported_as(*kind, format!("{report}{}", node.output_tail.show(id))))
             }
             None => Ok(()),
         }

@@ -196,7 +196,7 @@ pub(crate) struct Node {
     /// What has happened in this event that the run counts, such as a message to a peer.
     reached: Vec<&'static str>,
     pub reports: Reports,
-    last_words: LastWords,
+    output_tail: LastWords,
     fault: Option<Fault>,
 }
 
@@ -254,7 +254,7 @@ impl Process for Node {
             unnumbered: BTreeMap::new(),
             reached: Vec::new(),
             reports: Reports::new(config.shared().with_logs.contains(&id)),
-            last_words: LastWords::default(),
+            output_tail: LastWords::default(),
             fault: None,
         };
         match &config.program {
@@ -434,7 +434,7 @@ impl Node {
         };
         for line in String::from_utf8_lossy(&stderr[..whole]).lines() {
             ctx.log(LogLevel::Info, "stderr", line);
-            if let Some(exception) = self.last_words.push(line) {
+            if let Some(exception) = self.output_tail.push(line) {
                 self.config.shared().ledger.note_exception(ctx.id(), &exception);
             }
         }

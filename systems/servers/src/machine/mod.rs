@@ -20,7 +20,7 @@ use squall_engine::watchdog;
 use squall_fs::{Controller, Device, FileError, Volume, VolumeCopy};
 use squall_hosting::linux;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
-use squall_linux::{Boot, Crash, End, JobEnd, JobId, Kernel, Reading};
+use squall_linux::{Boot, Crash, End, JobEnd, JobId, Kernel, Limit, Reading};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
 use std::collections::BTreeMap;
@@ -306,7 +306,7 @@ impl Machine {
             }
             if disk.held_bytes > VOLUME_BYTES_MAX {
                 let advice = "its files take more than 2 GiB. Have it write less";
-                let failure = linux::describe_refusal(&self.me.to_string(), "memory", advice);
+                let failure = linux::describe_limit(&self.me.to_string(), Limit::Memory, advice);
                 self.setup.record().halt(failure);
             }
         }
@@ -331,6 +331,7 @@ impl Machine {
     fn describe_end(&self, end: End) -> Failure {
         match end {
             End::Refused(call, advice) => linux::describe_refusal(&self.me.to_string(), call, &advice),
+            End::Exceeded(limit, advice) => linux::describe_limit(&self.me.to_string(), limit, &advice),
             End::Stuck(name) => {
                 let message = format!("{name} on {} has {}", self.me, linux::describe_computing());
                 Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message)

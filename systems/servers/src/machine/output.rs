@@ -17,7 +17,7 @@ use squall_engine::system::binding;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::{Controller, Device};
 use squall_hosting::crashes::is_missing_program;
-use squall_linux::{Channel, JobEnd, JobId, World};
+use squall_linux::{Channel, Host, JobEnd, JobId};
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -194,7 +194,7 @@ impl EventWorld<'_> {
     }
 }
 
-impl World for EventWorld<'_> {
+impl Host for EventWorld<'_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         *self.sent += 1;
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {

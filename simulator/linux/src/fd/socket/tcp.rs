@@ -5,8 +5,8 @@ use super::address::{any_address, check_route};
 use super::options::Options;
 use super::ports::Binding;
 use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
+use crate::host::Host;
 use crate::outcome::{Outcome, fail, require};
-use crate::world::World;
 use serde_json::json;
 use squall_net::packet::Signal;
 use squall_net::readiness::Readiness;
@@ -233,7 +233,7 @@ impl Tcp {
         blocks: bool,
         open: &OpenFile,
         network: &mut Network,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Outcome<usize> {
         let Some(key) = self.key() else {
             return fail(libc::EPIPE);
@@ -249,10 +249,10 @@ impl Tcp {
         } else {
             network.cuts.shorten(bytes.len())
         };
-        network.cuts.refill(world.stream());
+        network.cuts.refill(host.stream());
         let len = connection.write(&[IoSlice::new(bytes)], kept)?;
         if kept < bytes.len() {
-            world.trace(
+            host.trace(
                 "partial-write",
                 &|| json!({ "tcp": key.id(), "bytes": len, "of": bytes.len() }),
             );

@@ -5,8 +5,8 @@ use super::options::Options;
 use super::ports::Binding;
 use super::{NO_GROUPS, Network, Received, dns};
 use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, flag};
+use crate::host::{Host, disturb};
 use crate::outcome::{Outcome, fail, refuse, require};
-use crate::world::{World, disturb};
 use squall_net::readiness::Readiness;
 use squall_net::sockets::{Mailbox, Sockets};
 use std::io::ErrorKind;
@@ -92,7 +92,7 @@ impl Udp {
         to: Option<SocketAddr>,
         options: &Options,
         network: &mut Network,
-        world: &mut dyn World,
+        host: &mut dyn Host,
     ) -> Outcome<usize> {
         if to.is_some_and(|to| to.ip().is_multicast() || to.ip() == Ipv4Addr::BROADCAST) {
             return refuse(NO_GROUPS);
@@ -109,7 +109,7 @@ impl Udp {
             match sockets.send_datagram(from, to, bytes) {
                 // Linux hands it to the router, and never learns that there is no such machine.
                 Err(error) if error.kind() == ErrorKind::HostUnreachable => {
-                    disturb(world, "unknown-address", None, &|| format!("sends in vain: {error}"));
+                    disturb(host, "unknown-address", None, &|| format!("sends in vain: {error}"));
                 }
                 sent => sent?,
             }
@@ -119,7 +119,7 @@ impl Udp {
                 .deliver((dns::SERVER, answer.bytes.into()), Ipv4Addr::LOCALHOST.into());
             if let Some(name) = answer.unknown {
                 let directory = sockets.wiring.directory;
-                disturb(world, "unknown-name", None, &|| {
+                disturb(host, "unknown-name", None, &|| {
                     format!("looks in vain: {}", directory.describe_unknown(&name))
                 });
             }

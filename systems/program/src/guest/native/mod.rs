@@ -9,7 +9,7 @@ use squall_hosting::add_lines;
 use squall_hosting::crashes::{describe_crash, describe_death, find_excuse};
 use squall_hosting::linux::{self, describe_exit};
 use squall_hosting::programs::{self, SEARCH_PATHS};
-use squall_linux::{Cause, Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading, World};
+use squall_linux::{Cause, Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::Wiring;
@@ -187,7 +187,7 @@ impl Guest for Native {
         };
         let ending = match kernel.run(reading, None, &mut world) {
             Ok(()) => world.ending,
-            Err(End::Refused("limit", why)) => Some(Ending::Unavailable(format!("was stopped: {why}"))),
+            Err(End::Exceeded(_, why)) => Some(Ending::Unavailable(format!("was stopped: {why}"))),
             Err(End::Refused(call, why)) => Some(Ending::Unavailable(format!("was stopped at `{call}`: {why}"))),
             Err(_) => Some(Ending::Endless(linux::describe_computing())),
         };
@@ -250,7 +250,7 @@ struct NodeWorld<'a> {
     ending: Option<Ending>,
 }
 
-impl World for NodeWorld<'_> {
+impl squall_linux::Host for NodeWorld<'_> {
     fn send(&mut self, to: Endpoint, _: Packet) {
         unreachable!("its sockets have no link to {to}");
     }

@@ -51,7 +51,7 @@ impl Open {
     pub(super) fn file(&self, right: u64) -> Result<&Handle, Failed> {
         match &self.entry {
             Entry::File(file) if self.rights & right != 0 => Ok(file),
-            Entry::Directory(_) if right == READ => Err(FileError::IsDirectory.into()),
+            Entry::Directory(_) if right == READ => Err(FileError::IsADirectory.into()),
             _ => Err(BAD_DESCRIPTOR),
         }
     }

@@ -71,7 +71,7 @@ fn set_times(host: &mut Host<'_>, entry: &Entry, accessed: u64, modified: u64, f
 fn find_directory(host: &mut Host<'_>, descriptor: u64) -> Result<Directory, Failed> {
     match find(host, descriptor)?.entry {
         Entry::Directory(directory) => Ok(directory),
-        Entry::File(_) => Err(FileError::NoDirectory.into()),
+        Entry::File(_) => Err(FileError::NotADirectory.into()),
     }
 }
 
@@ -363,7 +363,7 @@ pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arg
             }
             let changes = rights & WRITE != 0 || opening.creates || opening.truncates;
             if changes && matches!(entry, Entry::Directory(_)) {
-                return Err(FileError::IsDirectory.into());
+                return Err(FileError::IsADirectory.into());
             }
             let open = Open {
                 entry,

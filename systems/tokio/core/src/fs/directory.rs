@@ -35,7 +35,7 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
     // The whole listing is one operation of the simulated disk, so later changes do not show in it.
     let ticket = machine.clone().submit(|files| async move {
         let Entry::Directory(directory) = files.find(ROOT, &super::to_text(&base), true)? else {
-            return Err(FileError::NoDirectory.into());
+            return Err(FileError::NotADirectory.into());
         };
         let mut entries = Vec::new();
         for squall_files::Listed { name, status, .. } in files.list(directory, 0, usize::MAX) {

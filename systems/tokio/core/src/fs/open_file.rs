@@ -185,7 +185,7 @@ impl OpenFile {
     /// Queues a read of up to `room` bytes at the cursor. The seed may cut it short.
     fn start_read(&self, room: usize) -> Result<Ticket<Vec<u8>>, Failure> {
         let file = match &self.entry {
-            Entry::Directory(_) => return Err(FileError::IsDirectory.into()),
+            Entry::Directory(_) => return Err(FileError::IsADirectory.into()),
             Entry::File(_) if !self.access.reads => return Err(Failure::BadHandle),
             Entry::File(file) => file.clone(),
         };

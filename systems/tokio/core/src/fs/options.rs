@@ -95,7 +95,7 @@ impl OpenOptions {
         let ticket = machine.submit(move |files| async move {
             match files.open(ROOT, &text, how).await? {
                 entry if files.status(&entry).is_link() => Err(FileError::Loop.into()),
-                Entry::Directory(_) if access.writes => Err(FileError::IsDirectory.into()),
+                Entry::Directory(_) if access.writes => Err(FileError::IsADirectory.into()),
                 entry => Ok(entry),
             }
         });

@@ -29,12 +29,12 @@ impl Failure {
             return Error::from_raw_os_error(number);
         }
         match self {
-            Self::Files(FileError::Missing) => ErrorKind::NotFound.into(),
+            Self::Files(FileError::NotFound) => ErrorKind::NotFound.into(),
             Self::Files(FileError::Exists) => ErrorKind::AlreadyExists.into(),
-            Self::Files(FileError::IsDirectory) => ErrorKind::IsADirectory.into(),
-            Self::Files(FileError::NoDirectory) => ErrorKind::NotADirectory.into(),
+            Self::Files(FileError::IsADirectory) => ErrorKind::IsADirectory.into(),
+            Self::Files(FileError::NotADirectory) => ErrorKind::NotADirectory.into(),
             Self::Files(FileError::NotEmpty) => ErrorKind::DirectoryNotEmpty.into(),
-            Self::Files(FileError::BadName) => ErrorKind::InvalidFilename.into(),
+            Self::Files(FileError::NameTooLong) => ErrorKind::InvalidFilename.into(),
             Self::Files(FileError::TooLarge) => ErrorKind::FileTooLarge.into(),
             Self::Files(FileError::NoSpace) => ErrorKind::StorageFull.into(),
             Self::Files(FileError::Io) => Error::other("input/output error"),
@@ -50,20 +50,20 @@ impl Failure {
     /// Returns the `errno`, if every Unix has the same one.
     fn number(self) -> Option<i32> {
         match self {
-            Self::Files(FileError::Missing) => Some(2),
+            Self::Files(FileError::NotFound) => Some(2),
             Self::Files(FileError::Io) => Some(5),
             Self::BadHandle => Some(9),
             Self::Files(FileError::Busy) => Some(16),
             Self::Files(FileError::Exists) => Some(17),
-            Self::Files(FileError::NoDirectory) => Some(20),
-            Self::Files(FileError::IsDirectory) => Some(21),
+            Self::Files(FileError::NotADirectory) => Some(20),
+            Self::Files(FileError::IsADirectory) => Some(21),
             Self::BadOffset | Self::Files(FileError::Invalid) => Some(22),
             Self::Files(FileError::NoSpace) => Some(28),
             Self::Files(FileError::NotPermitted) => Some(1),
             Self::Files(FileError::TooLarge) => Some(27),
             // Its kind has no stable name, so only the number gives it.
             Self::Files(FileError::Loop) => cfg!(target_os = "linux").then_some(40),
-            Self::Files(FileError::NotEmpty | FileError::BadName) => None,
+            Self::Files(FileError::NotEmpty | FileError::NameTooLong) => None,
         }
     }
 }

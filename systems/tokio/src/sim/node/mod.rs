@@ -83,7 +83,7 @@ struct Stop {
     fields: Value,
     /// Whether a signal has ended it, which no supervisor excuses.
     is_fatal: bool,
-    last_words: String,
+    output_tail: String,
     /// The names of its other processes, which have ended with it.
     left_running: Vec<String>,
     /// Whether it has chosen to stop, just after an error of its disk.
@@ -331,10 +331,10 @@ impl Property<Node> for KeepsRunning {
         else {
             return Ok(());
         };
-        let Stop { how, last_words, .. } = stop;
+        let Stop { how, output_tail, .. } = stop;
         let mut details = Vec::new();
-        if !last_words.is_empty() {
-            details.push(format!("it last printed:\n{last_words}"));
+        if !output_tail.is_empty() {
+            details.push(format!("it last printed:\n{output_tail}"));
         }
         if !stop.left_running.is_empty() && !stop.is_fatal {
             details.push(format!(
@@ -342,7 +342,7 @@ impl Property<Node> for KeepsRunning {
                  have it stay in the foreground.",
                 stop.left_running.join(", ")
             ));
-        } else if let Some(hint) = explain_missing_file(how).or(explain_missing_file(last_words)) {
+        } else if let Some(hint) = explain_missing_file(how).or(explain_missing_file(output_tail)) {
             details.push(hint.to_owned());
         } else if run.script.is_none() && !stop.is_fatal {
             details.push(

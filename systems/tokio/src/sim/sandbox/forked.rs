@@ -102,7 +102,7 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
             Some(End::Waits(callers)) if is_last => break describe_wait(callers),
             // Give the thread that held the lock time to release it.
             Some(End::Waits(_)) => std::thread::park_timeout(TICK),
-            None => break describe_death(status, &output.read_last_words()),
+            None => break describe_death(status, &output.read_output_tail()),
         }
     };
     Some((RunReport::without_events(job.seed, job.draw, failure), Vec::new()))
@@ -295,7 +295,7 @@ fn describe_wait(callers: String) -> Failure {
 }
 
 /// Returns the failure of a run whose process has ended without a report.
-fn describe_death(status: ExitStatus, last_words: &str) -> Failure {
+fn describe_death(status: ExitStatus, output_tail: &str) -> Failure {
     const SIGABRT: i32 = 6;
     const SIGKILL: i32 = 9;
     let (rule, hint) = match status.signal() {
@@ -309,8 +309,8 @@ fn describe_death(status: ExitStatus, last_words: &str) -> Failure {
     };
     let message = format!("the run's process ended with {status}; {hint}");
     let mut failure = Failure::new(FailureKind::Panic, PROCESS, rule, message);
-    if !last_words.is_empty() {
-        failure.details = format!("it last printed:\n{}", last_words.trim_end());
+    if !output_tail.is_empty() {
+        failure.details = format!("it last printed:\n{}", output_tail.trim_end());
     }
     failure
 }

@@ -121,7 +121,7 @@ impl Output {
     }
 
     /// Returns the end of what a child has printed before it died.
-    pub(super) fn read_last_words(&self) -> String {
+    pub(super) fn read_output_tail(&self) -> String {
         let end = self.len();
         self.read(end.saturating_sub(LAST_BYTES_MAX)..end)
     }

@@ -15,7 +15,7 @@ pub(super) fn of_own_hook(panic: Panic, kernel: &Kernel) -> Crash {
         job: None,
         child: None,
         cause: Cause::Panic(panic),
-        last_words: gap.as_ref().map(|_| kernel.output_tail()).unwrap_or_default(),
+        output_tail: gap.as_ref().map(|_| kernel.output_tail()).unwrap_or_default(),
         gap,
     }
 }

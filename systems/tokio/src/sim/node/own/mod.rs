@@ -28,11 +28,11 @@ use squall_engine::verdict::Failure;
 use squall_fs::FileError;
 use squall_hosting::crashes::{describe_crash, describe_death};
 use squall_hosting::linux::{
-    self, convert_identity, describe_exit, describe_panic, describe_refusal, describe_unstarted, read_clock,
+    self, convert_identity, describe_exit, describe_panic, describe_unstarted, find_unsupported, read_clock,
     traces_calls,
 };
 use squall_hosting::{is_recent, network};
-use squall_linux::{Boot, Cause, End, Kernel, Launcher, World};
+use squall_linux::{Boot, Cause, End, Host, Kernel, Launcher};
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -230,10 +230,10 @@ impl OwnLife {
         }
         let mut all = kernel.take_crashes();
         // A refused call comes first, since it is no fault of the program. A sanitizer's report stands all the same.
-        if let Some(End::Refused(call, advice)) = &end
+        if let Some(failure) = end.as_ref().and_then(|end| find_unsupported(&name(), end))
             && !all.iter().any(|crash| matches!(crash.cause, Cause::Sanitizer(_)))
         {
-            panics::raise(describe_refusal(&name(), call, advice));
+            panics::raise(failure);
         }
         if let Some(panic) = world.panic.take() {
             all.insert(0, crashes::of_own_hook(panic, kernel));
@@ -260,13 +260,13 @@ impl OwnLife {
             return None;
         };
         kernel.shut_down(&mut world);
-        if let End::Refused(call, advice) = &end {
-            panics::raise(describe_refusal(&name(), call, advice));
+        if let Some(failure) = find_unsupported(&name(), &end) {
+            panics::raise(failure);
         }
         let logged = kernel.find_logged_exception(&end);
         let is_deliberate = death.as_ref().is_none_or(|death| death.cause.is_deliberate());
         let mut stop = describe_end(end, follows_disk_error && is_deliberate);
-        stop.last_words = kernel.output_tail();
+        stop.output_tail = kernel.output_tail();
         stop.left_running = kernel.list_other_processes();
         let known = self
             .known_crash
@@ -311,7 +311,7 @@ fn describe_end(end: End, follows_disk_error: bool) -> Stop {
         End::Returned(result) => return Stop::of_serve(Some(result), follows_disk_error),
         End::Exited(code) => (json!({ "code": code }), false),
         End::Killed(signal) => (json!({ "signal": signal }), true),
-        End::Refused(..) => unreachable!("that ends the run"),
+        End::Refused(..) | End::Exceeded(..) => unreachable!("that ends the run"),
         End::Stuck(_) => unreachable!("the watchdog limits how long a node computes"),
     };
     Stop {

@@ -9,7 +9,7 @@ use crate::sim::message::Message;
 use serde_json::Value;
 use simulator::{Endpoint, Stream};
 use squall_fs::{Controller, Device};
-use squall_linux::{Heard, Kernel, World};
+use squall_linux::{Heard, Host, Kernel};
 use std::collections::BTreeMap;
 
 /// The most lines of each sort.
@@ -21,7 +21,7 @@ struct NullWorld {
     tasks: Vec<String>,
 }
 
-impl World for NullWorld {
+impl Host for NullWorld {
     fn send(&mut self, _: Endpoint, _: Packet) {}
 
     fn trace(&mut self, _: &'static str, _: &dyn Fn() -> Value) {}

@@ -13,7 +13,7 @@ use simulator::{Endpoint, Stream};
 use squall_base::names::{DISTURBANCE, intern};
 use squall_fs::{Controller, Device};
 use squall_hosting::network;
-use squall_linux::{End, Heard, Memory, Panic, World};
+use squall_linux::{End, Heard, Host, Memory, Panic};
 use std::io::Write;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
@@ -38,7 +38,7 @@ pub(super) struct NodeWorld<'a, 'c> {
     pub has_failed: bool,
 }
 
-impl World for NodeWorld<'_, '_> {
+impl Host for NodeWorld<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         network::send(to, packet, self.ctx);
     }

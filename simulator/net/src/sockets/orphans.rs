@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 /// What is left of one connection.
 #[derive(Debug)]
-pub struct Farewell {
+pub struct Orphan {
     pub peer: Endpoint,
     link: Arc<Link>,
     /// The peer's end.
@@ -26,13 +26,13 @@ pub struct Farewell {
 
 impl Sockets {
     /// Returns what each peer is to be sent if the process ends now.
-    pub fn list_farewells(&self) -> Vec<Farewell> {
+    pub fn list_orphans(&self) -> Vec<Orphan> {
         // A connection to the process itself has nobody left to tell.
         let open = self
             .connections
             .list()
             .filter(|it| it.peer != self.wiring.me && !it.has_failed);
-        open.map(|connection| Farewell {
+        open.map(|connection| Orphan {
             peer: connection.peer,
             link: Arc::clone(&connection.link),
             to: 1 - connection.end,
@@ -52,7 +52,7 @@ impl Sockets {
     }
 }
 
-impl Farewell {
+impl Orphan {
     /// Returns the packets for a process that has exited by itself.
     pub fn after_exit(&self) -> Vec<Packet> {
         let Some(end) = &self.end else {

@@ -11,7 +11,7 @@ use squall_net::packet::Packet;
 use squall_tracer::Memory;
 
 /// The simulator's context of a node, as far as its kernel needs it.
-pub trait World {
+pub trait Host {
     /// Puts a packet on the network.
     fn send(&mut self, to: Endpoint, packet: Packet);
 
@@ -83,13 +83,24 @@ pub enum End {
     Returned(Result<(), String>),
     /// A process has made this call, which cannot be simulated for this reason.
     Refused(&'static str, String),
+    /// It has met a limit. The text has the remedy.
+    Exceeded(Limit, String),
     /// The process of this name has computed for longer than [allowed](crate::Kernel::limit_computing), without a call.
     Stuck(String),
 }
 
-impl Port for &mut dyn World {
+/// A limit that ends a run without a verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// A limit of the real machine, such as one of `ulimit`.
+    RealMachine,
+    /// The memory of a simulated node, or the size of its files.
+    Memory,
+}
+
+impl Port for &mut dyn Host {
     fn send(&mut self, to: Endpoint, packet: Packet) {
-        World::send(*self, to, packet);
+        Host::send(*self, to, packet);
     }
 
     fn note(&mut self, kind: &'static str, fields: Value) {
@@ -97,13 +108,13 @@ impl Port for &mut dyn World {
     }
 
     fn stream(&mut self) -> &mut Stream {
-        World::stream(*self)
+        Host::stream(*self)
     }
 }
 
 /// Traces a disturbance. A failure's explanation shows its `words`, and what the node did during its `length`.
-pub(crate) fn disturb(world: &mut dyn World, kind: &'static str, length: Option<u64>, words: &dyn Fn() -> String) {
-    world.trace(kind, &|| match length {
+pub(crate) fn disturb(host: &mut dyn Host, kind: &'static str, length: Option<u64>, words: &dyn Fn() -> String) {
+    host.trace(kind, &|| match length {
         Some(length) => json!({ DISTURBANCE: words(), "nanoseconds": length }),
         None => json!({ DISTURBANCE: words() }),
     });
