@@ -99,6 +99,7 @@ const LAYERS: [(&str, &[&str]); 35] = [
             "squall-linux",
             "squall-net",
             "simulator",
+            "checker",
         ],
     ),
     (
@@ -110,7 +111,6 @@ const LAYERS: [(&str, &[&str]); 35] = [
             "squall-hosting",
             "squall-linux",
             "squall-net",
-            "squall-program",
             "simulator",
         ],
     ),

@@ -11,6 +11,7 @@
 //! | [`stalls`] | late requests of a client that uses sockets |
 //! | [`programs`] | finding a real program, and what it must be able to read |
 //! | [`incidents`] | what has gone wrong in a run without failing it |
+//! | `workload` | Maelstrom's workloads, with their checks. Only with the feature `workloads` |
 //! | `crashes` | what the crash of a process means for a run. Only where `linux` is |
 //! | `linux` | booting a kernel, and what its end means for a run. Only on Linux with glibc on x86-64 |
 
@@ -26,6 +27,8 @@ pub mod programs;
 pub mod scenarios;
 pub mod settings;
 pub mod stalls;
+#[cfg(feature = "workloads")]
+pub mod workload;
 
 use simulator::{DiskError, Duration, LocalTime};
 use squall_fs::FileError;

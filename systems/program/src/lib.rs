@@ -6,22 +6,17 @@
 //! | `settings`, `source` | what the user asks for, and the module or command that it names |
 //! | `guest` | one running copy of the program: on the simulated Linux, as a WASI module, or as a child process |
 //! | `node` | the simulator's process around a guest: its messages, services, files and reports |
-//! | `workload` | what clients ask, and how their history is judged and measured |
-//! | `maelstrom` | that tool's options, levels and schemas, and the exercises of Gossip Glomers |
-//! | `driven` | the workloads, as the clients of a system file get them |
+//! | `maelstrom` | that tool's options, schemas and grades, and the exercises of Gossip Glomers |
 //! | `text` | the phrases that error messages share |
 
 #![warn(unreachable_pub)]
 
-#[doc(hidden)]
-pub mod driven;
 mod guest;
 mod maelstrom;
 mod node;
 mod settings;
 mod source;
 mod text;
-mod workload;
 
 use node::{Node, NodeConfig, PROGRAM};
 use settings::Settings;
@@ -32,9 +27,9 @@ use squall_engine::system::hooks::{HostHooks, Origin};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
 use squall_engine::system::shorthands::Shorthands;
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
+use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
+use squall_hosting::workload::{self, Workload};
 use std::sync::Arc;
-use workload::Workload;
-use workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 
 const NONDETERMINISM_CAUSES: &str = "\
 the usual causes:
@@ -119,7 +114,7 @@ impl System for Program {
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         let settings = Settings::read(cluster.scenario).ok();
         let usual = Assumptions::usual(cluster.scenario)
-            .claim_recovery(settings.is_some_and(|settings| settings.is_durable))
+            .claim_recovery(settings.is_some_and(|settings| settings.workload.is_durable))
             .survive_directory_sync()
             .require(
                 cluster.scenario.network.client_connections,
@@ -127,7 +122,7 @@ impl System for Program {
                 "no request of a client arrives twice",
                 "set it to \"connections\"",
             );
-        if settings.is_some_and(|settings| settings.service.asks_every_node()) {
+        if settings.is_some_and(|settings| settings.workload.service.asks_every_node()) {
             // Each node must answer a request at the end of the run, so none may be lost for good.
             usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId))
         } else {
@@ -182,7 +177,7 @@ impl System for Program {
     }
 
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
-        Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.wait())
+        Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.workload.wait())
     }
 
     fn host_hooks(&self) -> &impl HostHooks<Node> {
@@ -209,7 +204,7 @@ impl HostHooks<Node> for Program {
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         let settings = Settings::read(scenario).ok()?;
-        Some(Arc::new(Workload::new(settings, scenario)))
+        Some(Arc::new(Workload::new(settings.workload, scenario).for_program()))
     }
 
     fn grade(&self, node: &Node, run: &FinishedRun<'_>) -> Option<Failure> {

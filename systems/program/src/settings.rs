@@ -1,10 +1,8 @@
 //! The keys of `[system]`, and how `--program` and `--workload` get into a scenario.
 
 use crate::guest::Limits;
-use crate::maelstrom::service::Service;
-use crate::maelstrom::{RATE_MAX, TOPOLOGIES, exercises, levels};
+use crate::maelstrom::{TOPOLOGIES, exercises};
 use crate::source::{self, Source};
-use crate::text::describe_unknown;
 use simulator::Endpoint;
 use squall_base::{names, plain};
 use squall_engine::machine::{self, Identity};
@@ -12,6 +10,10 @@ use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::binding::{self, Origin};
+use squall_hosting::workload::settings::{
+    CAS, COMMITS, CONVERGE, DURABLE, ISOLATION, RATE, read_number, read_optional, read_word,
+};
+use squall_hosting::workload::{self, Service};
 
 const SECOND: u64 = 1_000_000_000;
 const MIB: u64 = 1 << 20;
@@ -30,28 +32,12 @@ const NATIVE: Setting = Setting::flag(
 .fixed()
 .added_later()
 .with_option("");
-const WORKLOAD: Setting = WORKLOAD_OF_CLIENTS.with_option("NAME");
-const WORKLOAD_OF_CLIENTS: Setting = Setting::text(
-    "workload",
-    "what clients ask of it: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-rw-register, \
-     txn-list-append or kafka",
-);
+const WORKLOAD: Setting = workload::settings::WORKLOAD.with_option("NAME");
 const SHA256: Setting = Setting::text("sha256", "the hash of the program's files, which Squall fills in");
-const ISOLATION: Setting = Setting::text(
-    "isolation",
-    "the levels that transactions must have; if empty, read-committed for registers and strict-serializable for lists",
-);
 const TOPOLOGY: Setting = Setting::word(
     "topology",
     TOPOLOGIES,
     "the neighbours that are suggested to the nodes of `broadcast`",
-)
-.fixed();
-const CONVERGE: Setting = Setting::duration(
-    "converge",
-    10 * SECOND,
-    (0, 600 * SECOND),
-    "how long sets, counters and logs have after the faults, before the final reads",
 )
 .fixed();
 const MEMORY: Setting = Setting::size("memory", 256 * MIB, (MIB, 4096 * MIB), "the most memory of a module").fixed();
@@ -63,27 +49,6 @@ const WORK: Setting = Setting::count(
 )
 .fixed();
 
-const DURABLE: Setting = Setting::flag(
-    "durable",
-    false,
-    "whether the program recovers from its files, so that a default sweep also restarts nodes and makes disks fail",
-)
-.fixed()
-.added_later();
-const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set")
-    .fixed()
-    .added_later();
-const COMMITS: Setting = Setting::flag("commits", true, "whether a program of `kafka` keeps committed offsets")
-    .fixed()
-    .added_later();
-const RATE: Setting = Setting::count(
-    "rate",
-    0,
-    (0, RATE_MAX),
-    "the requests a second of all clients, which then behave like Maelstrom's; at 0, `workload.think` paces them",
-)
-.fixed()
-.added_later();
 const STRICT: Setting = Setting::flag(
     "strict",
     false,
@@ -169,9 +134,6 @@ pub(crate) const ALL: [Setting; 25] = [
     Setting::CHOICES,
 ];
 
-/// Those that the clients of a system file have. For them, all others are at their defaults.
-pub const FOR_CLIENTS: [Setting; 6] = [WORKLOAD_OF_CLIENTS, ISOLATION, CONVERGE, DURABLE, CAS, COMMITS];
-
 /// What the figures of a run must stay below. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Thresholds {
@@ -185,52 +147,21 @@ pub(crate) struct Thresholds {
 /// The settings of one scenario.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
-    /// It is empty for the clients of a system file.
     pub program: &'static str,
     pub is_native: bool,
-    pub service: Service,
-    /// Valid names of levels, separated by commas.
-    pub isolation: &'static str,
+    pub workload: workload::Settings,
     pub topology: &'static str,
     pub limits: Limits,
-    pub has_cas: bool,
-    pub has_commits: bool,
-    pub faults_end: Time,
-    /// Whether every node has a client of its own.
-    pub has_client_per_node: bool,
-    /// Requests a second. If there is a rate, the clients and the start of the nodes imitate Maelstrom's.
-    pub rate: Option<u64>,
     pub is_strict: bool,
     /// Whether Maelstrom's services have the latency of clients, and not that of other nodes.
     pub has_near_services: bool,
     /// In parts per million.
     pub availability: Option<u64>,
     pub thresholds: Thresholds,
-    converge: Duration,
-    pub is_durable: bool,
-}
-
-fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {
-    match scenario.setting(setting) {
-        SettingValue::Word(word) => word,
-        _ => "",
-    }
 }
 
 fn set_word(scenario: &mut Scenario, setting: &Setting, text: &str) {
     scenario.set(setting, SettingValue::Word(names::intern(text)));
-}
-
-fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
-    match scenario.setting(setting) {
-        SettingValue::Number(number) => number,
-        _ => 0,
-    }
-}
-
-/// Reads a number that is off at 0.
-fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
-    Some(read_number(scenario, setting)).filter(|number| *number > 0)
 }
 
 impl Settings {
@@ -239,27 +170,7 @@ impl Settings {
         if read_word(scenario, &PROGRAM).is_empty() {
             return Err("no program is named: add --program ./node --native, or --program node.wasm".to_owned());
         }
-        Self::read_for_clients(scenario)
-    }
-
-    /// The same, where there need be no program.
-    pub(crate) fn read_for_clients(scenario: &Scenario) -> Result<Self, String> {
-        let workload = read_word(scenario, &WORKLOAD);
-        let workloads = Service::ALL.map(Service::name);
-        let service = Service::ALL.into_iter().find(|service| service.name() == workload);
-        let service = service.ok_or_else(|| match workload {
-            "" => format!(
-                "no workload is named: add --workload with one of {}",
-                workloads.join(", ")
-            ),
-            _ => describe_unknown("workload", workload, &workloads),
-        })?;
-        let isolation = match read_word(scenario, &ISOLATION) {
-            "" if service == Service::TxnRegister => "read-committed",
-            "" => "strict-serializable",
-            names => names,
-        };
-        levels::parse_list(isolation).map_err(|why| format!("`system.isolation`: {why}"))?;
+        let workload = workload::Settings::read(scenario).map_err(|error| error.to_string())?;
         let thresholds = Thresholds {
             messages_per_op: read_optional(scenario, &MESSAGES_PER_OP),
             latency_median: read_optional(scenario, &LATENCY_MEDIAN),
@@ -267,34 +178,27 @@ impl Settings {
             stable_median: read_optional(scenario, &STABLE_MEDIAN),
             stable_max: read_optional(scenario, &STABLE_MAX),
         };
-        if !service.is_set() && thresholds.stable_median.or(thresholds.stable_max).is_some() {
+        if !workload.service.is_set() && thresholds.stable_median.or(thresholds.stable_max).is_some() {
             return Err(format!(
-                "only broadcast and g-set have a stable latency, and the workload is {workload}: use \
-                 `system.latency_median` or `system.latency_max`"
+                "only broadcast and g-set have a stable latency, and the workload is {}: use \
+                 `system.latency_median` or `system.latency_max`",
+                workload.service.name()
             ));
         }
         Ok(Self {
             program: read_word(scenario, &PROGRAM),
             is_native: scenario.setting(&NATIVE) == SettingValue::Flag(true),
-            service,
-            isolation,
+            workload,
             topology: read_word(scenario, &TOPOLOGY),
             limits: Limits {
                 memory: read_number(scenario, &MEMORY),
                 work: read_number(scenario, &WORK) * 1_000_000,
             },
-            has_cas: scenario.setting(&CAS) == SettingValue::Flag(true),
-            has_commits: scenario.setting(&COMMITS) == SettingValue::Flag(true),
-            faults_end: Time(scenario.time.chaos_ns),
-            has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
-            rate: read_optional(scenario, &RATE),
             is_strict: scenario.setting(&STRICT) == SettingValue::Flag(true),
             // `bind` turns `auto` into `far` for a new run. It remains only in old stored runs, which had them near.
             has_near_services: read_word(scenario, &SERVICES) != "far",
             availability: read_optional(scenario, &AVAILABILITY),
             thresholds,
-            converge: Duration(read_number(scenario, &CONVERGE)),
-            is_durable: scenario.setting(&DURABLE) == SettingValue::Flag(true),
         })
     }
 
@@ -302,19 +206,10 @@ impl Settings {
     pub(crate) fn must_survive(&self, scenario: &str) -> bool {
         match scenario {
             "calm" => true,
-            "slow-links" => !matches!(self.service, Service::Echo | Service::UniqueIds),
-            "partitions" | "swarm" => !matches!(self.service, Service::Echo | Service::Kafka),
-            "crashes" | "failing-disks" => self.is_durable,
+            "slow-links" => !matches!(self.workload.service, Service::Echo | Service::UniqueIds),
+            "partitions" | "swarm" => !matches!(self.workload.service, Service::Echo | Service::Kafka),
+            "crashes" | "failing-disks" => self.workload.is_durable,
             _ => false,
-        }
-    }
-
-    /// Returns how long the clients wait after the faults.
-    pub(crate) fn wait(&self) -> Duration {
-        if self.service.is_eventual() {
-            self.converge
-        } else {
-            Duration::ZERO
         }
     }
 }

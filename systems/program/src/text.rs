@@ -1,7 +1,6 @@
 //! The phrases that this crate's error messages share.
 
 use squall_base::plain;
-use squall_engine::scenario::nearest;
 
 /// How much of a guest's text is quoted.
 pub(crate) const CHARS_SHOWN: usize = 200;
@@ -20,11 +19,4 @@ pub(crate) fn quote(text: &str) -> String {
 pub(crate) fn format_share(ppm: u64) -> String {
     let percent = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
     format!("{}%", percent.trim_end_matches('0').trim_end_matches('.'))
-}
-
-/// Says that `name` is none of the `known` names of `what`.
-pub(crate) fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
-    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
-    let name: String = plain::line(name).chars().take(64).collect();
-    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
 }

@@ -12,7 +12,7 @@ use squall_engine::capsule::system_text;
 use squall_engine::prelude::SettingValue;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::binding::Origin;
-use squall_program::driven;
+use squall_hosting::workload;
 use std::sync::OnceLock;
 
 /// A run's kernels share one file in memory, which has room for this many.
@@ -78,14 +78,13 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
         ));
     }
     if file.client.is_some()
-        && let Err(why) = driven::find_workload(scenario)
+        && let Err(error) = workload::Settings::read(scenario)
     {
-        let key = if why.contains("system.isolation") {
-            "system.isolation"
-        } else {
-            "system.workload"
-        };
-        return Err(file.locate(key, why, "`squall list settings --system FILE` describes it"));
+        return Err(file.locate(
+            error.key(),
+            error.to_string(),
+            "`squall list settings --system FILE` describes it",
+        ));
     }
     Ok(())
 }

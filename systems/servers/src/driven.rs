@@ -18,8 +18,9 @@ use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::crashes::find_excuse;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;
+use squall_hosting::workload::protocol::is_result;
+use squall_hosting::workload::to_answer;
 use squall_linux::{Crash, JobEnd, JobId};
-use squall_program::driven::{is_result, to_answer};
 
 pub(crate) const JOB: JobId = 0;
 const NAME: &str = "client";

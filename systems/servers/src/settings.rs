@@ -5,7 +5,7 @@ use squall_engine::machine;
 use squall_engine::scenario::SettingValue::{self, Number};
 use squall_engine::scenario::{Scenario, Setting};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
-use squall_program::driven;
+use squall_hosting::workload;
 
 /// A stored run has this, so that a replay can say whether the file has changed.
 pub(crate) const FILE: Setting = Setting::text(
@@ -54,7 +54,7 @@ const OF_MACHINES: [Setting; 12] = [
 ];
 
 pub(crate) fn list() -> Vec<Setting> {
-    [&driven::SETTINGS[..], &OF_MACHINES].concat()
+    [&workload::settings::FOR_CLIENTS[..], &OF_MACHINES].concat()
 }
 
 pub(crate) fn is_durable(scenario: &Scenario) -> bool {

@@ -24,9 +24,9 @@ use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
 use squall_engine::{Registered, panics, system};
 use squall_hosting::crashes::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
+use squall_hosting::workload::{self, Workload};
 use squall_hosting::{add_lines, network};
 use squall_net::packet::{Body, KINDS, Packet};
-use squall_program::driven;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -134,7 +134,7 @@ impl System for Described {
     /// Only tells the engine whether a client takes an operation. The packet is never sent.
     fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
         let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        driven::to_body(&operation).map(|_| Packet {
+        workload::to_body(&operation).map(|_| Packet {
             body: Body::Unreachable {
                 from: nowhere,
                 to: nowhere,
@@ -241,7 +241,8 @@ impl System for Described {
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
         let scenario = cluster.scenario;
         let is_first_edition = false;
-        let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + driven::find_wait(scenario);
+        let wait = workload::Settings::read(scenario).map_or(Duration::ZERO, |settings| settings.wait());
+        let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + wait;
         // The tests and a loop of restarts have deadlines of their own.
         let is_supervised = self.file.processes.iter().any(|process| process.is_supervised);
         let own = if self.file.tests.is_empty() && !is_supervised {
@@ -275,7 +276,9 @@ impl HostHooks<Node> for Described {
     }
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.file.client.as_ref().and(driven::find_workload(scenario).ok())
+        self.file.client.as_ref()?;
+        let settings = workload::Settings::read(scenario).ok()?;
+        Some(Arc::new(Workload::new(settings, scenario)))
     }
 
     fn own_client<C: ClientOf<Node>>(&self, nodes: &[SharedRun], id: ClientId) -> Option<Box<dyn OwnClient<C>>> {

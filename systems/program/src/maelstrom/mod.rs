@@ -1,15 +1,14 @@
 //! Maelstrom's own words: `options` reads those of `maelstrom test`, `exercises` has the tests of Gossip Glomers as
-//! scenarios, `levels` maps its consistency models, and `schema` says which messages it rejects. `service` lists
-//! its workloads, and `protocol` has what nodes and clients must agree on.
+//! scenarios, and `schema` says which messages it rejects. `grading` holds a run to its availability and its
+//! thresholds, by what the nodes wrote into the `ledger`. The workloads themselves are in `squall-hosting`.
 //!
 //! This module has what options and exercises share: how a latency and a nemesis are written in a scenario.
 
 pub(crate) mod exercises;
-pub(crate) mod levels;
+pub(crate) mod grading;
+pub(crate) mod ledger;
 pub(crate) mod options;
-pub(crate) mod protocol;
 pub(crate) mod schema;
-pub(crate) mod service;
 
 /// What a message takes where Maelstrom adds no latency. Its pipes and threads take some time, and without any, a
 /// node that retries at once would stop the simulated clock.
@@ -20,9 +19,6 @@ const NEMESIS_INTERVAL_MS: u64 = 10_000;
 
 /// The largest `workload.operations`, with which the rate alone decides how many there are.
 const OPERATIONS_MAX: u32 = 100_000;
-
-/// The largest `--rate`, in requests a second.
-pub(crate) const RATE_MAX: u32 = 100_000;
 
 /// The values of `--topology`.
 pub(crate) const TOPOLOGIES: &[&str] = &["grid", "line", "total", "tree", "tree2", "tree3", "tree4"];

@@ -4,14 +4,15 @@
 //! an exercise of Gossip Glomers. The options apply to other scenarios too.
 
 use super::{
-    LEAST_LATENCY, NEMESIS_INTERVAL_MS, OPERATIONS_MAX, RATE_MAX, TOPOLOGIES, exercises, format_latency,
-    format_partitions, levels,
+    LEAST_LATENCY, NEMESIS_INTERVAL_MS, OPERATIONS_MAX, TOPOLOGIES, exercises, format_latency, format_partitions,
 };
 use crate::text;
 use squall_base::plain;
 use squall_engine::scenario::{DurationRange, MAX_NODES, Scenario};
 use squall_engine::system::binding;
 use squall_engine::system::shorthands::{Overrides, Shorthand, Shorthands, find_given};
+use squall_hosting::workload::levels;
+use squall_hosting::workload::settings::{RATE_MAX, describe_unknown};
 use std::ops::RangeInclusive;
 
 /// An option that says what happens in a test. Whoever gives one means Maelstrom's defaults for the others.
@@ -170,7 +171,7 @@ impl Expansion<'_> {
         }
         if let Some(name) = find_given("topology") {
             if !TOPOLOGIES.contains(&name) {
-                return Err(text::describe_unknown("--topology", name, TOPOLOGIES));
+                return Err(describe_unknown("--topology", name, TOPOLOGIES));
             }
             self.set("system.topology", name);
         }

@@ -1,9 +1,9 @@
 //! The replies that Maelstrom's clients reject although their meaning is plain. Its schemas are closed: each field that
 //! they name must be there, and no other.
 
-use super::service::Service;
 use serde_json::value::RawValue;
 use squall_base::plain;
+use squall_hosting::workload::Service;
 use std::collections::BTreeMap;
 
 /// Returns what Maelstrom objects to in the `body` of a reply of this `kind`, such as "lacks the field `id`".

@@ -6,9 +6,9 @@
 use super::failure::Fault;
 use super::line::{Envelope, parse_name};
 use super::{Ctx, Node, numbers, write_reply};
-use crate::maelstrom::protocol::strip_numbers;
-use crate::workload::figures::SERVICE_REQUEST;
 use serde_json::{Value, json};
+use squall_hosting::workload::figures::SERVICE_REQUEST;
+use squall_hosting::workload::protocol::strip_numbers;
 use std::collections::BTreeMap;
 
 // How often a delay covers the distance between a node and a service.

@@ -4,16 +4,16 @@
 use super::failure::Fault;
 use super::line::{Envelope, Line, parse_name};
 use super::{Ctx, Node, services, setup};
-use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
+use crate::maelstrom::grading;
+use crate::maelstrom::ledger::Answer;
 use crate::maelstrom::schema;
-use crate::maelstrom::service::Service;
 use crate::text::quote;
-use crate::workload::grading;
-use crate::workload::ledger::Answer;
 use simulator::ClientId;
 use squall_engine::system::binding;
 use squall_engine::system::own_workload::FinishedRun;
 use squall_engine::verdict::Failure;
+use squall_hosting::workload::Service;
+use squall_hosting::workload::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
@@ -75,7 +75,7 @@ impl Node {
         let ledger = &mut self.config.shared().ledger;
         ledger.end_silence(ctx.id());
         // In Maelstrom such a reply spoils only its own operation, so it is no failure yet.
-        let objection = schema::find_objection(settings.service, reply.kind, reply.body_text());
+        let objection = schema::find_objection(settings.workload.service, reply.kind, reply.body_text());
         if let Some(objection) = &objection {
             warn(reply.kind, &format!("sent a reply `{}` that {objection}", reply.kind));
         }
@@ -86,7 +86,7 @@ impl Node {
         }
         let body = reply.body();
         // That a key is missing or has another value is an ordinary result of a store.
-        let is_result = settings.service == Service::LinKv
+        let is_result = settings.workload.service == Service::LinKv
             && matches!(body["code"].as_u64(), Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED));
         let answer = match objection {
             Some(objection) if settings.is_strict => Answer::Rejected(objection),

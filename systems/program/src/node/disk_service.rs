@@ -4,13 +4,13 @@
 
 use super::failure::Fault;
 use super::services::write_error;
-use crate::maelstrom::protocol::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use simulator::{Context, Process, SyncToken};
 use squall_fs::{Controller, Device, Directory, Entry, Extent, FileError, Files, Handle, Opening, Renaming, Volume};
+use squall_hosting::workload::protocol::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED};
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::task::{Poll, Waker};

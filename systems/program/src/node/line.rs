@@ -1,12 +1,12 @@
 //! A message of the protocol: one JSON object on a line, with `src`, `dest` and `body`.
 
 use super::numbers;
-use crate::maelstrom::protocol::{name_error, strip_numbers};
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use simulator::{Payload, Stamp};
 use squall_base::names::intern;
+use squall_hosting::workload::protocol::{name_error, strip_numbers};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -25,12 +25,10 @@ pub(crate) use failure::{PROGRAM, Unbroken};
 pub(crate) use line::Line;
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop, native};
+use crate::maelstrom::ledger::Ledger;
 use crate::settings::Settings;
 use crate::source::{Source, Variant};
 use crate::text::quote;
-use crate::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
-use crate::workload::ledger::Ledger;
-use crate::workload::paced::START_SPREAD;
 use calls::Calls;
 use disk_service::DiskService;
 use failure::{Fault, LastWords};
@@ -49,6 +47,8 @@ use squall_fs::{Controller, Device, FileError, Files, Volume};
 use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
 use squall_hosting::to_file_error;
+use squall_hosting::workload::START_SPREAD;
+use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -125,9 +125,9 @@ impl NodeConfig {
         // A user who has chosen other scenarios than the default ones has also chosen their faults.
         let warns_of_files = settings
             .as_ref()
-            .is_ok_and(|settings| !settings.is_durable && settings.must_survive(&cluster.scenario.name));
+            .is_ok_and(|settings| !settings.workload.is_durable && settings.must_survive(&cluster.scenario.name));
         // A test with a rate is graded by its latencies, to which Maelstrom adds no such delays.
-        let is_graded = settings.as_ref().is_ok_and(|settings| settings.rate.is_some());
+        let is_graded = settings.as_ref().is_ok_and(|settings| settings.workload.rate.is_some());
         let delays = make_delays(if is_graded { 0 } else { DELAYS_PPM }, cluster.scenario);
         let choices = cluster.scenario.named_choices();
         let program = settings.and_then(|settings| {
@@ -276,7 +276,7 @@ impl Process for Node {
         }
         config.shared().ledger.note_boot(id);
         // A scenario with a rate of requests imitates Maelstrom, whose nodes do not all start at the same moment.
-        let delay = match config.settings().and_then(|settings| settings.rate) {
+        let delay = match config.settings().and_then(|settings| settings.workload.rate) {
             Some(_) => node.random.duration(Duration::ZERO, START_SPREAD),
             None => Duration::ZERO,
         };

@@ -1,8 +1,8 @@
 //! Maelstrom's services, which all nodes of a run share: three key-value stores and a source of timestamps.
 
-use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
 use serde_json::{Value, json};
 use simulator::{NodeId, Stream};
+use squall_hosting::workload::protocol::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 

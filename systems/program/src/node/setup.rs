@@ -1,9 +1,9 @@
 //! The requests that a node gets after each boot, before those of any client: `init`, and `topology` for `broadcast`.
 
-use crate::maelstrom::service::Service;
 use crate::settings::Settings;
 use serde_json::{Map, Value, json};
 use simulator::NodeId;
+use squall_hosting::workload::Service;
 use std::collections::VecDeque;
 
 /// Returns the name of the client that sends these requests, which none of the scenario's `clients` has.
@@ -16,7 +16,7 @@ pub(super) fn list_requests(settings: &Settings, node: NodeId, count: u16) -> Ve
     let all: Vec<String> = (0..count).map(name_node).collect();
     let init = json!({ "type": "init", "msg_id": 1, "node_id": name_node(node.0), "node_ids": all });
     let mut requests = VecDeque::from([init]);
-    if settings.service == Service::Broadcast {
+    if settings.workload.service == Service::Broadcast {
         let mut topology = Map::new();
         for member in 0..count {
             let neighbours = list_neighbours(settings, count, member);
@@ -37,7 +37,7 @@ fn list_neighbours(settings: &Settings, count: u16, node: u16) -> Vec<u16> {
         .collect();
     // A scenario with a rate imitates Maelstrom, whose order is down, up, right, left. That shapes the spanning tree
     // that a program may build.
-    if settings.topology == "grid" && settings.rate.is_some() {
+    if settings.topology == "grid" && settings.workload.rate.is_some() {
         neighbours.sort_by_key(|other| std::cmp::Reverse((other.abs_diff(node), *other)));
     }
     neighbours

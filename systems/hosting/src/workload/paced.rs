@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const START: Time = Time(2 * START_SPREAD.0);
 
 /// Under a rate, the nodes start within this time, as real processes would. Their timers are then out of step.
-pub(crate) const START_SPREAD: Duration = Duration::from_millis(30);
+pub const START_SPREAD: Duration = Duration::from_millis(30);
 
 const WRITES_PER_KEY: u32 = 16;
 

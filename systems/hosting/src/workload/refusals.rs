@@ -52,7 +52,7 @@ pub(super) fn explain(
         "but a read shows its effect."
     };
     // Only the clients of a system file are the user's own. A program gives the answers itself.
-    let doubt = if workload.settings.program.is_empty() {
+    let doubt = if !workload.is_for_program {
         "The client may be wrong, and not the servers. After a timeout or a lost connection,\n\
          it must answer with error 13, which leaves the outcome unknown."
     } else {

@@ -3,20 +3,20 @@
 //! The checker does not have all of these levels. One that it lacks lies between two that it has, in Elle's hierarchy:
 //! a history that breaks the weaker breaks it, and one that keeps the stronger keeps it. Any other is left undecided.
 
-use crate::text::describe_unknown;
+use super::settings::describe_unknown;
 use checker::transactions::Isolation;
 
 /// A level by its name, with the checker's nearest ones. They are equal if the checker has this level.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Level {
-    pub name: &'static str,
-    pub weaker: Isolation,
-    pub stronger: Isolation,
+pub struct Level {
+    pub(super) name: &'static str,
+    pub(super) weaker: Isolation,
+    pub(super) stronger: Isolation,
 }
 
 impl Level {
     /// Returns whether this level is known to forbid an anomaly that the stronger one does.
-    pub(crate) fn forbids(&self, anomaly: &str) -> bool {
+    pub(super) fn forbids(&self, anomaly: &str) -> bool {
         // Strong snapshot isolation allows only cycles with two anti-dependencies in a row. These kinds have none.
         let breaks_snapshots = ["G0", "G1", "G-single", "G-nonadjacent"]
             .iter()
@@ -92,7 +92,10 @@ const BETWEEN: &[(&[&str], Isolation, Isolation)] = &[
 ];
 
 /// Parses names that are separated by commas.
-pub(crate) fn parse_list(names: &'static str) -> Result<Vec<Level>, String> {
+///
+/// # Errors
+/// Names the first unknown level, and the known ones.
+pub fn parse_list(names: &'static str) -> Result<Vec<Level>, String> {
     names.split(',').map(str::trim).map(parse).collect()
 }
 

@@ -1,25 +1,29 @@
 //! Maelstrom's workloads: `script` draws the requests and reads the replies, `history` and `judge` check what the
-//! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's, and `grading` holds a run
-//! to its availability and its thresholds, by what the nodes wrote into the `ledger`.
+//! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's. `settings` chooses one of
+//! the workloads in `service`, `levels` maps the consistency models, and `protocol` has what clients and nodes share.
 //!
 //! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
 //! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
 
-pub(crate) mod figures;
-pub(crate) mod grading;
+pub mod figures;
 mod history;
 mod judge;
-pub(crate) mod ledger;
-pub(crate) mod paced;
+pub mod levels;
+mod paced;
+pub mod protocol;
 mod refusals;
 mod replies;
 mod script;
+mod service;
+pub mod settings;
 
-use crate::maelstrom::protocol::strip_numbers;
-use crate::maelstrom::service::Service;
-use crate::settings::Settings;
+pub use paced::START_SPREAD;
+pub use service::Service;
+pub use settings::{Settings, SettingsError};
+
 use checker::history::History;
 use checker::transactions::Isolation;
+use protocol::strip_numbers;
 use serde_json::{Value, json};
 use simulator::{ClientId, Ratio};
 use squall_engine::operation::{Operation, Reply};
@@ -35,8 +39,10 @@ use std::sync::{Arc, Mutex};
 const SWEPT_REQUESTS: u64 = 10_000;
 
 /// The workload of one run.
-pub(crate) struct Workload {
+pub struct Workload {
     settings: Settings,
+    /// Whether the nodes speak Maelstrom's protocol themselves. A real server has a client that translates.
+    is_for_program: bool,
     /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// With `workload.chained`, the share of reads in `lin-kv`. All other requests are then compare-and-sets.
@@ -47,7 +53,8 @@ pub(crate) struct Workload {
 }
 
 impl Workload {
-    pub(crate) fn new(settings: Settings, scenario: &Scenario) -> Self {
+    /// Returns the workload of a run of `scenario`.
+    pub fn new(settings: Settings, scenario: &Scenario) -> Self {
         let edge_values_ppm = match scenario.strictness().edge_values_ppm {
             // A scenario with a rate imitates Maelstrom, whose registers hold small numbers that repeat, 0 among them.
             0 if settings.rate.is_some() && settings.service == Service::LinKv => 200_000,
@@ -59,10 +66,20 @@ impl Workload {
         let is_chained = scenario.strictness().is_chained && settings.has_cas;
         Self {
             settings,
+            is_for_program: false,
             edge_values: Ratio::from_ppm(edge_values_ppm),
             chained_reads: is_chained.then_some(reads),
             acknowledged: Arc::default(),
             key_pool: Arc::default(),
+        }
+    }
+
+    /// Returns the workload for nodes that speak Maelstrom's protocol. Only their runs report [`figures`].
+    #[must_use]
+    pub fn for_program(self) -> Self {
+        Self {
+            is_for_program: true,
+            ..self
         }
     }
 }
@@ -140,8 +157,8 @@ impl OwnWorkload for Workload {
     }
 
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures> {
-        // They count the messages of a program, and a real server's are no lines.
-        if self.settings.program.is_empty() {
+        // The figures count messages, which the byte streams of a real server do not have.
+        if !self.is_for_program {
             return None;
         }
         figures::describe(&self.settings, run)

@@ -3,9 +3,7 @@
 //! The figures are messages per operation, latency, and *stable latency*: the time until all reads of a set have a new
 //! element. The ledger is the nodes' record of what they did with each request.
 
-use super::figures::{Costs, Sample};
 use super::ledger::Ledger;
-use super::to_body;
 use crate::settings::{Settings, Thresholds};
 use crate::text::format_share;
 use squall_base::counts::grouped;
@@ -15,6 +13,8 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::run::activity::Counter;
 use squall_engine::system::own_workload::{FinishedRun, OperationRecord};
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
+use squall_hosting::workload::figures::{Costs, Sample};
+use squall_hosting::workload::to_body;
 
 /// All requests, in parts per million.
 const TOTAL: u64 = 1_000_000;
@@ -156,7 +156,7 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
     if bounds == Thresholds::default() {
         return None;
     }
-    let costs = Costs::measure(settings, run.history, run.situations, run.activity);
+    let costs = Costs::measure(&settings.workload, run.history, run.situations, run.activity);
     let mut misses = Vec::new();
     if let Some(bound) = bounds
         .messages_per_op
@@ -251,12 +251,12 @@ fn doubt_stable_latency(settings: &Settings) -> Option<Failure> {
     let needed = stable_median
         .map(|bound| 4 * bound)
         .max(stable_max.map(|bound| 2 * bound))?;
-    let remedy = if settings.faults_end.0 < needed {
+    let remedy = if settings.workload.faults_end.0 < needed {
         format!(
             "the run is too short: raise --time-limit to {} or more",
             needed.div_ceil(1_000_000_000)
         )
-    } else if !settings.has_client_per_node {
+    } else if !settings.workload.has_client_per_node {
         "some nodes have no client: add --concurrency 1n".to_owned()
     } else {
         return None;

@@ -2,7 +2,8 @@
 
 /// What a program offers to its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Service {
+#[expect(missing_docs, reason = "each is the workload of Maelstrom with that name")]
+pub enum Service {
     Echo,
     UniqueIds,
     Broadcast,
@@ -16,7 +17,7 @@ pub(crate) enum Service {
 }
 
 impl Service {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 10] = [
         Self::Echo,
         Self::UniqueIds,
         Self::Broadcast,
@@ -29,7 +30,8 @@ impl Service {
         Self::Kafka,
     ];
 
-    pub(crate) fn name(self) -> &'static str {
+    /// Returns the name of its workload.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Echo => "echo",
             Self::UniqueIds => "unique-ids",
@@ -45,20 +47,21 @@ impl Service {
     }
 
     /// Returns whether reads may lag, so that the service is judged by what is read in the end.
-    pub(crate) fn is_eventual(self) -> bool {
+    pub(super) fn is_eventual(self) -> bool {
         self.is_set() || self.is_counter() || self == Self::Kafka
     }
 
     /// Returns whether each node must answer in the end, and not only some node.
-    pub(crate) fn asks_every_node(self) -> bool {
+    pub fn asks_every_node(self) -> bool {
         self.is_set() || self.is_counter() || matches!(self, Self::Echo | Self::UniqueIds)
     }
 
-    pub(crate) fn is_set(self) -> bool {
+    /// Returns whether clients add elements, and read them all.
+    pub fn is_set(self) -> bool {
         matches!(self, Self::Broadcast | Self::GSet)
     }
 
-    pub(crate) fn is_counter(self) -> bool {
+    pub(super) fn is_counter(self) -> bool {
         matches!(self, Self::GCounter | Self::PnCounter)
     }
 }

@@ -1,8 +1,8 @@
 //! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
 
 use super::history::Exchange;
+use super::levels;
 use super::{Service, Workload, list_items};
-use crate::maelstrom::levels;
 use checker::findings::{Report, Verdict};
 use checker::history::{History, Op, OperationId};
 use checker::transactions::{Isolation, IsolationVerdict, check_isolation};

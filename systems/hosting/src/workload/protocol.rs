@@ -2,16 +2,21 @@
 
 use serde_json::Value;
 
-// The codes of errors.
-pub(crate) const NOT_SUPPORTED: u64 = 10;
-pub(crate) const MALFORMED: u64 = 12;
-pub(crate) const CRASH: u64 = 13;
-pub(crate) const ABORT: u64 = 14;
-pub(crate) const KEY_DOES_NOT_EXIST: u64 = 20;
-pub(crate) const PRECONDITION_FAILED: u64 = 22;
+/// The error code for a request of an unknown type.
+pub const NOT_SUPPORTED: u64 = 10;
+/// The error code for a request that lacks a field or has a wrong one.
+pub const MALFORMED: u64 = 12;
+/// The error code for a request that may or may not have had an effect.
+pub const CRASH: u64 = 13;
+/// The error code for a request that has had no effect.
+pub const ABORT: u64 = 14;
+/// The error code for a missing key.
+pub const KEY_DOES_NOT_EXIST: u64 = 20;
+/// The error code for a compare-and-set that has found another value.
+pub const PRECONDITION_FAILED: u64 = 22;
 
 /// Adds the `name` that Maelstrom gives to an error's code, for the trace. Any other body stays as it is.
-pub(crate) fn name_error(body: &mut Value) {
+pub fn name_error(body: &mut Value) {
     if body["type"] != "error" || body.get("name").is_some() {
         return;
     }
@@ -32,14 +37,19 @@ pub(crate) fn name_error(body: &mut Value) {
     body["name"] = name.into();
 }
 
+/// Returns whether the body of a reply has a result. That a key is missing or has another value is one.
+pub fn is_result(body: &Value) -> bool {
+    body["type"] != "error" || matches!(body["code"].as_u64(), Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED))
+}
+
 /// Removes the numbers that pair a request with its reply.
-pub(crate) fn strip_numbers(body: &mut Value) {
+pub fn strip_numbers(body: &mut Value) {
     if let Some(fields) = body.as_object_mut() {
         fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
     }
 }
 
 /// Returns a round number that is above that of every client.
-pub(crate) fn round_up_clients(clients: u16) -> u16 {
+pub fn round_up_clients(clients: u16) -> u16 {
     if clients <= 100 { 100 } else { 1000 }
 }

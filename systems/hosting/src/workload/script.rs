@@ -4,9 +4,9 @@
 //! that visits nodes or keys, to show that the cluster works again and has lost nothing.
 
 use super::paced::{self, Paced};
+use super::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, round_up_clients};
 use super::replies::find_lack;
 use super::{Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
-use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, round_up_clients};
 use serde_json::{Map, Value, json};
 use simulator::trace::format_value;
 use simulator::{ClientId, Duration, NodeId, Ratio, Stream, Time};

@@ -3,7 +3,7 @@
 //! The definitions are those of Maelstrom's `:servers :msgs-per-op` and of Jepsen's `:stable-latencies`.
 
 use super::Service;
-use crate::settings::Settings;
+use super::Settings;
 use checker::history::{Atom, History, Op, Operation, Output};
 use simulator::Exposure;
 use squall_base::text::{counted, span};
@@ -11,32 +11,39 @@ use squall_engine::run::activity::Counter;
 use squall_engine::situations::{Situation, Situations, Sometimes};
 use squall_engine::system::own_workload::{Figures, MeasuredRun};
 
-// The run counts how often the nodes report each of these situations, and the counts give the figures.
-pub(crate) const PEER_MESSAGE: Sometimes = Sometimes {
+/// The run counts how often the nodes report this situation and the next two, and the counts give the figures.
+pub const PEER_MESSAGE: Sometimes = Sometimes {
     name: "peer-message",
     about: "a program sends a message to a node",
 };
 
-pub(crate) const SERVICE_REQUEST: Sometimes = Sometimes {
+/// A message to one of Maelstrom's services.
+pub const SERVICE_REQUEST: Sometimes = Sometimes {
     name: "service-request",
     about: "a program asks a key-value store or the source of timestamps",
 };
 
-pub(crate) const CLIENT_REQUEST: Sometimes = Sometimes {
+/// A request that has arrived.
+pub const CLIENT_REQUEST: Sometimes = Sometimes {
     name: "client-request",
     about: "a client's request reaches a program",
 };
 
 /// A time in nanoseconds, and when the operation that took it was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Sample {
+pub struct Sample {
+    /// How long it took.
     pub time: u64,
+    /// The time of the call.
     pub call: u64,
 }
 
+/// The times of many operations.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Spread {
+pub struct Spread {
+    /// The middle one.
     pub median: Sample,
+    /// The longest one.
     pub max: Sample,
 }
 
@@ -50,14 +57,16 @@ impl Spread {
     }
 }
 
+/// The messages and the latencies of a run.
 #[derive(Debug)]
-pub(super) struct Costs {
+pub struct Costs {
     /// The requests that reached a node.
     delivered: u64,
     /// The messages of nodes and services.
     pub messages: u64,
     /// The number of operations that `messages` is divided by. It is never 0.
     pub operations: u64,
+    /// The time until a result, if any operation had one.
     pub latency: Option<Spread>,
     /// For a set, how long it takes until all reads have a new element.
     pub stable: Option<Spread>,
@@ -65,12 +74,7 @@ pub(super) struct Costs {
 
 impl Costs {
     /// Counts a run's messages and operations as Maelstrom would, and finds its latencies.
-    pub(super) fn measure(
-        settings: &Settings,
-        history: &History,
-        situations: &Situations,
-        activity: &Exposure,
-    ) -> Self {
+    pub fn measure(settings: &Settings, history: &History, situations: &Situations, activity: &Exposure) -> Self {
         let delivered = count(situations, CLIENT_REQUEST);
         let mut operations = delivered;
         if settings.service == Service::Kafka && settings.rate.is_some() {
@@ -103,12 +107,14 @@ impl Costs {
         }
     }
 
-    pub(super) fn describe_messages(&self) -> String {
+    /// Returns a phrase such as "2.5 messages per operation".
+    pub fn describe_messages(&self) -> String {
         let tenths = 10 * self.messages / self.operations;
         format!("{}.{} messages per operation", tenths / 10, tenths % 10)
     }
 
-    pub(super) fn list_phrases(&self) -> Vec<String> {
+    /// Returns a phrase for each figure.
+    pub fn list_phrases(&self) -> Vec<String> {
         let mut phrases = vec![self.describe_messages()];
         for (label, spread) in [
             ("latency", self.latency),

@@ -1,0 +1,188 @@
+//! The keys of `[system]` that choose a workload and shape it.
+
+use super::{Service, levels};
+use squall_base::plain;
+use squall_engine::prelude::{Duration, Setting, SettingValue, Time};
+use squall_engine::scenario::{Scenario, nearest};
+use std::fmt;
+
+const SECOND: u64 = 1_000_000_000;
+
+/// The largest rate, in requests a second.
+pub const RATE_MAX: u32 = 100_000;
+
+/// Which workload the clients run.
+pub const WORKLOAD: Setting = Setting::text(
+    "workload",
+    "what clients ask of it: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-rw-register, \
+     txn-list-append or kafka",
+);
+/// The levels by which transactions are judged.
+pub const ISOLATION: Setting = Setting::text(
+    "isolation",
+    "the levels that transactions must have; if empty, read-committed for registers and strict-serializable for lists",
+);
+/// The wait before the final reads.
+pub const CONVERGE: Setting = Setting::duration(
+    "converge",
+    10 * SECOND,
+    (0, 600 * SECOND),
+    "how long sets, counters and logs have after the faults, before the final reads",
+)
+.fixed();
+/// Whether the system must survive restarts.
+pub const DURABLE: Setting = Setting::flag(
+    "durable",
+    false,
+    "whether the program recovers from its files, so that a default sweep also restarts nodes and makes disks fail",
+)
+.fixed()
+.added_later();
+/// Whether `lin-kv` uses compare-and-set.
+pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set")
+    .fixed()
+    .added_later();
+/// Whether `kafka` commits offsets.
+pub const COMMITS: Setting = Setting::flag("commits", true, "whether a program of `kafka` keeps committed offsets")
+    .fixed()
+    .added_later();
+/// The pace of clients that imitate Maelstrom's.
+pub const RATE: Setting = Setting::count(
+    "rate",
+    0,
+    (0, RATE_MAX),
+    "the requests a second of all clients, which then behave like Maelstrom's; at 0, `workload.think` paces them",
+)
+.fixed()
+.added_later();
+
+/// The keys that a system file has. Its clients have no rate.
+pub const FOR_CLIENTS: [Setting; 6] = [WORKLOAD, ISOLATION, CONVERGE, DURABLE, CAS, COMMITS];
+
+/// The workload of one scenario.
+#[derive(Clone, Copy, Debug)]
+pub struct Settings {
+    /// What the clients ask for.
+    pub service: Service,
+    /// Valid names of levels, separated by commas.
+    pub(super) isolation: &'static str,
+    pub(super) has_cas: bool,
+    pub(super) has_commits: bool,
+    /// When the last fault ends.
+    pub faults_end: Time,
+    /// Whether every node has a client of its own.
+    pub has_client_per_node: bool,
+    /// Requests a second. If there is a rate, the clients and the start of the nodes imitate Maelstrom's.
+    pub rate: Option<u64>,
+    converge: Duration,
+    /// Whether the system recovers from its files.
+    pub is_durable: bool,
+}
+
+/// Why a scenario has no valid workload.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SettingsError {
+    /// `system.workload` is empty.
+    NoWorkload,
+    /// `system.workload` has this name, which is none of ours.
+    UnknownWorkload(&'static str),
+    /// `system.isolation` has an unknown level. The text names the known ones.
+    UnknownLevel(String),
+}
+
+impl SettingsError {
+    /// Returns the key whose value is wrong.
+    pub fn key(&self) -> &'static str {
+        match self {
+            Self::NoWorkload | Self::UnknownWorkload(_) => "system.workload",
+            Self::UnknownLevel(_) => "system.isolation",
+        }
+    }
+}
+
+impl fmt::Display for SettingsError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let workloads = Service::ALL.map(Service::name);
+        match self {
+            Self::NoWorkload => write!(
+                f,
+                "no workload is named: add --workload with one of {}",
+                workloads.join(", ")
+            ),
+            Self::UnknownWorkload(name) => f.write_str(&describe_unknown("workload", name, &workloads)),
+            Self::UnknownLevel(why) => write!(f, "`{}`: {why}", self.key()),
+        }
+    }
+}
+
+impl std::error::Error for SettingsError {}
+
+impl Settings {
+    /// Reads and checks the settings.
+    ///
+    /// # Errors
+    /// Says what is missing or wrong, with a remedy.
+    pub fn read(scenario: &Scenario) -> Result<Self, SettingsError> {
+        let service = match read_word(scenario, &WORKLOAD) {
+            "" => return Err(SettingsError::NoWorkload),
+            name => Service::ALL
+                .into_iter()
+                .find(|service| service.name() == name)
+                .ok_or(SettingsError::UnknownWorkload(name))?,
+        };
+        let isolation = match read_word(scenario, &ISOLATION) {
+            "" if service == Service::TxnRegister => "read-committed",
+            "" => "strict-serializable",
+            names => names,
+        };
+        levels::parse_list(isolation).map_err(SettingsError::UnknownLevel)?;
+        Ok(Self {
+            service,
+            isolation,
+            has_cas: scenario.setting(&CAS) == SettingValue::Flag(true),
+            has_commits: scenario.setting(&COMMITS) == SettingValue::Flag(true),
+            faults_end: Time(scenario.time.chaos_ns),
+            has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
+            rate: read_optional(scenario, &RATE),
+            converge: Duration(read_number(scenario, &CONVERGE)),
+            is_durable: scenario.setting(&DURABLE) == SettingValue::Flag(true),
+        })
+    }
+
+    /// Returns how long the clients wait after the faults, before their last requests.
+    pub fn wait(&self) -> Duration {
+        if self.service.is_eventual() {
+            self.converge
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
+/// Reads a setting that is a text. One that the system lacks is empty.
+pub fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {
+    match scenario.setting(setting) {
+        SettingValue::Word(word) => word,
+        _ => "",
+    }
+}
+
+/// Reads a setting that is a number.
+pub fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
+    match scenario.setting(setting) {
+        SettingValue::Number(number) => number,
+        _ => 0,
+    }
+}
+
+/// Reads a number that is off at 0.
+pub fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
+    Some(read_number(scenario, setting)).filter(|number| *number > 0)
+}
+
+/// Says that `name` is none of the `known` names of `what`.
+pub fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
+    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
+    let name: String = plain::line(name).chars().take(64).collect();
+    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
+}
