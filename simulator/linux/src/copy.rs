@@ -103,8 +103,6 @@ impl Kernel {
             network: self.network.copy(links, copier),
             open_files: std::mem::take(&mut copier.open_files),
             random: self.random.clone(),
-            output: self.output.clone(),
-            crashes: self.crashes.clone(),
             disk_errors: self.disk_errors.clone(),
             gaps: self.gaps.clone(),
             delays: self.delays,

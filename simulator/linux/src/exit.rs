@@ -25,7 +25,7 @@ impl Kernel {
         if is_alone {
             return self.exit_process(pid, Exit::Code(code), host);
         }
-        self.examine_abandoned_handler(id);
+        self.examine_abandoned_handler(id, host);
         self.release_futexes(id);
         if id == self.processes[pid].leader {
             self.threads.get(id).state = State::Zombie;
@@ -44,17 +44,20 @@ impl Kernel {
             Exit::Code(code) => End::Exited(code & 0xff),
             Exit::Signal(signal) => End::Killed(signal),
         };
-        self.examine_end(pid, &end);
+        self.examine_end(pid, &end, host);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
-            Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, host),
+            Some(job) if self.jobs[&job].leader == pid => {
+                host.end_job(job, self.describe_process(pid), end);
+                self.kill_job(job, host);
+            }
             _ => self.remove_process(pid, exit, host),
         }
         Ok(())
     }
 
     pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) {
-        self.end_watch(pid);
+        host.note_removal(self.describe_process(pid));
         let threads: Vec<ThreadId> = self.threads.list_of(pid).map(|(id, _)| id).collect();
         for id in threads {
             self.release_futexes(id);

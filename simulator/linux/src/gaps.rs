@@ -43,7 +43,8 @@ impl fmt::Display for Gap {
 
 /// What a process has done, for which a gap may be the reason.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Suspicion {
+pub enum Suspicion {
+    /// An exit with any code.
     Exit,
     /// A panic or an abort that the program has chosen.
     Panic,

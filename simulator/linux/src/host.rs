@@ -1,14 +1,13 @@
 //! What a kernel needs of its host, and how it tells the host that its first process has ended.
 
-use crate::job::{Channel, JobEnd, JobId};
+use crate::crash::{Death, ProcessInfo};
+use crate::job::{Channel, JobId};
 use serde_json::{Value, json};
-use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
 use squall_fs::{Controller, Device};
 use squall_net::Port;
 use squall_net::packet::Packet;
-use squall_tracer::Memory;
 
 /// The simulator's context of a node, as far as its kernel needs it.
 pub trait Host {
@@ -27,13 +26,20 @@ pub trait Host {
     /// Returns whether nothing has an effect any more.
     fn has_lost_power(&self) -> bool;
 
-    /// Takes what the first process or one of its descendants has written to its standard output or error.
-    fn print(&mut self, _bytes: &[u8]) {}
-
-    /// Takes what a job has written. Returns whether the event is to end here, so that a fault can strike at this line.
-    fn take_output(&mut self, _job: JobId, _channel: Channel, _bytes: &[u8]) -> bool {
+    /// Takes what a process has written in one call. For the output of a job, returns whether the event is to end here,
+    /// so that a fault can strike at this line.
+    fn take_output(&mut self, _writer: ProcessInfo<'_>, _destination: Destination, _bytes: &[u8]) -> bool {
         false
     }
+
+    /// Learns that a process goes on although a thread has not recovered from a fault, such as an invalid address.
+    fn note_fault(&mut self, _process: ProcessInfo<'_>, _death: Death) {}
+
+    /// Learns that a process is ending by an exit or a signal, with the signal if that may mean a crash.
+    fn note_end(&mut self, _process: ProcessInfo<'_>, _end: &End, _death: Option<Death>) {}
+
+    /// Learns that a process is about to be removed, after its own end or with its job.
+    fn note_removal(&mut self, _process: ProcessInfo<'_>) {}
 
     /// Learns that a process of a job has begun to listen on a TCP port.
     fn note_listening(&mut self, _job: JobId) {}
@@ -41,8 +47,8 @@ pub trait Host {
     /// Learns that a process of a job has opened a socket of the Internet, or listens on one of Unix.
     fn note_socket(&mut self, _job: JobId) {}
 
-    /// Learns that a job has ended by itself.
-    fn end_job(&mut self, _job: JobId, _end: JobEnd) {}
+    /// Learns that a job ends by itself, with its first process. Its other processes are killed next.
+    fn end_job(&mut self, _job: JobId, _first: ProcessInfo<'_>, _end: End) {}
 
     /// Learns of a real file that this boot reads for the first time.
     fn note_real_file(&mut self, _path: &str, _is_declared: bool) {}
@@ -50,26 +56,42 @@ pub trait Host {
     /// Learns the real ID of the process that is about to run, or that none runs any more.
     fn note_running(&mut self, _process: Option<u32>) {}
 
-    /// Takes what the host's own code in a process has given to [`exchange`](crate::exchange).
-    fn hear(&mut self, _message: &[u8]) -> Heard {
-        Heard::Reply(Vec::new())
+    /// Answers a hypercall: a message that the host's own code in a guest process has sent with
+    /// [`exchange`](crate::exchange).
+    fn answer_hypercall(&mut self, _message: &[u8]) -> HypercallReply {
+        HypercallReply::Bytes(Vec::new())
     }
-
-    /// Has the host's own code in the first process hold up one of its tasks.
-    fn delay_task(&mut self, _delay: Delay, _memory: Memory<'_>) {}
 }
 
-/// What a host makes of a message.
+/// Where a process has written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Destination {
+    /// The standard output or error that the node's first process has started with.
+    Console,
+    /// A channel of a job.
+    Job {
+        /// It need not be the writer's job, since processes can send each other descriptors.
+        job: JobId,
+        /// Which one.
+        channel: Channel,
+        /// Whether the bytes are a log, and neither replies nor assertions.
+        is_log: bool,
+    },
+    /// A file or a pipe that stands for the writer's standard error. The host only gets a copy, to look for crashes.
+    Redirected,
+}
+
+/// What a host has the kernel do for a hypercall.
 #[derive(Debug)]
-pub enum Heard {
-    /// The sender gets these bytes.
-    Reply(Vec<u8>),
-    /// The node may read this real file or folder from now on.
-    Declares(String),
-    /// The node has had this folder for long, so no crash takes it.
-    Adopts(String),
-    /// The node cannot go on.
-    Ends(End),
+pub enum HypercallReply {
+    /// Return these bytes to the caller.
+    Bytes(Vec<u8>),
+    /// Let the node read this real file or folder from now on.
+    AllowReading(String),
+    /// Create this folder on the node's disk as if it had always been there, so that no crash takes it.
+    CreateFolder(String),
+    /// End the node.
+    End(End),
 }
 
 /// Why a node cannot go on. Its other processes end with the first.
@@ -83,6 +105,8 @@ pub enum End {
     Returned(Result<(), String>),
     /// A process has made this call, which cannot be simulated for this reason.
     Refused(&'static str, String),
+    /// A real file or folder that was declared for it cannot be read. The text has the remedy.
+    Unreadable(String),
     /// It has met a limit. The text has the remedy.
     Exceeded(Limit, String),
     /// The process of this name has computed for longer than [allowed](crate::Kernel::limit_computing), without a call.

@@ -9,12 +9,9 @@ use crate::fd::File;
 use crate::fd::pipe::{Pipe, PipeEnd};
 use crate::fd::table::Fd;
 use crate::fs::device::Device;
-use crate::gaps::{Gap, Suspicion};
-use crate::host::{End, Heard, Host};
+use crate::host::{Destination, End, Host, HypercallReply};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
-use crate::output::Output;
-use crate::panics::Panic;
 use crate::process::Pid;
 use squall_tracer::exchange;
 use std::io;
@@ -47,27 +44,8 @@ pub struct Command {
     pub words: Vec<String>,
     /// Its whole environment.
     pub variables: Vec<(String, String)>,
-    /// Whether the host [feeds](Kernel::feed_job) it. Its standard output is then no part of its last words.
+    /// Whether the host [feeds](Kernel::feed_job) it. Its standard output is then no part of its log.
     pub has_input: bool,
-}
-
-/// How a job has ended.
-#[derive(Debug)]
-pub struct JobEnd {
-    /// The exit or the signal of its first process.
-    pub end: End,
-    /// The last lines that it has printed.
-    pub output_tail: String,
-    /// All of its output that was kept, which is at least the last 128 KiB.
-    pub output: String,
-    /// The line among those that says why it has stopped, if one seems to.
-    pub explanation: Option<String>,
-    /// The exception of Python with which they end. Unless that is a [crash](crate::Crash) too, it was caught.
-    pub logged: Option<Panic>,
-    /// The call that has just failed for lack of support, if one has.
-    pub gap: Option<Gap>,
-    /// The names of its other processes, which have ended with it.
-    pub left_running: Vec<String>,
 }
 
 pub(crate) struct Job {
@@ -75,8 +53,6 @@ pub(crate) struct Job {
     /// Until the first process has asked for it.
     command: Option<Command>,
     input: Option<PipeEnd>,
-    pub output: Output,
-    last_channel: Channel,
 }
 
 impl Job {
@@ -85,8 +61,6 @@ impl Job {
             leader: self.leader,
             command: self.command.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
-            output: self.output.clone(),
-            last_channel: self.last_channel,
         }
     }
 }
@@ -142,8 +116,6 @@ impl Kernel {
             leader,
             command: Some(command),
             input,
-            output: Output::default(),
-            last_channel: Channel::Output,
         };
         self.jobs.insert(id, job);
         Ok(())
@@ -168,11 +140,6 @@ impl Kernel {
         self.jobs.remove(&id);
     }
 
-    /// Returns the last lines that a running job has printed.
-    pub fn job_tail(&self, id: JobId) -> String {
-        self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
-    }
-
     /// Returns whether a process of a job has got an error of the disk within so many nanoseconds.
     pub fn has_met_disk_error(&self, id: JobId, within: u64) -> bool {
         self.disk_errors
@@ -186,21 +153,27 @@ impl Kernel {
         }
     }
 
+    /// Returns whether a job runs.
+    pub fn has_job(&self, id: JobId) -> bool {
+        self.jobs.contains_key(&id)
+    }
+
     fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
         let of_job = self.processes.list().filter(|process| process.job == Some(id));
         of_job.map(|process| process.pid).collect()
     }
 
-    pub(crate) fn hear_job(&mut self, id: JobId, message: &[u8]) -> Heard {
+    /// Answers the hypercalls of [`become_program`].
+    pub(crate) fn answer_hypercall_of_job(&mut self, id: JobId, message: &[u8]) -> HypercallReply {
         let job = self.jobs.get_mut(&id).expect("a job outlives its processes");
         let has_executed = self.processes[job.leader].has_executed;
         match job.command.take() {
-            Some(command) => {
-                Heard::Reply(serde_json::to_vec(&(command.words, command.variables)).expect("it has only texts"))
-            }
+            Some(command) => HypercallReply::Bytes(
+                serde_json::to_vec(&(command.words, command.variables)).expect("it has only texts"),
+            ),
             // A program has made this call by chance.
-            None if has_executed => Heard::Reply(Vec::new()),
-            None => Heard::Ends(End::Refused("exec", String::from_utf8_lossy(message).into_owned())),
+            None if has_executed => HypercallReply::Bytes(Vec::new()),
+            None => HypercallReply::End(End::Refused("exec", String::from_utf8_lossy(message).into_owned())),
         }
     }
 
@@ -213,42 +186,15 @@ impl Kernel {
         host: &mut dyn Host,
     ) {
         // Another job may have been sent the descriptor, and outlive this one.
-        let Some(job) = self.jobs.get_mut(&id) else { return };
-        if channel == Channel::Errors || channel == Channel::Output && job.input.is_none() {
-            // A panic is known by how its line begins, so what is left on the other channel must not lead it.
-            let has_switched = std::mem::replace(&mut job.last_channel, channel) != channel;
-            if has_switched {
-                job.output.end_line();
-            }
-            job.output.add(bytes, self.clock.now());
-            if has_switched {
-                self.end_watched_line(writer);
-            }
-            self.watch_output(writer, bytes);
-            self.has_printed = true;
-        }
-        self.is_event_over |= host.take_output(id, channel, bytes);
-    }
-
-    pub(crate) fn end_job(&mut self, id: JobId, end: End, host: &mut dyn Host) {
-        let mut pids = self.list_processes_of(id);
-        let job = &self.jobs[&id];
-        pids.retain(|pid| *pid != job.leader);
-        let now = self.clock.now();
-        let output_tail = job.output.output_tail(now);
-        let ended = JobEnd {
-            logged: job.output.find_logged_exception(&end),
-            end,
-            explanation: job.output.find_likely_cause(now),
-            gap: self
-                .gaps
-                .find_recent(job.leader, Suspicion::Exit, now, &output_tail)
-                .cloned(),
-            output_tail,
-            output: job.output.text(),
-            left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
+        let Some(job) = self.jobs.get(&id) else { return };
+        // The standard output of a job that is fed has its replies, and is no log.
+        let is_log = channel == Channel::Errors || channel == Channel::Output && job.input.is_none();
+        self.has_printed |= is_log;
+        let destination = Destination::Job {
+            job: id,
+            channel,
+            is_log,
         };
-        self.kill_job(id, host);
-        host.end_job(id, ended);
+        self.is_event_over |= host.take_output(self.describe_process(writer), destination, bytes);
     }
 }

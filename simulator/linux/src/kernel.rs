@@ -1,7 +1,6 @@
 //! One boot of a node: all that its processes have in common, and what happens at each event of the simulator.
 
 use crate::clock::{Clock, Reading, Timeline};
-use crate::crash::Crashes;
 use crate::fd::socket::Network;
 use crate::fd::table::Descriptors;
 use crate::fd::{ClosedFile, File, OpenFiles};
@@ -10,18 +9,18 @@ use crate::gaps::Gaps;
 use crate::host::{End, Host, disturb};
 use crate::job::{Job, JobId};
 use crate::launcher::Launcher;
-use crate::output::Output;
 use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
-use simulator::delays::{Delays, Drawn, draw_is_for_thread};
+use simulator::delays::{Delay, Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
 use squall_fs::{FileError, Volume};
 use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};
+use squall_tracer::Memory;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -57,6 +56,9 @@ pub struct Rules {
     pub timer_slack: u64,
     /// As in release 99978be: printing counts like any other call.
     pub is_second_edition: bool,
+    /// For a first process that schedules tasks in user space: writes a delay into its memory, for one of those tasks.
+    /// Without this, every delay holds up a whole thread.
+    pub user_scheduler: Option<fn(Delay, Memory<'_>)>,
 }
 
 /// What a kernel starts with.
@@ -95,8 +97,6 @@ pub struct Kernel {
     pub(crate) network: Network,
     pub(crate) files: FileSystem,
     pub(crate) random: Stream,
-    pub(crate) output: Output,
-    pub(crate) crashes: Crashes,
     pub(crate) gaps: Gaps,
     pub(crate) delays: Delays,
     pub(crate) rules: Rules,
@@ -136,8 +136,6 @@ impl Kernel {
             files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
             identity: boot.identity,
             random: boot.random,
-            output: Output::default(),
-            crashes: Crashes::default(),
             gaps: Gaps::default(),
             delays: boot.delays,
             rules: boot.rules,
@@ -287,17 +285,16 @@ impl Kernel {
                     format!("is busy, and runs no task for {}", span(length.into()))
                 });
             }
-            // Only the host's own code in a process can hold up a single task, and a new program has replaced that.
-            Some(Drawn::LateTask(delay))
-                if !self.jobs.is_empty()
-                    || first.is_some_and(|first| first.has_executed)
-                    || draw_is_for_thread(host.stream()) =>
-            {
-                self.threads.next_delay = Some(delay);
-            }
             Some(Drawn::LateTask(delay)) => {
-                if let Some(memory) = self.first_memory() {
-                    host.delay_task(delay, memory);
+                // `execve` replaces the scheduler with the rest of the program.
+                let has_executed = first.is_some_and(|first| first.has_executed);
+                match self.rules.user_scheduler.filter(|_| !has_executed) {
+                    Some(hand_over) if !draw_is_for_thread(host.stream()) => {
+                        if let Some(memory) = self.first_memory() {
+                            hand_over(delay, memory);
+                        }
+                    }
+                    _ => self.threads.next_delay = Some(delay),
                 }
             }
             None => {}
@@ -372,7 +369,6 @@ impl Kernel {
 
     /// Does what Linux does for programs that end by themselves: their stores and their last bytes are not lost.
     pub fn shut_down(&mut self, host: &mut dyn Host) {
-        self.finish_reports();
         self.write_back_mappings(host);
         self.flush_sockets(host);
     }

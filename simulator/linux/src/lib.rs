@@ -22,8 +22,8 @@
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
 //! | `copy` | copying a kernel with its processes |
-//! | `crash`, `panics` | the crashes of all processes, and the forms in which runtimes print them |
-//! | `output`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
+//! | `host`, `crash` | what a host is told, and which signals mean a crash |
+//! | `gaps`, `report` | what a node has found missing, and what it waits for |
 //! | `core_file` | a process as a file for a debugger |
 //!
 //! On other targets than Linux with glibc on x86-64, the crate is empty.
@@ -47,8 +47,6 @@ mod kernel;
 mod launcher;
 mod limits;
 mod outcome;
-mod output;
-mod panics;
 mod process;
 mod report;
 mod scheduler;
@@ -59,15 +57,13 @@ mod timer;
 mod turn;
 
 pub use clock::Reading;
-pub use crash::{Cause, Crash, FatalSignal};
+pub use crash::{Death, ProcessInfo};
 pub use fs::real::is_in_system_folder;
-pub use gaps::Gap;
-pub use host::{End, Heard, Host, Limit};
-pub use job::{Channel, Command, JobEnd, JobId, SDK_FOLDER};
+pub use gaps::{Gap, Suspicion};
+pub use host::{Destination, End, Host, HypercallReply, Limit};
+pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
-pub use panics::sanitizer::SanitizerReport;
-pub use panics::{Origin, Panic};
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor, make_probe};
 pub use syscall::reference::write_reference;

@@ -10,7 +10,7 @@ use crate::fs::Folder;
 use crate::fs::address_space::AddressSpace;
 use crate::fs::regular::Content;
 use crate::job::JobId;
-use crate::signal::{Actions, Pending};
+use crate::signal::{Actions, Pending, SignalSet};
 use crate::thread::ThreadId;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -66,6 +66,8 @@ pub(crate) struct Process {
     pub actions: Actions,
     /// The signals that any of its threads may take.
     pub pending: Pending,
+    /// The signals that others have sent to end it. Dying of one is no crash.
+    pub expected_signals: SignalSet,
     pub limits: [Rlimit; RESOURCES],
     pub nice: i32,
     /// The uptime of the machine when it began.
@@ -141,6 +143,7 @@ impl Process {
             umask: 0o022,
             actions,
             pending: Pending::default(),
+            expected_signals: SignalSet::default(),
             limits,
             nice: 0,
             started_at,
@@ -180,6 +183,7 @@ impl Process {
             umask: self.umask,
             actions: self.actions.clone(),
             pending: Pending::default(),
+            expected_signals: SignalSet::default(),
             limits: self.limits,
             nice: self.nice,
             started_at,

@@ -1,13 +1,10 @@
-//! What a host can ask a kernel for a report: what the node has printed, what it has found missing, and, after a run in
-//! which it has stopped making progress, what its threads wait for.
+//! What a host can ask a kernel for a report: what the node has found missing, and, after a run in which it has
+//! stopped making progress, what its threads wait for.
 
 use crate::fd::{File, OUT, OpenFile};
 use crate::futex::FutexKey;
-use crate::gaps::{Gap, Suspicion};
-use crate::host::End;
 use crate::host::Host;
 use crate::kernel::Kernel;
-use crate::panics::Panic;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use squall_tracer::Memory;
 
@@ -32,33 +29,9 @@ fn is_pipe(open: &OpenFile) -> bool {
 }
 
 impl Kernel {
-    /// Returns the exception of Python with which the output of a node ends, after that node has ended in this way.
-    pub fn find_logged_exception(&self, end: &End) -> Option<Panic> {
-        self.output.find_logged_exception(end)
-    }
-
-    /// Returns the last lines that the node has printed.
-    pub fn output_tail(&self) -> String {
-        self.output.output_tail(self.clock.now())
-    }
-
-    /// Returns the call of the first process that has just failed for lack of support. If the node ends now, that may
-    /// be why.
-    pub fn find_recent_gap(&self) -> Option<&Gap> {
-        let first = self.processes.first;
-        self.gaps
-            .find_recent(first, Suspicion::Exit, self.clock.now(), &self.output.tail())
-    }
-
     /// Returns a line for each thing that the node has asked for and the simulation lacks, the latest first.
     pub fn describe_gaps(&self) -> Vec<String> {
         self.gaps.describe()
-    }
-
-    /// Returns the names of its running processes, but for the first.
-    pub fn list_other_processes(&self) -> Vec<String> {
-        let others = self.processes.list().filter(|it| it.pid != self.processes.first);
-        others.map(crate::process::Process::name).collect()
     }
 
     /// Returns the memory of the first process.

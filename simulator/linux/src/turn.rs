@@ -191,7 +191,7 @@ impl Kernel {
                     .deadline
                     .map_or(u64::MAX, |deadline| deadline.at);
                 if matches!(wait, Wait::Time | Wait::Signal(_)) && until >= self.clock.now() + HANDLER_SLEEP_MAX {
-                    self.examine_abandoned_handler(id);
+                    self.examine_abandoned_handler(id, host);
                 }
                 let thread = self.threads.get(id);
                 thread.busy_calls = 0;

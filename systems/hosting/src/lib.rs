@@ -12,17 +12,19 @@
 //! | [`programs`] | finding a real program, and what it must be able to read |
 //! | [`incidents`] | what has gone wrong in a run without failing it |
 //! | `workload` | Maelstrom's workloads, with their checks. Only with the feature `workloads` |
-//! | `crashes` | what the crash of a process means for a run. Only where `linux` is |
-//! | `linux` | booting a kernel, and what its end means for a run. Only on Linux with glibc on x86-64 |
+//! | [`panics`] | reading the panics of all languages from what a program prints |
+//! | `linux` | the host of every kernel. Only on Linux with glibc on x86-64 |
+//! | `endings` | the excuse or the failure for a crash, an exit, a gap or a limit. Only where `linux` is |
 
 #![warn(unreachable_pub)]
 
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-pub mod crashes;
+pub mod endings;
 pub mod incidents;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub mod linux;
 pub mod network;
+pub mod panics;
 pub mod programs;
 pub mod scenarios;
 pub mod settings;

@@ -15,12 +15,11 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::system::binding;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::crashes::find_excuse;
+use squall_hosting::endings::{Crash, JobEnd, describe_exit, find_excuse};
 use squall_hosting::incidents::Excuse;
-use squall_hosting::linux::describe_exit;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
-use squall_linux::{Crash, JobEnd, JobId};
+use squall_linux::JobId;
 
 pub(crate) const JOB: JobId = 0;
 const NAME: &str = "client";

@@ -5,10 +5,13 @@ use simulator::{Endpoint, LocalTime};
 use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::crashes::{self, KEEPS_RUNNING, blame_missing_tool};
-use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_output_tail};
-use squall_hosting::{add_lines, is_recent};
-use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin, Panic};
+use squall_hosting::endings::{
+    self, Cause, Crash, FatalSignal, JobEnd, KEEPS_RUNNING, add_gaps, blame_missing_tool, describe_exit,
+    describe_panic, quote_output_tail,
+};
+use squall_hosting::is_recent;
+use squall_hosting::panics::{Origin, Panic};
+use squall_linux::End;
 
 /// The property that each test passes.
 pub(crate) const TEST: &str = "test";
@@ -106,7 +109,7 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
         let place = format!("That was in {}{who}.", child.unwrap_or_default());
         failure.details = format!("{place}\n{}", failure.details).trim_end().to_owned();
     }
-    add_lines(&mut failure.details, &format!("What may have troubled {at}"), gaps);
+    add_gaps(&mut failure.details, &at.to_string(), gaps);
     place_on(failure, at)
 }
 
@@ -116,7 +119,7 @@ pub(crate) fn may_be_probe(crash: &Crash) -> bool {
 }
 
 fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
-    find_missing_tool(crash, who).unwrap_or_else(|| crashes::describe_crash(crash, who))
+    find_missing_tool(crash, who).unwrap_or_else(|| endings::describe_crash(crash, who))
 }
 
 fn find_missing_tool(crash: &Crash, who: &str) -> Option<Failure> {
@@ -151,13 +154,9 @@ pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<F
     if ended.end == End::Exited(0) && ended.gap.is_none() {
         return None;
     }
-    let of_gap = ended
-        .gap
-        .as_ref()
-        .map(|gap| blame_gap(gap, who, how, &ended.output_tail));
     // A script may have failed first, and then missed a tool as it cleaned up.
     let of_tool = blame_missing_tool(who, &ended.output_tail, None).filter(|_| find_verdict_line(ended).is_none());
-    of_tool.or(of_gap)
+    of_tool.or_else(|| ended.blame_gap(who, how))
 }
 
 /// Returns the failure of a server that has exited without a crash.

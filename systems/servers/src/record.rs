@@ -7,7 +7,7 @@ use simulator::{Endpoint, Exposure, NodeId};
 use squall_engine::run::activity::Counter;
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::crashes::KEEPS_RUNNING;
+use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Incidents;
 use squall_linux::JobId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

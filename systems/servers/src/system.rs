@@ -22,7 +22,7 @@ use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
 use squall_engine::{Registered, panics, system};
-use squall_hosting::crashes::KEEPS_RUNNING;
+use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::{self, Workload};
 use squall_hosting::{add_lines, network};

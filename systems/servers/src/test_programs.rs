@@ -5,10 +5,9 @@ use crate::file::{Names, Phase, Test};
 use crate::machine::{Machine, Port};
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::crashes::find_excuse;
+use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
 use squall_hosting::incidents::Excuse;
-use squall_hosting::linux::describe_exit;
-use squall_linux::{Cause, Crash, End, JobEnd, JobId};
+use squall_linux::{End, JobId};
 
 /// What the start of a program takes, beside `workload.think`. In the simulation it would take no time at all.
 const START: Duration = Duration::from_millis(50);

@@ -12,7 +12,7 @@ use squall_engine::prelude::Cluster;
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::verdict::Failure;
-use squall_hosting::crashes::KEEPS_RUNNING;
+use squall_hosting::endings::KEEPS_RUNNING;
 
 /// Boots the cluster once. If it does not get ready, no run would say anything about the servers.
 pub(crate) fn try_boot(

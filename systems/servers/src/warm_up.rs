@@ -21,7 +21,7 @@ use squall_engine::scenario::Setting;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::Volume;
 use squall_hosting::add_lines;
-use squall_hosting::linux::quote_output_tail;
+use squall_hosting::endings::quote_output_tail;
 use squall_linux::Reading;
 use squall_net::packet::Packet;
 use std::collections::VecDeque;

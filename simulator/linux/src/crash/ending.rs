@@ -3,14 +3,12 @@
 //! A signal alone does not tell. The JVM and Go handle `SIGSEGV` and go on, other programs handle it and exit, and
 //! processes end each other with signals all the time.
 
-use super::{Cause, FatalSignal, symbols};
+use super::{Death, symbols};
 use crate::abi::Siginfo;
 use crate::fd::File;
 use crate::fd::table::Fd;
-use crate::host::End;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::output::Output;
-use crate::panics::{self, Panic, go};
 use crate::process::Pid;
 use crate::signal::SignalSet;
 use crate::thread::{State, Thread, ThreadId};
@@ -25,29 +23,8 @@ const OF_MISTAKES: SignalSet = SignalSet::of(&[
     libc::SIGSYS,
     libc::SIGTRAP,
 ]);
-/// The signals with which a program stops itself on purpose.
-const OF_STOPS: SignalSet = SignalSet::of(&[libc::SIGABRT, libc::SIGINT, libc::SIGKILL, libc::SIGQUIT, libc::SIGTERM]);
-/// What the C library, C++ and the JVM say before they abort for a mistake of the program.
-const ABORTS_OF_RUNTIMES: [&str; 14] = [
-    "/include/c++/",
-    "(): corrupted",
-    "(): double free",
-    "(): invalid",
-    "(): unaligned",
-    "buffer overflow detected",
-    "corrupted double-linked list",
-    "corrupted size vs. prev_size",
-    "double free or corruption",
-    "Fatal glibc error",
-    "Fatal Python error",
-    "has been detected by the Java Runtime",
-    "pure virtual method called",
-    "stack smashing detected",
-];
 /// How far below its frame the stack of a handler may reach.
 const HANDLER_STACK_BYTES_MAX: u64 = 256 << 10;
-/// An abort within this many nanoseconds after a report is the end of that report.
-const ABORT_WITHIN: u64 = 100_000_000;
 /// The place of the instruction pointer among the registers of a core file.
 const INSTRUCTION_POINTER: usize = 16;
 
@@ -61,13 +38,6 @@ pub(crate) struct Mistake {
     frame: Option<(u64, u64)>,
     /// Whether the signal is blocked while that handler runs.
     is_blocked_in_handler: bool,
-}
-
-impl FatalSignal {
-    pub(super) fn is_deliberate(&self) -> bool {
-        let is_of_runtime = |line: &String| ABORTS_OF_RUNTIMES.iter().any(|words| line.contains(words));
-        OF_STOPS.has(self.number) && !self.explanation.as_ref().is_some_and(is_of_runtime)
-    }
 }
 
 impl Thread {
@@ -109,7 +79,7 @@ impl Kernel {
         if !OF_MISTAKES.has(signal) {
             return;
         }
-        let is_expected = self.watch(self.threads[id].pid).expected_signals.has(signal);
+        let is_expected = self.processes[self.threads[id].pid].expected_signals.has(signal);
         let is_blocked = !self.processes[self.threads[id].pid]
             .actions
             .get(signal)
@@ -151,18 +121,19 @@ impl Kernel {
         });
     }
 
-    /// Adds a crash if a thread is in the handler of an invalid address or the like, and is about to end, to start
+    /// Tells the host if a thread is in the handler of an invalid address or the like, and is about to end, to start
     /// another program, or to wait for ever. The process goes on then, and so has no end that could be examined.
-    pub(crate) fn examine_abandoned_handler(&mut self, id: ThreadId) {
+    pub(crate) fn examine_abandoned_handler(&mut self, id: ThreadId, host: &mut dyn Host) {
         let Some(mistake) = self.threads[id].find_handler().filter(|it| it.instruction.is_some()) else {
             return;
         };
-        let pid = self.threads[id].pid;
-        self.search_last_output(pid);
         let function = self.name_function(id, mistake);
         self.threads.get(id).mistake = None;
-        let cause = self.describe_signal(pid, mistake.signal, function);
-        self.add_crash(pid, cause);
+        let death = Death::Signal {
+            number: mistake.signal,
+            function,
+        };
+        host.note_fault(self.describe_process(self.threads[id].pid), death);
     }
 
     fn name_function(&self, id: ThreadId, mistake: Mistake) -> Option<String> {
@@ -188,20 +159,13 @@ impl Kernel {
 
     /// The process may also handle the signal, clean up, and raise it again.
     fn expect_signal(&mut self, pid: Pid, signal: i32) {
-        let expected = &mut self.watch(pid).expected_signals;
+        let expected = &mut self.processes.get(pid).expected_signals;
         *expected = *expected | SignalSet::of(&[signal]);
     }
 
-    /// Adds the crash with which a process ends, if it does. The process must still have its threads.
-    pub(crate) fn examine_end(&mut self, pid: Pid, end: &End) {
-        self.search_last_output(pid);
-        let cause = match self.find_fatal_panic(pid, end) {
-            Some(panic) => Some(Cause::Panic(panic)),
-            None => self.examine_signal(pid, end),
-        };
-        if let Some(cause) = cause {
-            self.add_crash(pid, cause);
-        }
+    /// Tells the host how a process ends. The process must still have its threads.
+    pub(crate) fn examine_end(&mut self, pid: Pid, end: &End, host: &mut dyn Host) {
+        host.note_end(self.describe_process(pid), end, self.examine_signal(pid, end));
         // A wrapper such as a shell or `timeout` ends as its child has.
         let parent = self.processes[pid].family.parent;
         if self.processes.find(parent).is_some() && *end != End::Exited(0) {
@@ -210,33 +174,6 @@ impl Kernel {
                 self.expect_signal(parent, *signal);
             }
         }
-    }
-
-    fn find_fatal_panic(&mut self, pid: Pid, end: &End) -> Option<Panic> {
-        if *end == End::Exited(1)
-            && let Some(panic) = self.watch(pid).take_uncaught_of_python(true)
-        {
-            return Some(panic);
-        }
-        // The first process of a node without jobs may be a script that passes on how its child has ended.
-        let process = &self.processes[pid];
-        let is_only_command = process.job.is_none() && pid == self.processes.first;
-        let may_be_go = go::may_be_of_panic(end) && (is_only_command || process.actions.may_be_of_go());
-        let find = |output: &Output, is_own: bool| {
-            let text = output.text();
-            // Go's tools exit with 2 for a wrong flag, so a panic that another has printed long ago must not count.
-            let is_of_go = may_be_go && (is_own || go::ends_as_go_does(&text));
-            let of_others = panics::find_fatal(&text.lines().collect::<Vec<&str>>(), end);
-            of_others.or_else(|| is_of_go.then(|| output.find_panic_of_go()).flatten())
-        };
-        let own = &self.crashes.watches[&pid].output;
-        if *end == End::Exited(0) {
-            return find(own, true);
-        }
-        // A script may have had another process print for it.
-        let is_first = self.is_first_process(pid);
-        let of_all = || (is_first || own.end() == 0).then(|| find(self.shared_output(pid), is_first));
-        find(own, true).or_else(|| of_all().flatten())
     }
 
     /// Returns the mistake in whose handler a process ends, or for which it has none.
@@ -252,46 +189,22 @@ impl Kernel {
         })
     }
 
-    fn examine_signal(&mut self, pid: Pid, end: &End) -> Option<Cause> {
-        let now = self.clock.now();
-        let watch = self.watch(pid);
-        let is_reported = watch.reported_at.is_some_and(|at| now <= at + ABORT_WITHIN);
-        let expected_signals = watch.expected_signals;
+    fn examine_signal(&self, pid: Pid, end: &End) -> Option<Death> {
+        let expected_signals = self.processes[pid].expected_signals;
         let (number, function) = match (self.find_mistake(pid, end), end) {
-            // AddressSanitizer reports an invalid address from its handler, and exits there.
-            (_, End::Exited(_) | End::Killed(libc::SIGABRT)) if is_reported => return None,
             (Some((thread, mistake)), _) => (mistake.signal, self.name_function(thread, mistake)),
-            (None, End::Killed(signal)) if self.is_first_process(pid) => (*signal, None),
+            (None, End::Killed(signal)) if self.describe_process(pid).is_first() => (*signal, None),
             (None, End::Killed(signal)) if expected_signals.has(*signal) => {
-                return OF_MISTAKES.has(*signal).then_some(Cause::EndedByParent(*signal));
+                return OF_MISTAKES.has(*signal).then_some(Death::EndedByParent(*signal));
             }
             // That is how the writer of a pipeline ends, once its reader has had enough.
             (None, End::Killed(libc::SIGPIPE)) => {
-                return self.has_written_to_socket(pid).then_some(Cause::BrokenConnection);
+                return self.has_written_to_socket(pid).then_some(Death::BrokenConnection);
             }
             (None, End::Killed(signal)) => (*signal, None),
             (None, _) => return None,
         };
-        Some(self.describe_signal(pid, number, function))
-    }
-
-    fn describe_signal(&mut self, pid: Pid, number: i32, function: Option<String>) -> Cause {
-        let now = self.clock.now();
-        let output = &self.watch(pid).output;
-        let tail = output.tail();
-        let mut last_lines = tail.lines().rev().take(2);
-        let of_runtime = last_lines.find(|line| ABORTS_OF_RUNTIMES.iter().any(|words| line.contains(words)));
-        // A program says why it aborts, but any line may come before an invalid address.
-        let of_program = if number == libc::SIGABRT {
-            output.find_likely_cause(now)
-        } else {
-            output.find_cause(now)
-        };
-        Cause::Signal(FatalSignal {
-            number,
-            function,
-            explanation: of_runtime.map(str::to_owned).or(of_program),
-        })
+        Some(Death::Signal { number, function })
     }
 
     /// Returns whether the last call of the running thread was on a socket.
@@ -304,15 +217,5 @@ impl Kernel {
         let mut descriptors = self.processes[pid].descriptors.list();
         descriptors
             .any(|(fd, open)| fd == Fd(call.arguments[0] as i32) && matches!(*open.file.borrow(), File::Socket(_)))
-    }
-
-    /// Returns the minor version of the Python that a process runs, by the name of its interpreter or its library.
-    pub(super) fn find_python_version(&self, pid: Pid) -> Option<u32> {
-        symbols::list_files(&self.threads[self.processes[pid].leader].tracee)
-            .iter()
-            .find_map(|path| {
-                let (_, version) = path.rsplit_once("python3.")?;
-                version.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
-            })
     }
 }

@@ -1,6 +1,6 @@
 //! The devices in `/dev`, and a node's own output.
 
-use crate::host::Host;
+use crate::host::{Destination, Host};
 use crate::job::{Channel, JobId};
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
@@ -91,9 +91,7 @@ impl Kernel {
     ) -> Outcome<()> {
         match device {
             Device::Output => {
-                host.print(bytes);
-                self.output.add(bytes, self.clock.now());
-                self.watch_output(writer, bytes);
+                host.take_output(self.describe_process(writer), Destination::Console, bytes);
                 self.has_printed = true;
             }
             Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, host),

@@ -142,11 +142,6 @@ impl Actions {
         actions
     }
 
-    /// Go's runtime always handles `SIGURG`, with which it interrupts goroutines. Shells and most tools never do.
-    pub(crate) fn may_be_of_go(&self) -> bool {
-        self.get(libc::SIGURG).has_handler()
-    }
-
     pub(crate) fn get(&self, signal: i32) -> Sigaction {
         self.0[signal as usize - 1]
     }

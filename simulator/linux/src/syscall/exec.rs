@@ -54,7 +54,7 @@ pub(super) fn execveat(
     };
     let program = find_executable(caller, found, name.clone(), program)?;
     let (real_path, _copy) = locate(caller, &program)?;
-    caller.kernel.examine_abandoned_handler(caller.id);
+    caller.kernel.examine_abandoned_handler(caller.id, caller.host);
 
     // Linux gives a new program the first thread of its process, so that one makes the real call.
     let leader = caller.process().leader;

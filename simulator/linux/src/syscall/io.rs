@@ -175,7 +175,10 @@ fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<
     let written = write_to_file(caller, fd, iovecs, offset, flags)?;
     if is_watched {
         let bytes = caller.gather(iovecs, written as usize)?;
-        caller.kernel.watch_output(caller.pid, &bytes);
+        let writer = caller.kernel.describe_process(caller.pid);
+        caller
+            .host
+            .take_output(writer, crate::host::Destination::Redirected, &bytes);
     }
     Ok(written)
 }

@@ -36,7 +36,7 @@ mod wait;
 
 use crate::fd::table::Fd;
 use crate::gaps::Occasion;
-use crate::host::{End, Heard, Host, disturb};
+use crate::host::{End, Host, HypercallReply, disturb};
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, lack, refuse};
 use crate::thread::ThreadId;
@@ -76,7 +76,7 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
         Some(Support::Native) => Err(Detour::Native),
         Some(Support::Absent { errno, why }) => lack(*errno, why),
         Some(Support::Refused { why }) => refuse(*why),
-        None if call.number == MESSAGE => arguments::run(hear, caller),
+        None if call.number == MESSAGE => arguments::run(hypercall, caller),
         // Programs try calls that are newer than the kernel, and expect this.
         None => lack(
             libc::ENOSYS,
@@ -148,19 +148,19 @@ fn note_gap(caller: &mut Caller<'_>, why: &'static str, has_failed: bool) {
 }
 
 /// The call by which the host's own code in a process talks to the host.
-fn hear(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, room: usize) -> Outcome {
+fn hypercall(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, room: usize) -> Outcome {
     let message = caller.load_bytes(message, len)?;
-    let heard = match caller.process().job {
-        Some(job) => caller.kernel.hear_job(job, &message),
-        None => caller.host.hear(&message),
+    let answer = match caller.process().job {
+        Some(job) => caller.kernel.answer_hypercall_of_job(job, &message),
+        None => caller.host.answer_hypercall(&message),
     };
-    match heard {
-        Heard::Reply(bytes) => caller.store_bytes(reply, &bytes[..bytes.len().min(room)]),
-        Heard::Declares(path) => {
+    match answer {
+        HypercallReply::Bytes(bytes) => caller.store_bytes(reply, &bytes[..bytes.len().min(room)]),
+        HypercallReply::AllowReading(path) => {
             caller.kernel.files.real.declare(&path);
             Ok(0)
         }
-        Heard::Adopts(path) => {
+        HypercallReply::CreateFolder(path) => {
             let place = caller.place_of(Fd::CWD, &path)?;
             let path = caller.kernel.expand(place, true)?.absolute;
             caller
@@ -168,7 +168,7 @@ fn hear(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, r
                 .on_disk(caller.host, async |files| files.adopt_directories(&path).await)?;
             Ok(0)
         }
-        Heard::Ends(end) => Err(end.into()),
+        HypercallReply::End(end) => Err(end.into()),
     }
 }
 

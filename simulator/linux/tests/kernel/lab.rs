@@ -5,7 +5,7 @@ use simulator::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
 use squall_fs::{Controller, Device, Volume, VolumeCopy};
-use squall_linux::{Boot, End, Host, Identity, Kernel, Launcher, Reading};
+use squall_linux::{Boot, Destination, End, Host, Identity, Kernel, Launcher, ProcessInfo, Reading, Suspicion};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
@@ -233,7 +233,8 @@ impl Node {
             }
             Err(end) => {
                 record.end = Some(end);
-                record.recent_gap = self.kernel.find_recent_gap().map(|gap| gap.call);
+                let first = self.kernel.first_process().unwrap();
+                record.recent_gap = first.find_gap(Suspicion::Exit, &record.output).map(|gap| gap.call);
                 record.gaps = self.kernel.describe_gaps();
             }
         }
@@ -270,8 +271,11 @@ impl Host for LabHost<'_, '_> {
         self.ctx.has_lost_power()
     }
 
-    fn print(&mut self, bytes: &[u8]) {
-        self.record.output += &String::from_utf8_lossy(bytes);
+    fn take_output(&mut self, _: ProcessInfo<'_>, destination: Destination, bytes: &[u8]) -> bool {
+        if destination == Destination::Console {
+            self.record.output += &String::from_utf8_lossy(bytes);
+        }
+        false
     }
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {

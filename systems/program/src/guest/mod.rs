@@ -18,6 +18,7 @@ use serde_json::Value;
 use simulator::delays::Delays;
 use simulator::{LocalTime, NodeId, Stream, SyncToken};
 use squall_engine::machine::Identity;
+use squall_engine::verdict::Failure;
 use squall_fs::{Device, FileError, Files, Volume};
 use squall_hosting::incidents::Excuse;
 
@@ -123,6 +124,8 @@ pub(crate) enum Ending {
     Unfit(String),
     /// It could not be started, which says nothing about its protocol.
     Unavailable(String),
+    /// Its simulated Linux cannot go on, or lacks what it needs. The message of this failure names the node itself.
+    Halted(Box<Failure>),
 }
 
 impl Ending {

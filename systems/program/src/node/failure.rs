@@ -10,6 +10,7 @@ use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use squall_hosting::incidents::Excuse;
 use squall_hosting::is_recent;
+use squall_hosting::panics::{go, python};
 use std::collections::VecDeque;
 
 /// How much of a guest's last output a failure shows. Go's report of a panic begins with what matters.
@@ -24,18 +25,13 @@ pub(crate) const PROGRAM: &str = "program";
 
 /// The last lines of a guest's standard error.
 #[derive(Debug, Default)]
-pub(super) struct LastWords(VecDeque<String>);
+pub(super) struct OutputTail(VecDeque<String>);
 
-impl LastWords {
+impl OutputTail {
     /// Keeps a line. Returns an exception with its place, if this line ends a traceback of Python.
     pub(super) fn push(&mut self, line: &str) -> Option<String> {
-        // The frames of a traceback are indented. The first line after them that is not names the exception.
-        let frame = if line.starts_with(' ') {
-            None
-        } else {
-            self.find_own_frame()
-        };
-        let exception = frame.map(|frame| format!("{} ({})", quote(line), quote(frame.trim())));
+        let logged = python::read_logged(self.0.iter().map(String::as_str), line);
+        let exception = logged.map(|it| format!("{} ({})", quote(&it.message), quote(&it.place)));
         // Once the queue is full, the oldest line's memory is reused.
         let mut kept = match self.0.len() {
             LINES_KEPT => self.0.pop_front().unwrap_or_default(),
@@ -47,17 +43,9 @@ impl LastWords {
         exception
     }
 
-    /// Returns the user's innermost frame, if the last lines are those of a traceback.
-    fn find_own_frame(&self) -> Option<&String> {
-        let mut indented = self.0.iter().rev().take_while(|line| line.starts_with(' '));
-        indented
-            .find(|line| line.starts_with("  File \"") && !line.contains("/lib/python") && !line.contains("<squall:"))
-    }
-
     /// Returns the place of the line with which Go's runtime begins its report.
     fn find_panic(&self) -> Option<usize> {
-        let is_start = |line: &String| line.starts_with("panic: ") || line.starts_with("fatal error: ");
-        self.0.iter().rposition(is_start)
+        self.0.iter().rposition(|line| go::begins(line))
     }
 
     /// Returns the start of Go's report of a panic, or else the last lines, under a heading.
@@ -79,8 +67,9 @@ pub(super) struct Fault {
     property: &'static str,
     rule: &'static str,
     kind: FailureKind,
-    /// Completes a sentence that begins with the node's name.
+    /// Completes a sentence that begins with the node's name, unless it `is_sentence` itself.
     what: String,
+    is_sentence: bool,
     /// What is known of a crash, beside the last lines of standard error.
     report: String,
 }
@@ -92,6 +81,7 @@ impl Fault {
             rule,
             kind,
             what,
+            is_sentence: false,
             report: String::new(),
         }
     }
@@ -103,15 +93,15 @@ impl Fault {
         }
     }
 
-    /// Classifies a guest's end. Only its last `words` tell a panic of Go from another exit.
-    pub(super) fn of_ending(ending: Ending, words: &LastWords) -> Self {
-        match (ending, words.find_panic()) {
+    /// Classifies a guest's end. Only its last lines tell a panic of Go from another exit.
+    pub(super) fn of_ending(ending: Ending, tail: &OutputTail) -> Self {
+        match (ending, tail.find_panic()) {
             (Ending::Exit(_), Some(line)) => {
-                let what = format!("stopped with \"{}\"", quote(&words.0[line]));
+                let what = format!("stopped with \"{}\"", quote(&tail.0[line]));
                 Self::of_program("panic", FailureKind::Panic, what)
             }
             (Ending::Exit(what), None) => Self::of_program("exit", FailureKind::Panic, what),
-            (Ending::Trap(what), _) if words.0.iter().any(|line| line.contains(RUST_SPAWN_FAILED)) => {
+            (Ending::Trap(what), _) if tail.0.iter().any(|line| line.contains(RUST_SPAWN_FAILED)) => {
                 let what =
                     format!("{what}. A module has no threads: wait for input and timers in one loop, with `poll`");
                 Self::of_program("trap", FailureKind::Panic, what)
@@ -123,6 +113,15 @@ impl Fault {
             (Ending::Flood(what), _) => Self::of_protocol("flood", what),
             (Ending::Unfit(what), _) => Self::of_protocol("unfit-report", what),
             (Ending::Unavailable(what), _) => Self::of_program("unavailable", FailureKind::Inconclusive, what),
+            // A program's signatures are the same whether it runs on a simulated Linux or not.
+            (Ending::Halted(failure), _) => {
+                let is_endless = failure.kind == FailureKind::Liveness;
+                let rule = if is_endless { "endless" } else { "unavailable" };
+                Self {
+                    is_sentence: true,
+                    ..Self::of_program(rule, failure.kind, failure.message)
+                }
+            }
         }
     }
 
@@ -175,7 +174,7 @@ impl Node {
                     self.excuse(excuse, ctx);
                     continue;
                 }
-                (None, _, of_gap @ Ending::Unavailable(_)) => (of_gap, None),
+                (None, _, of_gap @ Ending::Halted(_)) => (of_gap, None),
                 // Signatures are named after how the program has ended, if it has.
                 (None, Stop::Ended(own @ (Ending::Exit(_) | Ending::Trap(_))), _) => (own.clone(), None),
                 (None, _, of_crash) => (of_crash, Some(crash.identity)),
@@ -271,10 +270,16 @@ impl Property<Node> for Unbroken {
                 rule,
                 kind,
                 what,
+                is_sentence,
                 report,
                 ..
             }) => {
-                let broken = Broken::new(rule, format!("{id} {what}")).of(id);
+                let message = if *is_sentence {
+                    what.clone()
+                } else {
+                    format!("{id} {what}")
+                };
+                let broken = Broken::new(rule, message).of(id);
                 Err(broken.reported_as(*kind, format!("{report}{}", node.output_tail.show(id))))
             }
             None => Ok(()),

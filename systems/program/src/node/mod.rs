@@ -31,7 +31,7 @@ use crate::source::{Source, Variant};
 use crate::text::quote;
 use calls::Calls;
 use disk_service::DiskService;
-use failure::{Fault, LastWords};
+use failure::{Fault, OutputTail};
 use host::NodeHost;
 use line::{Envelope, Words, parse_name};
 use reports::{Reports, Slot};
@@ -196,7 +196,7 @@ pub(crate) struct Node {
     /// What has happened in this event that the run counts, such as a message to a peer.
     reached: Vec<&'static str>,
     pub reports: Reports,
-    output_tail: LastWords,
+    output_tail: OutputTail,
     fault: Option<Fault>,
 }
 
@@ -254,7 +254,7 @@ impl Process for Node {
             unnumbered: BTreeMap::new(),
             reached: Vec::new(),
             reports: Reports::new(config.shared().with_logs.contains(&id)),
-            output_tail: LastWords::default(),
+            output_tail: OutputTail::default(),
             fault: None,
         };
         match &config.program {

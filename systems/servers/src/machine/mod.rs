@@ -7,20 +7,20 @@ mod output;
 use crate::disk::IdealDisk;
 use crate::file::{Command, Names, Process, Readiness};
 use crate::setup::Setup;
-use output::{EventWorld, Job};
+use output::{EventOwner, Job};
 use serde_json::{Value, json};
 use simulator::delays::Delays;
 use simulator::trace::LogLevel;
 use simulator::volume::VOLUME_BYTES_MAX;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken, Time};
-use squall_base::names::{DISTURBANCE, PROCESS};
+use squall_base::names::DISTURBANCE;
 use squall_engine::machine::Identity;
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog;
+use squall_engine::verdict::Failure;
 use squall_fs::{Controller, Device, FileError, Volume, VolumeCopy};
-use squall_hosting::linux;
+use squall_hosting::endings::{Crash, JobEnd, describe_limit};
+use squall_hosting::linux::{self, Event, HostedKernel, Stop};
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
-use squall_linux::{Boot, Crash, End, JobEnd, JobId, Kernel, Limit, Reading};
+use squall_linux::{Boot, JobId, Limit, Reading};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
 use std::collections::BTreeMap;
@@ -91,7 +91,7 @@ pub(crate) struct Seen {
 pub(crate) struct Machine {
     pub me: Endpoint,
     pub setup: Rc<Setup>,
-    pub kernel: Kernel,
+    pub kernel: HostedKernel,
     pub volume: Volume,
     pub seen: Seen,
     /// How many packets it has sent to other machines.
@@ -147,10 +147,8 @@ impl Machine {
             declared: readable.chain(setup.file.readable.iter().cloned()).collect(),
             has_program: false,
         };
-        let describe = |error: &io::Error| Box::new(linux::describe_unstarted(error, ALLOW_PTRACE));
-        let launcher = setup.launcher().map_err(describe)?;
-        let mut kernel = Kernel::boot(boot, launcher).map_err(|error| describe(&error))?;
-        kernel.limit_computing(watchdog::limit());
+        let launcher = setup.launcher().map(Rc::as_ref);
+        let kernel = HostedKernel::boot(me.to_string(), boot, launcher, ALLOW_PTRACE)?;
         Ok(Self {
             me,
             setup: Rc::clone(setup),
@@ -218,10 +216,8 @@ impl Machine {
         self.jobs
             .insert(id, Job::new(name, process, command.has_input, is_ready));
         let launcher = self.setup.launcher().expect("this machine has booted");
-        if let Err(error) = self.kernel.start_job(id, command, launcher) {
-            self.setup
-                .record()
-                .halt(linux::describe_unstarted(&error, ALLOW_PTRACE));
+        if let Err(failure) = self.kernel.start_job(id, command, launcher) {
+            self.setup.record().halt(*failure);
         }
     }
 
@@ -234,8 +230,8 @@ impl Machine {
     }
 
     pub(crate) fn kill(&mut self, id: JobId, port: &mut dyn Port) {
-        let (kernel, mut world) = self.split(port);
-        kernel.kill_job(id, &mut world);
+        let (kernel, mut owner) = self.split(port);
+        kernel.kill_job(id, &mut owner);
         self.jobs.remove(&id);
     }
 
@@ -275,30 +271,26 @@ impl Machine {
         if self.synced_at.is_some_and(|at| at <= reading.local) {
             self.end_ideal_syncs(reading.local);
         }
-        let (kernel, mut world) = self.split(port);
-        let end = kernel.run(reading, packet, &mut world).err();
-        let EventWorld {
+        let (kernel, mut owner) = self.split(port);
+        let Event { crashes, stop } = kernel.run(reading, packet, &mut owner);
+        let EventOwner {
             notices: later,
             forbidden,
             ..
-        } = world;
+        } = owner;
         for sighting in forbidden {
             self.setup.fail(sighting.describe(self.me, port.true_time()));
         }
-        if end.is_some() {
-            self.kernel.finish_reports();
-        }
-        let crashes = self.kernel.take_crashes().into_iter();
         let to_notice = |crash: Crash| Some(Notice::Crashed(crash.job?, Box::new(crash)));
-        let mut notices: Vec<Notice> = crashes.filter_map(to_notice).collect();
+        let mut notices: Vec<Notice> = crashes.into_iter().filter_map(to_notice).collect();
         // After a cut of the power, a call fails only because the disk is gone. No code has run since.
         if port.has_lost_power() {
             notices.extend(later.into_iter().filter(|notice| matches!(notice, Notice::Ended(..))));
             return notices;
         }
         notices.extend(later);
-        if let Some(end) = end {
-            self.setup.record().halt(self.describe_end(end));
+        if let Some(Stop::Halted(failure)) = stop {
+            self.setup.record().halt(*failure);
         }
         if let Some(disk) = &self.ideal_disk {
             if disk.has_syncs() {
@@ -306,15 +298,15 @@ impl Machine {
             }
             if disk.held_bytes > VOLUME_BYTES_MAX {
                 let advice = "its files take more than 2 GiB. Have it write less";
-                let failure = linux::describe_limit(&self.me.to_string(), Limit::Memory, advice);
+                let failure = describe_limit(&self.me.to_string(), Limit::Memory, advice);
                 self.setup.record().halt(failure);
             }
         }
         notices
     }
 
-    fn split<'a>(&'a mut self, port: &'a mut dyn Port) -> (&'a mut Kernel, EventWorld<'a>) {
-        let world = EventWorld {
+    fn split<'a>(&'a mut self, port: &'a mut dyn Port) -> (&'a mut HostedKernel, EventOwner<'a>) {
+        let owner = EventOwner {
             port,
             me: self.me,
             setup: &self.setup,
@@ -325,19 +317,7 @@ impl Machine {
             notices: Vec::new(),
             forbidden: Vec::new(),
         };
-        (&mut self.kernel, world)
-    }
-
-    fn describe_end(&self, end: End) -> Failure {
-        match end {
-            End::Refused(call, advice) => linux::describe_refusal(&self.me.to_string(), call, &advice),
-            End::Exceeded(limit, advice) => linux::describe_limit(&self.me.to_string(), limit, &advice),
-            End::Stuck(name) => {
-                let message = format!("{name} on {} has {}", self.me, linux::describe_computing());
-                Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message)
-            }
-            _ => unreachable!("a kernel outlives its jobs"),
-        }
+        (&mut self.kernel, owner)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The world as a machine's kernel sees it. Most of that is what becomes of the lines that its jobs write.
+//! A machine as the owner of its kernel. Most of that is what becomes of the lines that its jobs write.
 
 use super::forbidden::{Sighting, is_forbidden};
 use super::{Notice, Port, Seen};
@@ -12,12 +12,12 @@ use simulator::trace::LogLevel;
 use simulator::{Endpoint, Stream};
 use squall_base::{log_lines, plain};
 use squall_engine::account::NOT_EXERCISED;
-use squall_engine::real_files;
 use squall_engine::system::binding;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::{Controller, Device};
-use squall_hosting::crashes::is_missing_program;
-use squall_linux::{Channel, Host, JobEnd, JobId};
+use squall_hosting::endings::{JobEnd, is_missing_program};
+use squall_hosting::linux::Owner;
+use squall_linux::{Channel, JobId};
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -61,7 +61,7 @@ impl Job {
 }
 
 /// It lasts for one event.
-pub(super) struct EventWorld<'a> {
+pub(super) struct EventOwner<'a> {
     pub port: &'a mut dyn Port,
     pub me: Endpoint,
     pub setup: &'a Setup,
@@ -73,7 +73,7 @@ pub(super) struct EventWorld<'a> {
     pub forbidden: Vec<Sighting>,
 }
 
-impl EventWorld<'_> {
+impl EventOwner<'_> {
     fn job(&mut self, id: JobId) -> &mut Job {
         self.jobs.get_mut(&id).expect("only a running job does anything")
     }
@@ -194,7 +194,7 @@ impl EventWorld<'_> {
     }
 }
 
-impl Host for EventWorld<'_> {
+impl Owner for EventOwner<'_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         *self.sent += 1;
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
@@ -223,7 +223,6 @@ impl Host for EventWorld<'_> {
     }
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {
-        real_files::note(path, is_declared);
         if self.setup.is_warming_up() {
             self.setup.record().real_files.push((path.to_owned(), is_declared));
         }

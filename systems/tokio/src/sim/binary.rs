@@ -134,8 +134,7 @@ impl Binary {
         }
         // The node sees these now, so it can find out itself whether they exist.
         if let Some(advice) = self.declared.iter().find_map(|path| check_declared(path).err()) {
-            let call = "reading".to_owned();
-            tell(&Message::Refused { call, advice });
+            tell(&Message::Unreadable(advice));
         }
         for (path, contents) in &self.files {
             let contents = str::from_utf8(contents).map_or_else(|_| contents.clone(), |text| fill(text).into_bytes());

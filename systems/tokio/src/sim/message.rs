@@ -31,6 +31,8 @@ pub(crate) enum Message {
     },
     /// Declares a real file or folder that the node may read.
     Reads(String),
+    /// Says, with a remedy, that something declared cannot be read.
+    Unreadable(String),
     /// Makes a folder on the node's disk, with all above it, as if it had always been there.
     Adopts(String),
     /// A line for the explanation of a failure, with the nanoseconds for which it holds.

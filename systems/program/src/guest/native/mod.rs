@@ -3,13 +3,14 @@
 use super::{Boot, Clocks, Crash, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
-use squall_engine::{real_files, watchdog};
+use squall_engine::verdict::Failure;
 use squall_fs::{Controller, Device, FileError};
-use squall_hosting::add_lines;
-use squall_hosting::crashes::{describe_crash, describe_death, find_excuse};
-use squall_hosting::linux::{self, describe_exit};
+use squall_hosting::endings::{
+    self, Cause, JobEnd, add_gaps, describe_crash, describe_death, describe_exit, find_excuse,
+};
+use squall_hosting::linux::{self, Event, HostedKernel, Owner};
 use squall_hosting::programs::{self, SEARCH_PATHS};
-use squall_linux::{Cause, Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading};
+use squall_linux::{Channel, Command, End, JobId, Launcher, Reading};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::Wiring;
@@ -92,6 +93,7 @@ impl Program {
 
     pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
         Box::new(Native {
+            name: boot.node.to_string(),
             kernel: None,
             unstarted: Some((boot, self.command.clone(), self.declared.clone())),
             input: Vec::new(),
@@ -101,16 +103,22 @@ impl Program {
 }
 
 struct Native {
+    name: String,
     /// It boots in the first event, which tells it the time.
-    kernel: Option<Kernel>,
+    kernel: Option<HostedKernel>,
     unstarted: Option<(Boot, Command, Vec<String>)>,
     input: Vec<u8>,
     clocks: Clocks,
 }
 
-fn start_kernel(boot: Boot, command: Command, declared: Vec<String>, reading: Reading) -> io::Result<Kernel> {
+fn start_kernel(
+    boot: Boot,
+    command: Command,
+    declared: Vec<String>,
+    reading: Reading,
+) -> Result<HostedKernel, Box<Failure>> {
     let launcher = boot.starter.0.get_or_init(|| Launcher::for_jobs(linux::traces_calls()));
-    let launcher = launcher.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
+    let launcher = launcher.as_ref();
     let wiring = Wiring {
         me: boot.node.into(),
         // It has sockets, which reach only itself.
@@ -142,9 +150,8 @@ fn start_kernel(boot: Boot, command: Command, declared: Vec<String>, reading: Re
         declared,
         has_program: false,
     };
-    let mut kernel = Kernel::boot(of_kernel, launcher)?;
-    kernel.limit_computing(watchdog::limit());
-    kernel.start_job(JOB, command, launcher)?;
+    let mut kernel = HostedKernel::boot(boot.node.to_string(), of_kernel, launcher, "")?;
+    kernel.start_job(JOB, command, launcher.expect("the kernel has booted"))?;
     Ok(kernel)
 }
 
@@ -169,10 +176,7 @@ impl Guest for Native {
         if let Some((boot, command, declared)) = self.unstarted.take() {
             match start_kernel(boot, command, declared, reading) {
                 Ok(kernel) => self.kernel = Some(kernel),
-                Err(error) => {
-                    let why = linux::describe_unstarted(&error, "").message;
-                    return Stop::Ended(Ending::Unavailable(format!("did not run: {why}")));
-                }
+                Err(failure) => return Stop::Ended(Ending::Halted(failure)),
             }
         }
         let kernel = self.kernel.as_mut().expect("an ended guest is not run");
@@ -180,29 +184,22 @@ impl Guest for Native {
             let what = format!("has left {} MiB of its input unread", INPUT_MAX >> 20);
             return Stop::Ended(Ending::Flood(what));
         }
-        let mut world = NodeWorld {
+        let mut owner = NodeOwner {
+            name: &self.name,
             host,
             output,
             ending: None,
         };
-        let ending = match kernel.run(reading, None, &mut world) {
-            Ok(()) => world.ending,
-            Err(End::Exceeded(_, why)) => Some(Ending::Unavailable(format!("was stopped: {why}"))),
-            Err(End::Refused(call, why)) => Some(Ending::Unavailable(format!("was stopped at `{call}`: {why}"))),
-            Err(_) => Some(Ending::Endless(linux::describe_computing())),
+        let Event { crashes, stop } = kernel.run(reading, None, &mut owner);
+        let ending = match stop {
+            Some(linux::Stop::Halted(failure)) => Some(Ending::Halted(failure)),
+            _ => owner.ending,
         };
-        if ending.is_some() {
-            kernel.finish_reports();
+        for crash in &crashes {
+            output
+                .crashes
+                .push(convert_crash(crash, &self.name, &kernel.describe_gaps()));
         }
-        let crashes = kernel.take_crashes();
-        let gaps = if crashes.is_empty() {
-            Vec::new()
-        } else {
-            kernel.describe_gaps()
-        };
-        output
-            .crashes
-            .extend(crashes.iter().map(|crash| convert_crash(crash, &gaps)));
         if let Some(ending) = ending {
             return Stop::Ended(ending);
         }
@@ -211,7 +208,7 @@ impl Guest for Native {
     }
 }
 
-fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
+fn convert_crash(crash: &endings::Crash, name: &str, gaps: &[String]) -> Crash {
     let mut what = describe_death(crash);
     if let Some(child) = &crash.child {
         what = format!("has a child \"{child}\" that {what}");
@@ -223,10 +220,10 @@ fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
     if crash.child.is_some() || matches!(crash.cause, Cause::Sanitizer(_)) {
         report = format!("{report}\n{}", failure.details);
     }
-    add_lines(&mut report, "What may have troubled it", gaps);
+    add_gaps(&mut report, "it", gaps);
     Crash {
         ending: match (&crash.gap, &crash.cause) {
-            (Some(gap), _) => Ending::Unavailable(format!("{what}, right after {gap}")),
+            (Some(_), _) => Ending::Halted(Box::new(describe_crash(crash, name))),
             (None, Cause::Panic(_) | Cause::Sanitizer(_)) => Ending::Panic(what),
             (None, _) => Ending::Trap(what),
         },
@@ -244,13 +241,14 @@ fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
 }
 
 /// It lasts for one event.
-struct NodeWorld<'a> {
+struct NodeOwner<'a> {
+    name: &'a str,
     host: &'a mut dyn Host,
     output: &'a mut Output,
     ending: Option<Ending>,
 }
 
-impl squall_linux::Host for NodeWorld<'_> {
+impl Owner for NodeOwner<'_> {
     fn send(&mut self, to: Endpoint, _: Packet) {
         unreachable!("its sockets have no link to {to}");
     }
@@ -271,10 +269,6 @@ impl squall_linux::Host for NodeWorld<'_> {
         self.host.has_lost_power()
     }
 
-    fn note_real_file(&mut self, path: &str, is_declared: bool) {
-        real_files::note(path, is_declared);
-    }
-
     fn take_output(&mut self, _: JobId, channel: Channel, bytes: &[u8]) -> bool {
         match channel {
             Channel::Output => self.output.stdout.extend(bytes),
@@ -290,8 +284,8 @@ impl squall_linux::Host for NodeWorld<'_> {
 
     fn end_job(&mut self, _: JobId, ended: JobEnd) {
         let how = describe_exit(&ended.end);
-        self.ending = Some(match (ended.gap, ended.end) {
-            (Some(gap), _) => Ending::Unavailable(format!("{how} right after {gap}")),
+        self.ending = Some(match (ended.blame_gap(self.name, &how), ended.end) {
+            (Some(failure), _) => Ending::Halted(Box::new(failure)),
             (None, End::Exited(_)) => Ending::Exit(how),
             (None, _) => Ending::Trap(how),
         });

@@ -139,5 +139,6 @@ fn explain(ending: Ending, output: &Output) -> String {
         | Ending::Flood(what)
         | Ending::Unfit(what)
         | Ending::Unavailable(what) => format!("it {what}"),
+        Ending::Halted(failure) => failure.message,
     }
 }

@@ -3,22 +3,9 @@
 use crate::sim::node::run::Run;
 use simulator::NodeId;
 use squall_engine::verdict::Failure;
-use squall_hosting::add_lines;
-use squall_hosting::crashes::{KEEPS_RUNNING, describe_crash, find_excuse};
+use squall_hosting::endings::{Cause, Crash, KEEPS_RUNNING, add_gaps, describe_crash, find_excuse};
 use squall_hosting::incidents::Excuse;
-use squall_linux::{Cause, Crash, Kernel, Panic};
-
-/// Returns the crash of a panic that Squall's own hook has seen in the first process. That prints nothing.
-pub(super) fn of_own_hook(panic: Panic, kernel: &Kernel) -> Crash {
-    let gap = kernel.find_recent_gap().cloned();
-    Crash {
-        job: None,
-        child: None,
-        cause: Cause::Panic(panic),
-        output_tail: gap.as_ref().map(|_| kernel.output_tail()).unwrap_or_default(),
-        gap,
-    }
-}
+use squall_linux::Kernel;
 
 /// Takes out the signal that has ended the first process. That is judged with the end of the node.
 pub(super) fn take_death(crashes: &mut Vec<Crash>) -> Option<Crash> {
@@ -47,11 +34,7 @@ pub(super) fn judge(
         return None;
     }
     if crash.gap.is_none() {
-        add_lines(
-            &mut failure.details,
-            &format!("What may have troubled {name}"),
-            &kernel.describe_gaps(),
-        );
+        add_gaps(&mut failure.details, &name, &kernel.describe_gaps());
     }
     Some(failure)
 }

@@ -1,16 +1,16 @@
 //! One boot of a node in processes of its own, on the kernel of `squall-linux`.
 //!
-//! `world` connects that kernel to the simulator. `guest` is Squall's code in the node's first process, and `tasks` the
+//! `owner` connects that kernel to the simulator. `guest` is Squall's code in the node's first process, and `tasks` the
 //! part of that which holds up single tasks. `crashes` judges those, and `waits` explains a node that is stuck.
 
 mod crashes;
 mod guest;
+mod owner;
 mod tasks;
 mod waits;
-mod world;
 
+pub(in crate::sim) use squall_hosting::linux::find_running_process;
 pub(in crate::sim) use squall_linux::hides_processor;
-pub(in crate::sim) use world::find_running_process;
 
 use super::run::Run;
 use super::{Ctx, Reported, Stop};
@@ -20,23 +20,20 @@ use crate::sim::message::Order;
 use crate::sim::os;
 use crate::sim::runtime::{read_delays, unsupported};
 use crate::sim::script::STAYS_DOWN;
+use owner::NodeOwner;
 use serde_json::json;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
 use squall_base::names::DISTURBANCE;
 use squall_engine::panics;
 use squall_engine::verdict::Failure;
 use squall_fs::FileError;
-use squall_hosting::crashes::{describe_crash, describe_death};
-use squall_hosting::linux::{
-    self, convert_identity, describe_exit, describe_panic, describe_unstarted, find_unsupported, read_clock,
-    traces_calls,
-};
+use squall_hosting::endings::{Cause, JobEnd, describe_crash, describe_death, describe_exit, describe_panic};
+use squall_hosting::linux::{self, Event, HostedKernel, convert_identity, read_clock, traces_calls};
 use squall_hosting::{is_recent, network};
-use squall_linux::{Boot, Cause, End, Host, Kernel, Launcher};
+use squall_linux::{Boot, End, Launcher, Rules};
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
-use world::NodeWorld;
 
 const SHARE: &str =
     ", or let the nodes share a process with `Sim::own_processes(false)` or `Service::has_own_processes`";
@@ -93,19 +90,20 @@ impl Processes {
             reading: read_clock(ctx),
             random,
             delays: read_delays(&cluster),
-            rules: linux::find_rules(&cluster),
+            rules: Rules {
+                user_scheduler: Some(tasks::hand_over_delay),
+                ..linux::find_rules(&cluster)
+            },
             volume: run.volumes[node.index()].clone(),
             declared: list_declared(run),
             has_program,
         };
-        let booted = match self.launcher.as_deref().expect("this node needs one") {
-            Ok(launcher) => Kernel::boot(boot, launcher).map_err(|error| describe_unstarted(&error, SHARE)),
-            Err(error) => Err(describe_unstarted(error, SHARE)),
-        };
+        let launcher = self.launcher.as_deref().expect("this node needs one");
+        let booted = HostedKernel::boot(run.network.name_of(node), boot, launcher.as_ref(), SHARE);
         OwnLife {
             state: match (booted, find_missing(run)) {
                 (Ok(kernel), None) => State::Running(Box::new(RefCell::new(kernel))),
-                (Err(failure), _) | (_, Some(failure)) => State::Unstarted(Box::new(failure)),
+                (Err(failure), _) | (_, Some(failure)) => State::Unstarted(failure),
             },
             order,
             is_traced: false,
@@ -121,10 +119,10 @@ fn list_declared(run: &Run) -> Vec<String> {
 }
 
 /// Returns the failure of a run that declares something which does not exist.
-fn find_missing(run: &Run) -> Option<Failure> {
+fn find_missing(run: &Run) -> Option<Box<Failure>> {
     let mut declared = run.service.reading().into_iter();
     let advice = declared.find_map(|path| check_declared(&locate(&path)).err())?;
-    Some(unsupported("reading", advice))
+    Some(Box::new(unsupported("reading", advice)))
 }
 
 pub(super) struct OwnLife {
@@ -141,13 +139,13 @@ enum State {
     /// No process could be started, which ends the run like this.
     Unstarted(Box<Failure>),
     /// It is asked what it waits for through a shared reference.
-    Running(Box<RefCell<Kernel>>),
+    Running(Box<RefCell<HostedKernel>>),
     /// With what it had found missing.
     Stopped(Vec<String>),
 }
 
 impl OwnLife {
-    fn kernel(&self) -> Option<&RefCell<Kernel>> {
+    fn kernel(&self) -> Option<&RefCell<HostedKernel>> {
         match &self.state {
             State::Running(kernel) => Some(kernel),
             State::Unstarted(_) | State::Stopped(_) => None,
@@ -209,7 +207,7 @@ impl OwnLife {
             ctx.trace("lost-in-partition", || json!({}));
         }
         let reading = read_clock(ctx);
-        let mut world = NodeWorld {
+        let mut owner = NodeOwner {
             ctx,
             run,
             reported,
@@ -218,29 +216,20 @@ impl OwnLife {
             panic: None,
             has_failed: false,
         };
-        // After a cut of the power, a call fails only because the disk is gone.
-        let end = kernel
-            .run(reading, packet, &mut world)
-            .err()
-            .filter(|_| !world.has_lost_power());
+        let Event { crashes: mut all, stop } = kernel.run(reading, packet, &mut owner);
         let follows_disk_error = is_recent(kernel.disk_failed_at(), reading.local);
-        let name = || run.network.name_of(me);
-        if end.is_some() {
-            kernel.finish_reports();
-        }
-        let mut all = kernel.take_crashes();
         // A refused call comes first, since it is no fault of the program. A sanitizer's report stands all the same.
-        if let Some(failure) = end.as_ref().and_then(|end| find_unsupported(&name(), end))
+        if let Some(linux::Stop::Halted(failure)) = &stop
             && !all.iter().any(|crash| matches!(crash.cause, Cause::Sanitizer(_)))
         {
-            panics::raise(failure);
+            panics::raise(Failure::clone(failure));
         }
-        if let Some(panic) = world.panic.take() {
-            all.insert(0, crashes::of_own_hook(panic, kernel));
+        if let Some(panic) = owner.panic.take() {
+            all.insert(0, kernel.report_panic(panic));
         }
         let death = crashes::take_death(&mut all);
         for crash in &all {
-            if let Some(failure) = crashes::judge(crash, kernel, run, me, follows_disk_error, end.is_some()) {
+            if let Some(failure) = crashes::judge(crash, kernel, run, me, follows_disk_error, stop.is_some()) {
                 if !run
                     .incidents()
                     .admit(&failure, run.cluster.as_cluster().scenario.known_failures())
@@ -250,24 +239,23 @@ impl OwnLife {
                 self.known_crash = Some((Box::new(failure), reading.local));
             }
         }
-        if world.has_failed
-            && let Some(failure) = blame_gap(kernel, &name(), "returned an error")
+        if owner.has_failed
+            && let Some(failure) = kernel.blame_gap("returned an error")
         {
             panics::raise(failure);
         }
-        let Some(end) = end else {
+        let Some(stop) = stop else {
             ctx.set_timer(kernel.deadline());
             return None;
         };
-        kernel.shut_down(&mut world);
-        if let Some(failure) = find_unsupported(&name(), &end) {
-            panics::raise(failure);
-        }
-        let logged = kernel.find_logged_exception(&end);
+        kernel.shut_down(&mut owner);
+        let ended = match stop {
+            linux::Stop::Ended(ended) => ended,
+            linux::Stop::Halted(failure) => panics::raise(*failure),
+        };
+        let name = run.network.name_of(me);
         let is_deliberate = death.as_ref().is_none_or(|death| death.cause.is_deliberate());
-        let mut stop = describe_end(end, follows_disk_error && is_deliberate);
-        stop.output_tail = kernel.output_tail();
-        stop.left_running = kernel.list_other_processes();
+        let mut stop = describe_end(&ended, follows_disk_error && is_deliberate);
         let known = self
             .known_crash
             .take()
@@ -276,12 +264,15 @@ impl OwnLife {
             Some(death) => {
                 stop.is_fatal = true;
                 stop.how = format!("its process {}", describe_death(death));
-                death.gap.as_ref().map(|_| describe_crash(death, &name()))
+                death.gap.as_ref().map(|_| describe_crash(death, &name))
             }
             None => known
                 .map(|(failure, _)| *failure)
-                .or_else(|| blame_gap(kernel, &name(), "stopped"))
-                .or(logged.map(|panic| describe_panic(&panic, &kernel.describe_gaps()))),
+                .or_else(|| ended.blame_gap(&name, "stopped"))
+                .or(ended
+                    .logged
+                    .as_ref()
+                    .map(|panic| describe_panic(panic, &kernel.describe_gaps()))),
         };
         ctx.trace("stop", || &stop.fields);
         network::exit(kernel.sockets(), ctx);
@@ -300,25 +291,23 @@ fn describe_memory_cap() -> Option<String> {
     ))
 }
 
-/// If a call has just failed for lack of support, returns what that makes of the node's end.
-fn blame_gap(kernel: &Kernel, name: &str, how: &str) -> Option<Failure> {
-    let gap = kernel.find_recent_gap()?;
-    Some(linux::blame_gap(gap, name, how, &kernel.output_tail()))
-}
-
-fn describe_end(end: End, follows_disk_error: bool) -> Stop {
-    let (fields, is_fatal) = match end {
-        End::Returned(result) => return Stop::of_serve(Some(result), follows_disk_error),
-        End::Exited(code) => (json!({ "code": code }), false),
-        End::Killed(signal) => (json!({ "signal": signal }), true),
-        End::Refused(..) | End::Exceeded(..) => unreachable!("that ends the run"),
-        End::Stuck(_) => unreachable!("the watchdog limits how long a node computes"),
-    };
-    Stop {
-        how: format!("its process {}", describe_exit(&end)),
+fn describe_end(ended: &JobEnd, follows_disk_error: bool) -> Stop {
+    let of_process = |fields, is_fatal| Stop {
+        how: format!("its process {}", describe_exit(&ended.end)),
         fields,
         is_fatal,
         follows_disk_error,
         ..Stop::default()
+    };
+    let stop = match &ended.end {
+        End::Returned(result) => Stop::of_serve(Some(result.clone()), follows_disk_error),
+        End::Exited(code) => of_process(json!({ "code": code }), false),
+        End::Killed(signal) => of_process(json!({ "signal": signal }), true),
+        halt => unreachable!("{halt:?} ends the run"),
+    };
+    Stop {
+        output_tail: ended.output_tail.clone(),
+        left_running: ended.left_running.clone(),
+        ..stop
     }
 }

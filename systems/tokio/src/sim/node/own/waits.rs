@@ -4,52 +4,15 @@
 //! run is over by then, so nothing that the process does has an effect.
 
 use super::tasks;
-use crate::machine::packet::Packet;
 use crate::sim::message::Message;
-use serde_json::Value;
-use simulator::{Endpoint, Stream};
-use squall_fs::{Controller, Device};
-use squall_linux::{Heard, Host, Kernel};
+use squall_hosting::linux::HostedKernel;
 use std::collections::BTreeMap;
 
 /// The most lines of each sort.
 const LINES_MAX: usize = 12;
 
-/// The world after the run, which only listens.
-struct NullWorld {
-    stream: Stream,
-    tasks: Vec<String>,
-}
-
-impl Host for NullWorld {
-    fn send(&mut self, _: Endpoint, _: Packet) {}
-
-    fn trace(&mut self, _: &'static str, _: &dyn Fn() -> Value) {}
-
-    fn stream(&mut self) -> &mut Stream {
-        &mut self.stream
-    }
-
-    fn serve_disk(&mut self, _: &mut Controller, _: &Device) -> bool {
-        false
-    }
-
-    fn has_lost_power(&self) -> bool {
-        false
-    }
-
-    fn print(&mut self, _: &[u8]) {}
-
-    fn hear(&mut self, message: &[u8]) -> Heard {
-        if let Ok(Message::Waits(task)) = serde_json::from_slice(message) {
-            self.tasks.push(task);
-        }
-        Heard::Reply(Vec::new())
-    }
-}
-
 /// Returns a line for each task and thread that waits, and one with the sockets. The node cannot go on after it.
-pub(super) fn describe_waits(kernel: &mut Kernel) -> Vec<String> {
+pub(super) fn describe_waits(kernel: &mut HostedKernel) -> Vec<String> {
     let mut threads = kernel.list_waiting_threads();
     let has_assistant = threads.extract_if(.., |thread| thread.name == tasks::ASSISTANT).count() > 0;
     let mut sockets = kernel.describe_sockets();
@@ -66,16 +29,18 @@ pub(super) fn describe_waits(kernel: &mut Kernel) -> Vec<String> {
     lines
 }
 
-fn ask_tasks(kernel: &mut Kernel) -> Vec<String> {
-    let mut world = NullWorld {
-        stream: Stream::new(0, "afterlife", 0),
-        tasks: Vec::new(),
+fn ask_tasks(kernel: &mut HostedKernel) -> Vec<String> {
+    let Some(memory) = kernel.first_memory() else {
+        return Vec::new();
     };
-    if let Some(memory) = kernel.first_memory() {
-        tasks::ask_for_waits(memory);
-        kernel.run_once_more(tasks::ASSISTANT, &mut world);
+    tasks::ask_for_waits(memory);
+    let mut waits = Vec::new();
+    for message in kernel.run_once_more(tasks::ASSISTANT) {
+        if let Ok(Message::Waits(task)) = serde_json::from_slice(&message) {
+            waits.push(task);
+        }
     }
-    world.tasks
+    waits
 }
 
 /// Counts equal lines in place of repeating them, and keeps the first.

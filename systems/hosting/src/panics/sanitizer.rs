@@ -35,7 +35,7 @@ pub struct SanitizerReport {
     pub lines: String,
 }
 
-pub(crate) fn begins(line: &str) -> bool {
+pub(super) fn begins(line: &str) -> bool {
     read_first_line(line).is_some()
 }
 
@@ -62,7 +62,7 @@ fn read_first_line(line: &str) -> Option<(&str, &str)> {
 }
 
 /// Reads a report from its first line on. Unless the process `is_quiet`, more lines may be about to come.
-pub(crate) fn read(lines: &[&str], is_quiet: bool) -> Option<SanitizerReport> {
+pub(super) fn read(lines: &[&str], is_quiet: bool) -> Option<SanitizerReport> {
     let (tool, error) = read_first_line(lines[0])?;
     let undefined = lines[0].split_once(UNDEFINED);
     let length = if undefined.is_some() {

@@ -1,12 +1,31 @@
-//! What the crash of a process means for its run, for every host of a kernel.
+//! The one way from an ending to an excuse or a failure, for every user of a [`HostedKernel`].
+//!
+//! | what has happened | excuse | failure |
+//! |---|---|---|
+//! | no process could be started | none | [`HostedKernel::boot`] returns it |
+//! | a refused call, a limit, an endless loop | none | [`describe_halt`] |
+//! | a process has crashed | [`find_excuse`] | [`describe_crash`] |
+//! | a job has ended | its owner's choice | [`JobEnd::blame_gap`], or else its owner's words for [`describe_exit`] |
+//!
+//! A gap of the simulation comes before any verdict on the program.
+//!
+//! [`HostedKernel`]: crate::linux::HostedKernel
+//! [`HostedKernel::boot`]: crate::linux::HostedKernel::boot
 
 use crate::incidents::Excuse;
-use crate::linux::{blame_gap, describe_exit, describe_panic, quote_output_tail};
-use squall_base::names::SANITIZER;
+use crate::panics::{Origin, Panic, SanitizerReport};
+use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+use squall_base::names::{PROCESS, SANITIZER, UNSUPPORTED};
 use squall_base::{plain, signatures};
 use squall_engine::account::NOT_EXERCISED;
+use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_linux::{Cause, Crash, End, FatalSignal, Origin, SanitizerReport};
+use squall_engine::watchdog;
+use squall_linux::{End, Gap, Limit};
+
+mod kinds;
+
+pub use kinds::{Cause, Crash, FatalSignal, JobEnd};
 
 /// The property that a process neither exits nor dies.
 pub const KEEPS_RUNNING: &str = "keeps-running";
@@ -135,5 +154,101 @@ pub fn is_missing_program(line: &str) -> bool {
             tool.ends_with("env") && is_name(name) || name.starts_with("failed to run command")
         }
         _ => false,
+    }
+}
+
+fn unsupported(what: &str, message: String) -> Failure {
+    Failure::new(FailureKind::Inconclusive, UNSUPPORTED, what, message)
+}
+
+/// Returns the end of a run for which no process could be started. `remedy` follows "Allow them".
+pub(crate) fn describe_unstarted(error: &std::io::Error, remedy: &str) -> Failure {
+    if let Some(advice) = squall_linux::Launcher::explain_limit(error) {
+        return unsupported("limit", format!("no process could be started for a node: {advice}"));
+    }
+    let message = format!(
+        "no process could be started for a node: {error}. That needs `ptrace` and seccomp, which some containers \
+         forbid, and which do not work under a debugger that follows forks. Allow them{remedy}"
+    );
+    unsupported("ptrace", message)
+}
+
+/// Returns the end of a run in which the machine `name` has met a limit.
+pub fn describe_limit(name: &str, limit: Limit, advice: &str) -> Failure {
+    let rule = match limit {
+        Limit::RealMachine => "limit",
+        Limit::Memory => "memory",
+    };
+    unsupported(rule, format!("{name} was stopped: {}", plain::line(advice)))
+}
+
+/// Returns the end of the run if the kernel of the machine `name` has stopped by no exit of its program.
+pub fn describe_halt(name: &str, end: &End) -> Option<Failure> {
+    Some(match end {
+        End::Exited(_) | End::Killed(_) | End::Returned(_) => return None,
+        End::Refused(call, advice) => unsupported(
+            call,
+            format!("{name}'s call of `{call}` was refused: {}", plain::line(advice)),
+        ),
+        End::Unreadable(advice) => unsupported("reading", format!("{name} was stopped: {}", plain::line(advice))),
+        End::Exceeded(limit, advice) => describe_limit(name, *limit, advice),
+        End::Stuck(process) => {
+            let message = format!(
+                "{process} on {name} has computed for {:?} of processor time without a system call, so it may loop \
+                 for ever. If it is only slow, raise the limit (--stuck-after)",
+                watchdog::limit()
+            );
+            Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message)
+        }
+    })
+}
+
+/// Returns the failure of a panic, with the lines that name the gaps which its node has met.
+pub fn describe_panic(Panic { message, place, .. }: &Panic, gaps: &[String]) -> Failure {
+    let message = format!("the code under test panicked at {place}: {message}");
+    Failure {
+        details: gaps.join("\n"),
+        ..Failure::new(FailureKind::Panic, PANIC, place, message)
+    }
+}
+
+/// Returns what becomes of a program's end if a call has just failed for lack of support: no verdict.
+pub(crate) fn blame_gap(gap: &Gap, name: &str, how: &str, output_tail: &str) -> Failure {
+    Failure {
+        details: quote_output_tail(output_tail),
+        ..unsupported(gap.call, format!("{name} has {how} right after {gap}"))
+    }
+}
+
+impl JobEnd {
+    /// Returns the end of the run if a call of the job `who` has just failed for lack of support. `how` follows "has".
+    pub fn blame_gap(&self, who: &str, how: &str) -> Option<Failure> {
+        Some(blame_gap(self.gap.as_ref()?, who, how, &self.output_tail))
+    }
+}
+
+/// Adds to a failure what the machine `name` has asked for and the simulation lacks.
+pub fn add_gaps(details: &mut String, name: &str, gaps: &[String]) {
+    crate::add_lines(details, &format!("What may have troubled {name}"), gaps);
+}
+
+/// Returns a program's last lines under a heading, or nothing if there are none.
+pub fn quote_output_tail(output_tail: &str) -> String {
+    if output_tail.is_empty() {
+        return String::new();
+    }
+    format!("it last printed:\n{}", plain::block(output_tail))
+}
+
+/// Says how a process has ended, in words that follow its name.
+pub fn describe_exit(end: &End) -> String {
+    match end {
+        End::Exited(code) => format!("exited with code {code}"),
+        End::Killed(SIGABRT) => "aborted".to_owned(),
+        End::Killed(SIGSEGV | SIGBUS) => "used an invalid address".to_owned(),
+        End::Killed(SIGILL) => "run an illegal instruction".to_owned(),
+        End::Killed(SIGFPE) => "divided by zero".to_owned(),
+        End::Killed(signal) => format!("died of signal {signal}"),
+        _ => unreachable!("{end:?} is no exit"),
     }
 }

@@ -1,22 +1,33 @@
 //! Searches the output of one process for reports of crashes, as it grows.
 
-use super::Cause;
-use crate::output::{Output, to_plain_text};
-use crate::panics::{self, Panic, python, sanitizer};
-use crate::signal::SignalSet;
+use super::output::{Output, to_plain_text};
+use super::{Panic, SanitizerReport, may_begin_survived, python, read_survived, sanitizer};
 
 /// A line that seems to begin a report is forgotten after this many nanoseconds, or this many bytes, without one.
 const PATIENCE: u64 = 10_000_000_000;
 const REPORT_BYTES_MAX: usize = 64 << 10;
 /// A report is taken as it is after this many nanoseconds, even if the node is never quiet.
 const PRINTED_WITHIN: u64 = 100_000_000;
-/// How many such lines can wait at once.
+/// An abort within this many nanoseconds after a report is the end of that report.
+const ABORT_WITHIN: u64 = 100_000_000;
+/// How many lines that begin a report can wait at once.
 const BEGUN_MAX: usize = 64;
 /// From this minor version on, the interpreter of Python prints with the module `traceback`.
 const PYTHON_PRINTS_AS_PROGRAMS_DO: u32 = 13;
 
+/// A crash that a process has printed, and may have survived.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Report {
+    /// A panic or an uncaught exception.
+    Panic(Panic),
+    /// An error that a sanitizer has found.
+    Sanitizer(SanitizerReport),
+}
+
+/// The search of one process's output. Times are nanoseconds.
 #[derive(Clone, Default)]
-pub(super) struct Watch {
+pub struct Watch {
+    /// What the process has printed. [`Self::add`] adds to it.
     pub output: Output,
     /// The offset of the first line that has not been searched.
     searched: usize,
@@ -25,9 +36,7 @@ pub(super) struct Watch {
     /// The latest traceback of Python whose first line had a write of its own. A logger writes all lines at once.
     traceback: Option<Traceback>,
     /// When it has last printed a report after which its runtime may abort.
-    pub reported_at: Option<u64>,
-    /// The signals that others have sent to end it.
-    pub expected_signals: SignalSet,
+    reported_at: Option<u64>,
 }
 
 /// A program can catch an exception at its top, print it and exit with 1. The text and the exit code are then those of
@@ -42,8 +51,10 @@ struct Traceback {
 }
 
 impl Watch {
-    /// Adds the bytes of one write. `python` is the minor version of Python, if they end in the head of a traceback.
-    pub(super) fn add(&mut self, bytes: &[u8], now: u64, python: Option<u32>) {
+    /// Adds the bytes of one write. `list_files` returns the paths that the process has mapped, and is rarely called.
+    pub fn add(&mut self, bytes: &[u8], now: u64, list_files: &dyn Fn() -> Vec<String>) {
+        let is_traceback = bytes.trim_ascii_end().ends_with(python::TRACEBACK.as_bytes());
+        let python = is_traceback.then(|| find_python_version(&list_files())).flatten();
         let lines = bytes.split_inclusive(|byte| *byte == b'\n').count();
         if let Some(minor_version) = python.filter(|_| lines == 1) {
             // The members of a group are inside its border, and belong to its traceback.
@@ -64,24 +75,35 @@ impl Watch {
         self.output.add(bytes, now);
     }
 
-    pub(super) fn is_waiting(&self) -> bool {
+    /// Returns whether the output must be searched now, since the next bytes will push out the oldest.
+    pub fn is_full(&self) -> bool {
+        self.output.is_full()
+    }
+
+    /// Returns whether a report has just been printed after which the runtime may exit or abort.
+    pub fn has_just_reported(&self, now: u64) -> bool {
+        self.reported_at.is_some_and(|at| now <= at + ABORT_WITHIN)
+    }
+
+    /// Returns whether a report may have begun whose other lines have not come yet.
+    pub fn is_waiting(&self) -> bool {
         !self.begun.is_empty()
     }
 
     /// Returns the reports that have become complete. Unless the process `is_quiet`, more lines may be about to come.
-    pub(super) fn search(&mut self, is_quiet: bool, now: u64) -> Vec<Cause> {
+    pub fn search(&mut self, is_quiet: bool, now: u64) -> Vec<Report> {
         self.note_beginnings(now);
-        let mut causes = Vec::new();
+        let mut reports = Vec::new();
         for (offset, since) in std::mem::take(&mut self.begun) {
             let text = self.read_lines(offset);
             let lines: Vec<&str> = text.lines().collect();
             let is_overdue = now > since + PATIENCE || self.searched - offset > REPORT_BYTES_MAX;
             match read_report(&lines, is_quiet || is_overdue || now > since + PRINTED_WITHIN) {
-                Some(cause) => {
-                    if may_abort_after(&cause, &lines) {
+                Some(report) => {
+                    if may_abort_after(&report, &lines) {
                         self.reported_at = Some(now);
                     }
-                    causes.push(cause);
+                    reports.push(report);
                 }
                 None if is_overdue || self.begun.len() >= BEGUN_MAX => {}
                 None => self.begun.push((offset, since)),
@@ -89,8 +111,8 @@ impl Watch {
         }
         // Other threads may keep a process alive after the end of its main thread.
         let has_exited = false;
-        causes.extend(self.take_uncaught_of_python(has_exited).map(Cause::Panic));
-        causes
+        reports.extend(self.take_uncaught_of_python(has_exited).map(Report::Panic));
+        reports
     }
 
     fn note_beginnings(&mut self, now: u64) {
@@ -103,7 +125,7 @@ impl Watch {
         {
             let line = to_plain_text(bytes);
             let line = line.trim_end();
-            if panics::may_begin_survived(line) || sanitizer::begins(line) {
+            if may_begin_survived(line) || sanitizer::begins(line) {
                 self.begun.push((self.searched, now));
             }
             self.searched += bytes.len();
@@ -119,7 +141,7 @@ impl Watch {
 
     /// Returns the exception of the latest traceback, if it has ended Python's main thread and is new. Some can only be
     /// told from a caught one if the process `has_exited` with the code 1.
-    pub(super) fn take_uncaught_of_python(&mut self, has_exited: bool) -> Option<Panic> {
+    pub fn take_uncaught_of_python(&mut self, has_exited: bool) -> Option<Panic> {
         let traceback = self.traceback.as_ref().filter(|it| !it.is_reported)?;
         let age = self.output.end() - traceback.offset;
         if age > REPORT_BYTES_MAX {
@@ -143,14 +165,22 @@ impl Watch {
     }
 }
 
-fn read_report(lines: &[&str], is_quiet: bool) -> Option<Cause> {
+/// Returns the minor version of the Python that a process runs, by the name of its interpreter or its library.
+fn find_python_version(files: &[String]) -> Option<u32> {
+    files.iter().find_map(|path| {
+        let (_, version) = path.rsplit_once("python3.")?;
+        version.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
+    })
+}
+
+fn read_report(lines: &[&str], is_quiet: bool) -> Option<Report> {
     // The first line may have been dropped for lack of room.
     lines.first()?;
-    let of_sanitizer = sanitizer::read(lines, is_quiet).map(Cause::Sanitizer);
-    of_sanitizer.or_else(|| panics::read_survived(lines, is_quiet).map(Cause::Panic))
+    let of_sanitizer = sanitizer::read(lines, is_quiet).map(Report::Sanitizer);
+    of_sanitizer.or_else(|| read_survived(lines, is_quiet).map(Report::Panic))
 }
 
 /// Sanitizers abort on request, and so does Rust with `panic = "abort"`.
-fn may_abort_after(cause: &Cause, lines: &[&str]) -> bool {
-    matches!(cause, Cause::Sanitizer(_)) || lines[0].starts_with("thread '")
+fn may_abort_after(report: &Report, lines: &[&str]) -> bool {
+    matches!(report, Report::Sanitizer(_)) || lines[0].starts_with("thread '")
 }

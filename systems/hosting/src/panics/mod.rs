@@ -2,23 +2,56 @@
 //!
 //! A binary has none of Squall's code in it, so these are known only by the lines that its runtime prints. Some end one
 //! thread or task, and are looked for in all output. Others end the process, and count only if it has ended in their
-//! way: a logger may print the same lines for an error that the program has dealt with. Each runtime has a module.
+//! way: a logger may print the same lines for an error that the program has dealt with.
+//!
+//! Each runtime has a module. [`Output`] keeps the latest bytes of a log, and a [`Watch`] searches one as it grows.
 
 mod c;
 mod erlang;
-pub(crate) mod go;
-pub(crate) mod java;
+pub mod go;
+mod java;
 mod node;
-pub(crate) mod python;
+mod output;
+pub mod python;
 mod rust;
-pub(crate) mod sanitizer;
+mod sanitizer;
+mod watch;
 
-use crate::host::End;
+pub use output::{GoPanics, Output};
+pub use sanitizer::SanitizerReport;
+pub use watch::{Report, Watch};
+
 use squall_base::log_lines::is_runtime_error_of_rust;
 use squall_base::names::portable_path;
 
 /// Stands for a place that was not printed, or cannot be read. That is no reason to let the run pass.
 const UNKNOWN_PLACE: &str = "unknown";
+/// What the C library, C++ and the JVM say before they abort for a mistake of the program.
+const ABORTS_OF_RUNTIMES: [&str; 14] = [
+    "/include/c++/",
+    "(): corrupted",
+    "(): double free",
+    "(): invalid",
+    "(): unaligned",
+    "buffer overflow detected",
+    "corrupted double-linked list",
+    "corrupted size vs. prev_size",
+    "double free or corruption",
+    "Fatal glibc error",
+    "Fatal Python error",
+    "has been detected by the Java Runtime",
+    "pure virtual method called",
+    "stack smashing detected",
+];
+
+/// The ways in which a runtime ends a process after a panic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exit {
+    /// An exit with this code.
+    Code(i32),
+    /// `SIGABRT`.
+    Abort,
+}
 
 /// A panic or an uncaught exception of any thread. The program may have survived it, as one with Tokio does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,12 +104,12 @@ impl Panic {
 }
 
 /// Returns whether a line may be the first of a panic that ends only a thread or a task.
-pub(crate) fn may_begin_survived(line: &str) -> bool {
+fn may_begin_survived(line: &str) -> bool {
     rust::begins(line) || go::begins_of_handler(line) || python::begins_of_thread(line) || erlang::begins(line)
 }
 
 /// Reads such a panic from its first line on. Unless the process `is_quiet`, more lines may be about to come.
-pub(crate) fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
+fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
     // The JVM and Erlang write a report in pieces, and nothing marks the last.
     let has_frame = lines.iter().any(|line| line.starts_with("\tat "));
     let panic = rust::read(lines)
@@ -94,16 +127,20 @@ pub(crate) fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
 }
 
 /// Finds what has ended a process in this way, for all runtimes but Go. Of Python it finds only what has no traceback.
-pub(crate) fn find_fatal(lines: &[&str], end: &End) -> Option<Panic> {
-    match end {
+fn find_fatal(lines: &[&str], exit: Exit) -> Option<Panic> {
+    match exit {
         // A handler of `exit` can change the code.
-        End::Exited(0) => node::find(lines),
-        End::Exited(_) => node::find(lines)
+        Exit::Code(0) => node::find(lines),
+        Exit::Code(_) => node::find(lines)
             .or_else(|| erlang::find_halt(lines))
             .or_else(|| python::find_syntax_error(lines)),
-        End::Killed(libc::SIGABRT) => c::find(lines),
-        _ => None,
+        Exit::Abort => c::find(lines),
     }
+}
+
+/// Returns whether a runtime says in this line that it aborts for a mistake of the program.
+pub fn is_abort_of_runtime(line: &str) -> bool {
+    ABORTS_OF_RUNTIMES.iter().any(|words| line.contains(words))
 }
 
 /// Returns a path without its folders, which differ between machines.

@@ -1,6 +1,5 @@
-//! The simulator as a node's kernel sees it, and what Squall's code in the node's process has to say.
+//! A node as the owner of its kernel: the simulator's context, and what Squall's code in the node's process has to say.
 
-use super::tasks;
 use crate::machine::packet::Packet;
 use crate::sim::labels;
 use crate::sim::message::{Command, Message, Order};
@@ -8,25 +7,17 @@ use crate::sim::node::host::Report;
 use crate::sim::node::run::Run;
 use crate::sim::node::{Ctx, Reported};
 use serde_json::{Value, json};
-use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
 use squall_base::names::{DISTURBANCE, intern};
 use squall_fs::{Controller, Device};
+use squall_hosting::linux::Owner;
 use squall_hosting::network;
-use squall_linux::{End, Heard, Host, Memory, Panic};
+use squall_hosting::panics::Panic;
+use squall_linux::{End, HypercallReply};
 use std::io::Write;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-
-/// The real ID of the node's process that is running, or 0.
-static RUNNING: AtomicU32 = AtomicU32::new(0);
-
-/// Returns the ID of the node's process for which this one waits. It means something only if this one makes one run.
-pub(in crate::sim) fn find_running_process() -> Option<u32> {
-    Some(RUNNING.load(Relaxed)).filter(|id| *id != 0)
-}
 
 /// It lasts for one event.
-pub(super) struct NodeWorld<'a, 'c> {
+pub(super) struct NodeOwner<'a, 'c> {
     pub ctx: &'a mut Ctx<'c>,
     pub run: &'a Run,
     pub reported: &'a mut Reported,
@@ -38,7 +29,7 @@ pub(super) struct NodeWorld<'a, 'c> {
     pub has_failed: bool,
 }
 
-impl Host for NodeWorld<'_, '_> {
+impl Owner for NodeOwner<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         network::send(to, packet, self.ctx);
     }
@@ -74,21 +65,16 @@ impl Host for NodeWorld<'_, '_> {
         _ = std::io::stderr().write_all(&labelled);
     }
 
-    fn note_real_file(&mut self, path: &str, is_declared: bool) {
-        squall_engine::real_files::note(path, is_declared);
-    }
-
-    fn note_running(&mut self, process: Option<u32>) {
-        RUNNING.store(process.unwrap_or(0), Relaxed);
-    }
-
-    fn hear(&mut self, message: &[u8]) -> Heard {
+    fn answer_hypercall(&mut self, message: &[u8]) -> HypercallReply {
         match serde_json::from_slice(message) {
-            Ok(Message::Begin) => return Heard::Reply(serde_json::to_vec(&self.order).expect("it has only numbers")),
-            Ok(Message::Returned(result)) => return Heard::Ends(End::Returned(result)),
-            Ok(Message::Refused { call, advice }) => return Heard::Ends(End::Refused(intern(&call), advice)),
-            Ok(Message::Reads(path)) => return Heard::Declares(path),
-            Ok(Message::Adopts(path)) => return Heard::Adopts(path),
+            Ok(Message::Begin) => {
+                return HypercallReply::Bytes(serde_json::to_vec(&self.order).expect("it has only numbers"));
+            }
+            Ok(Message::Returned(result)) => return HypercallReply::End(End::Returned(result)),
+            Ok(Message::Refused { call, advice }) => return HypercallReply::End(End::Refused(intern(&call), advice)),
+            Ok(Message::Unreadable(advice)) => return HypercallReply::End(End::Unreadable(advice)),
+            Ok(Message::Reads(path)) => return HypercallReply::AllowReading(path),
+            Ok(Message::Adopts(path)) => return HypercallReply::CreateFolder(path),
             Ok(Message::Panicked { message, place }) => _ = self.panic.get_or_insert(Panic::of_rust(message, &place)),
             Ok(Message::Disturbed { kind, length, words }) => self.ctx.trace(intern(&kind), || match length {
                 Some(length) => json!({ DISTURBANCE: words, "nanoseconds": length }),
@@ -108,10 +94,6 @@ impl Host for NodeWorld<'_, '_> {
             // A program has made this call by chance.
             Err(_) => {}
         }
-        Heard::Reply(Vec::new())
-    }
-
-    fn delay_task(&mut self, delay: Delay, memory: Memory<'_>) {
-        tasks::hand_over_delay(delay, memory);
+        HypercallReply::Bytes(Vec::new())
     }
 }

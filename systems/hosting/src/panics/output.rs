@@ -1,7 +1,6 @@
 //! The latest bytes that a process, a job or a node has printed.
 
-use crate::host::End;
-use crate::panics::{Panic, go, java, python};
+use super::{Exit, Panic, find_fatal, go, is_abort_of_runtime, java, python};
 use squall_base::log_lines;
 
 /// How many of the latest bytes are kept, at least. Go prints the stacks of all goroutines after its message.
@@ -32,9 +31,21 @@ const CAUSES: [&str; 14] = [
     "corruption",
 ];
 
-/// An offset counts all bytes that were ever added.
+/// Which panics of Go in an output can be why a process has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GoPanics {
+    /// The process is not one of Go.
+    None,
+    /// Only one with which the output ends. Go's tools exit with 2 for a wrong flag too, so a panic that another
+    /// process has printed long ago must not count.
+    AtTheEnd,
+    /// The latest one, since the output is the process's own.
+    Any,
+}
+
+/// The end of a log. Times are nanoseconds, and an offset counts all bytes that were ever added.
 #[derive(Clone, Default)]
-pub(crate) struct Output {
+pub struct Output {
     latest: Vec<u8>,
     /// The offset of `latest`.
     start: usize,
@@ -46,7 +57,17 @@ pub(crate) struct Output {
 }
 
 impl Output {
-    pub(crate) fn add(&mut self, bytes: &[u8], now: u64) {
+    /// That of a process which has printed nothing.
+    pub const EMPTY: Self = Self {
+        latest: Vec::new(),
+        start: 0,
+        burst: 0,
+        added_at: 0,
+        earlier_of_go: None,
+    };
+
+    /// Adds the bytes of one write.
+    pub fn add(&mut self, bytes: &[u8], now: u64) {
         if self.is_full() {
             self.earlier_of_go = go::find(&self.text()).or(self.earlier_of_go.take());
             self.start += self.latest.drain(..self.latest.len() - KEPT_BYTES).len();
@@ -59,47 +80,75 @@ impl Output {
     }
 
     /// Returns whether the next bytes will push out the oldest.
-    pub(crate) fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.latest.len() > 2 * KEPT_BYTES
     }
 
-    pub(crate) fn end_line(&mut self) {
+    /// Ends an unfinished line.
+    pub fn end_line(&mut self) {
         if self.latest.last().is_some_and(|last| *last != b'\n') {
             self.latest.push(b'\n');
         }
     }
 
-    pub(crate) fn end(&self) -> usize {
+    /// Returns how many bytes were ever added.
+    pub fn end(&self) -> usize {
         self.start + self.latest.len()
     }
 
     /// Returns what is left of the bytes from an offset on.
-    pub(crate) fn bytes_from(&self, offset: usize) -> &[u8] {
+    pub(super) fn bytes_from(&self, offset: usize) -> &[u8] {
         &self.latest[offset.saturating_sub(self.start)..]
     }
 
-    pub(crate) fn is_in_last_burst(&self, offset: usize) -> bool {
+    pub(super) fn is_in_last_burst(&self, offset: usize) -> bool {
         offset >= self.burst
     }
 
-    pub(crate) fn text(&self) -> String {
+    /// Returns all that is kept, without colours.
+    pub fn text(&self) -> String {
         to_plain_text(&self.latest)
     }
 
-    /// Finds the panic of Go with which the output ends.
-    pub(crate) fn find_panic_of_go(&self) -> Option<Panic> {
+    /// Finds the panic for which a process with this output has ended in this way. A panic of Go counts only as far as
+    /// `go` allows.
+    pub fn find_fatal_panic(&self, exit: Exit, go: GoPanics) -> Option<Panic> {
         let text = self.text();
-        go::find(&text).or_else(|| self.earlier_of_go.clone().filter(|_| go::ends_as_go_does(&text)))
+        let of_others = find_fatal(&text.lines().collect::<Vec<&str>>(), exit);
+        if of_others.is_some() || go == GoPanics::None || !go::may_be_of_panic(exit) {
+            return of_others;
+        }
+        if go::ends_as_go_does(&text) {
+            go::find(&text).or_else(|| self.earlier_of_go.clone())
+        } else if go == GoPanics::Any {
+            go::find(&text)
+        } else {
+            None
+        }
     }
 
     /// Finds the exception of Python with which the output ends, if a process that ends so may have ended for it.
-    pub(crate) fn find_logged_exception(&self, end: &End) -> Option<Panic> {
-        let text = (*end == End::Exited(1)).then(|| self.text())?;
+    pub fn find_logged_exception(&self, exit: Exit) -> Option<Panic> {
+        let text = (exit == Exit::Code(1)).then(|| self.text())?;
         python::find_last(&text.lines().collect::<Vec<&str>>())
     }
 
+    /// Returns the line that says why the program has died of a signal `now`, if one seems to.
+    pub fn explain_signal(&self, is_abort: bool, now: u64) -> Option<String> {
+        let tail = self.tail();
+        if let Some(line) = tail.lines().rev().take(2).find(|line| is_abort_of_runtime(line)) {
+            return Some(line.to_owned());
+        }
+        // A program says why it aborts, but any line may come before an invalid address.
+        if is_abort {
+            self.find_likely_cause(now)
+        } else {
+            self.find_cause(now)
+        }
+    }
+
     /// Returns the line that says why the program stops `now`, if one of its last burst seems to.
-    pub(crate) fn find_cause(&self, now: u64) -> Option<String> {
+    fn find_cause(&self, now: u64) -> Option<String> {
         if now > self.added_at + STOP_WITHIN {
             return None;
         }
@@ -118,8 +167,8 @@ impl Output {
         Some(line[..line.floor_char_boundary(LAST_BYTES_MAX)].to_owned())
     }
 
-    /// Like [`Self::find_cause`], but settles for an error among the last lines, or for a line that was just printed.
-    pub(crate) fn find_likely_cause(&self, now: u64) -> Option<String> {
+    /// Returns the line that says why the program stops `now`, or else a recent error, or else a line just printed.
+    pub fn find_likely_cause(&self, now: u64) -> Option<String> {
         const LAST_LINES: usize = 5;
         let is_error = |line: &&&str| log_lines::is_warning(line) && !line.to_ascii_lowercase().contains("warn");
         let tail = self.tail();
@@ -134,12 +183,13 @@ impl Output {
         self.find_cause(now).or(line.map(|line| (*line).to_owned()))
     }
 
-    pub(crate) fn tail(&self) -> String {
+    /// Returns the last lines.
+    pub fn tail(&self) -> String {
         take_tail(&self.text())
     }
 
     /// Returns the tail of a program that has stopped. A long report may have pushed out its cause, so that is added.
-    pub(crate) fn output_tail(&self, now: u64) -> String {
+    pub fn output_tail(&self, now: u64) -> String {
         let text = self.text();
         // Go's stacks end in `main`, and say less than the lines before them.
         let tail = take_tail(if go::ends_as_go_does(&text) {
@@ -155,7 +205,7 @@ impl Output {
 }
 
 /// Loggers colour their lines even if they go to a file.
-pub(crate) fn to_plain_text(bytes: &[u8]) -> String {
+pub(super) fn to_plain_text(bytes: &[u8]) -> String {
     anstream::adapter::strip_str(&String::from_utf8_lossy(bytes)).to_string()
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Origin, Panic, file_name};
 
-pub(crate) const TRACEBACK: &str = "Traceback (most recent call last):";
+pub(super) const TRACEBACK: &str = "Traceback (most recent call last):";
 const IN_THREAD: &str = "Exception in thread ";
 /// What Python prints before the traceback of a thread, a task, a callback or the handler of a connection.
 const UNCAUGHT: [&str; 8] = [
@@ -70,7 +70,7 @@ pub(super) fn read_of_thread(lines: &[&str]) -> Option<Panic> {
 }
 
 /// Reads a traceback that has reached the top of the main thread. The program may have caught it there, and printed it.
-pub(crate) fn read_of_main_thread(lines: &[&str]) -> Option<Panic> {
+pub(super) fn read_of_main_thread(lines: &[&str]) -> Option<Panic> {
     // A traceback begins at the frame that has caught it.
     let first_frame = lines.get(1)?;
     if !first_frame.ends_with(", in <module>") && !first_frame.ends_with(", in _run_module_as_main") {
@@ -80,7 +80,7 @@ pub(crate) fn read_of_main_thread(lines: &[&str]) -> Option<Panic> {
 }
 
 /// Reads the traceback with which `multiprocessing` ends a child.
-pub(crate) fn read_of_worker(lines: &[&str]) -> Option<Panic> {
+pub(super) fn read_of_worker(lines: &[&str]) -> Option<Panic> {
     let first_frame = lines.get(1)?;
     let is_of_worker = first_frame.contains("/process.py\"") && first_frame.ends_with(", in _bootstrap");
     is_of_worker.then(|| read_of_process(lines)).flatten()
@@ -99,10 +99,25 @@ fn read_of_process(lines: &[&str]) -> Option<Panic> {
 }
 
 /// Finds the traceback with which a process has ended, whoever has printed it.
-pub(crate) fn find_last(lines: &[&str]) -> Option<Panic> {
+pub(super) fn find_last(lines: &[&str]) -> Option<Panic> {
     let start = lines.iter().rposition(|line| *line == TRACEBACK)?;
     let (_, length) = read_traceback(&lines[start..])?;
     read_of_main_thread(&lines[start..]).filter(|_| start + length == lines.len())
+}
+
+/// Reads the exception in `line`, if the indented lines at the end of `earlier` are the frames of a traceback. The
+/// program may have caught and logged it, so the traceback's first line may have any form.
+pub fn read_logged<'a>(earlier: impl DoubleEndedIterator<Item = &'a str>, line: &'a str) -> Option<Panic> {
+    if line.starts_with(' ') {
+        return None;
+    }
+    let mut lines: Vec<&str> = earlier.rev().take_while(|line| line.starts_with(' ')).collect();
+    // Most lines of a log end here, before anything is allocated.
+    lines.first()?;
+    lines.push(TRACEBACK);
+    lines.reverse();
+    lines.push(line);
+    read_traceback(&lines).map(|(panic, _)| panic)
 }
 
 /// Finds the error with which a script has ended before its first line. That has no traceback.
@@ -185,7 +200,6 @@ fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
         Some((file, rest.split(',').next()?))
     });
     let frames: Vec<(&str, &str)> = frames.collect();
-    let is_of_library = |file: &str| file.contains("/lib/python") && !file.contains("-packages/");
     let (file, line) = frames
         .iter()
         .find(|(file, _)| !is_of_library(file))
@@ -193,6 +207,11 @@ fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
     let place = format!("{}:{line}", file_name(file));
     let panic = Panic::new(lines[end].to_owned(), &place, is_of_runtime(lines[end]));
     Some((panic, end + 1))
+}
+
+/// Returns whether a file belongs to the standard library, or to the wrapper in which `--program` runs a script.
+fn is_of_library(file: &str) -> bool {
+    file.contains("/lib/python") && !file.contains("-packages/") || file.starts_with("<squall:")
 }
 
 /// Returns where a traceback begins that is chained to the one whose message begins at `message`.

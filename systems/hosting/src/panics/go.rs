@@ -1,7 +1,6 @@
 //! The panics and fatal errors of Go.
 
-use super::{Panic, UNKNOWN_PLACE};
-use crate::host::End;
+use super::{Exit, Panic, UNKNOWN_PLACE};
 
 const FATAL: &str = "fatal error: ";
 const OF_HANDLER: &str = ": panic serving ";
@@ -38,12 +37,12 @@ pub(super) fn begins_of_handler(line: &str) -> bool {
 }
 
 /// Whether a panic of Go ends a process so. It aborts under `GOTRACEBACK=crash`, as C and C++ always do.
-pub(crate) fn may_be_of_panic(end: &End) -> bool {
-    matches!(end, End::Exited(2) | End::Killed(libc::SIGABRT))
+pub(super) fn may_be_of_panic(exit: Exit) -> bool {
+    matches!(exit, Exit::Code(2) | Exit::Abort)
 }
 
 /// Finds the last panic or fatal error of Go. It counts only if the process has ended as [`may_be_of_panic`] says.
-pub(crate) fn find(text: &str) -> Option<Panic> {
+pub(super) fn find(text: &str) -> Option<Panic> {
     let lines: Vec<&str> = text.lines().collect();
     let mut starts = (0..lines.len()).rev();
     let (start, message) = starts.find_map(|start| Some((start, strip_first_words(lines[start])?)))?;
@@ -76,10 +75,14 @@ fn is_without_stack(lines: &[&str]) -> bool {
 }
 
 /// Whether the last thing printed is a stack of Go, or a panic without one.
-pub(crate) fn ends_as_go_does(text: &str) -> bool {
+pub(super) fn ends_as_go_does(text: &str) -> bool {
     let last: Vec<&str> = text.lines().rev().take(LAST_LINES).collect();
-    last.iter()
-        .any(|line| read_place(line).is_some() || strip_first_words(line).is_some())
+    last.iter().any(|line| read_place(line).is_some() || begins(line))
+}
+
+/// Returns whether Go's runtime may begin the report of a panic or a fatal error with this line.
+pub fn begins(line: &str) -> bool {
+    strip_first_words(line).is_some()
 }
 
 fn strip_first_words(line: &str) -> Option<&str> {
@@ -87,7 +90,7 @@ fn strip_first_words(line: &str) -> Option<&str> {
 }
 
 /// Cuts `text` after the message of its last panic of Go, if it has one.
-pub(crate) fn remove_stacks(text: &str) -> &str {
+pub(super) fn remove_stacks(text: &str) -> &str {
     let start = text.rfind("panic: ").max(text.rfind(FATAL));
     let end = start.and_then(|start| Some(start + text[start..].find("\ngoroutine ")?));
     &text[..end.unwrap_or(text.len())]

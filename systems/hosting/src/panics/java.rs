@@ -54,7 +54,7 @@ fn is_of_runtime(message: &str) -> bool {
 }
 
 /// Returns whether a line is the first of an exception's stack, such as `java.io.IOException: No snapshot found`.
-pub(crate) fn names_exception(line: &str) -> bool {
+pub(super) fn names_exception(line: &str) -> bool {
     let line = line.strip_prefix("Caused by: ").unwrap_or(line);
     let class = line.split(": ").next().unwrap_or(line);
     class.contains('.')
