@@ -2,6 +2,7 @@
 
 use crate::outcome::{Outcome, require};
 use bytemuck::{Pod, Zeroable};
+use rustix::io::Errno;
 use std::time::Duration;
 
 macro_rules! structures {
@@ -91,7 +92,7 @@ impl Timespec {
     pub(crate) fn to_duration(self) -> Outcome<Duration> {
         require(
             self.seconds >= 0 && (0..1_000_000_000).contains(&self.nanoseconds),
-            libc::EINVAL,
+            Errno::INVAL,
         )?;
         Ok(Duration::new(self.seconds as u64, self.nanoseconds as u32))
     }

@@ -4,17 +4,52 @@ use crate::kernel::Identity;
 use simulator::LocalTime;
 use squall_tracer::encode_clock_page;
 use std::fs::File;
+use std::ops::Add;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
 /// Code that reads the clock this often in one event is taken to spin until it moves.
 const SPIN_READINGS: u64 = 100_000;
-/// The nanoseconds by which each further reading moves it at first. Code that calibrates a counter needs fine steps.
-const SPIN_STEP: u64 = 1_000;
+/// How far each further reading moves the clock at first. Code that calibrates a counter needs fine steps.
+const SPIN_STEP: Duration = Duration::from_micros(1);
 /// How far spinning may take a node ahead of the host, before its thread must wait for that.
-const LEAD_MAX: u64 = 5_000_000;
+const LEAD_MAX: Duration = Duration::from_millis(5);
 /// Nothing that is due after ten years can matter, and sums must not overflow.
-const HORIZON: u64 = 10 * 365 * 86_400 * 1_000_000_000;
+const HORIZON: KernelTime = KernelTime(10 * 365 * 86_400 * 1_000_000_000);
+
+/// An instant, as the time since the node's boot. Steps of the wall clock do not move it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct KernelTime(u64);
+
+impl KernelTime {
+    pub(crate) const BOOT: Self = Self(0);
+
+    /// `squall-net` counts in bare nanoseconds, from any origin that its user chooses.
+    pub(crate) fn from_nanos(nanoseconds: u64) -> Self {
+        Self(nanoseconds)
+    }
+
+    pub(crate) fn as_nanos(self) -> u64 {
+        self.0
+    }
+
+    /// Returns the time since an earlier instant, or zero if that is later.
+    pub(crate) fn since(self, earlier: Self) -> Duration {
+        Duration::from_nanos(self.0.saturating_sub(earlier.0))
+    }
+}
+
+/// The sum saturates, since a program may ask for a timeout of any length.
+impl Add<Duration> for KernelTime {
+    type Output = Self;
+
+    fn add(self, length: Duration) -> Self {
+        Self(
+            self.0
+                .saturating_add(u64::try_from(length.as_nanos()).unwrap_or(u64::MAX)),
+        )
+    }
+}
 
 /// What the simulator's clock of a node shows.
 #[derive(Clone, Copy, Debug)]
@@ -34,8 +69,7 @@ impl Reading {
 /// When a wait or a timer is over.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Deadline {
-    /// Like all times of the kernel, in nanoseconds since the boot.
-    pub at: u64,
+    pub at: KernelTime,
     /// Whether it was given as a reading of the wall clock, so that a step moves it.
     follows_wall: bool,
 }
@@ -43,7 +77,7 @@ pub(crate) struct Deadline {
 impl Deadline {
     pub(crate) fn follow_step(&mut self, step: i64) {
         if self.follows_wall {
-            self.at = self.at.saturating_add_signed(step.saturating_neg()).min(HORIZON);
+            self.at = KernelTime(self.at.0.saturating_add_signed(step.saturating_neg())).min(HORIZON);
         }
     }
 }
@@ -61,11 +95,11 @@ pub(crate) struct Clock {
     /// The monotonic clock at the boot.
     origin: Duration,
     /// The time of the current event.
-    now: u64,
+    now: KernelTime,
     /// What `now` stands for.
     reading: Reading,
     /// The time that the programs have seen, which spinning takes beyond `now`.
-    seen: u64,
+    seen: KernelTime,
     /// How many readings in a row were those of spinning code.
     spins: u64,
 }
@@ -75,9 +109,9 @@ impl Clock {
         Self {
             epoch: identity.epoch,
             origin: identity.uptime + Duration::from_nanos(reading.without_steps()),
-            now: 0,
+            now: KernelTime::BOOT,
             reading,
-            seen: 0,
+            seen: KernelTime::BOOT,
             spins: 0,
         }
     }
@@ -85,7 +119,7 @@ impl Clock {
     /// Follows the node's clock. Returns by how many nanoseconds the wall clock has been stepped since the last call.
     pub(crate) fn follow(&mut self, reading: Reading) -> i64 {
         let before = std::mem::replace(&mut self.reading, reading);
-        self.now += reading.without_steps().saturating_sub(before.without_steps());
+        self.now.0 += reading.without_steps().saturating_sub(before.without_steps());
         if self.now > self.seen {
             self.seen = self.now;
             self.spins = 0;
@@ -93,7 +127,7 @@ impl Clock {
         reading.stepped.wrapping_sub(before.stepped)
     }
 
-    pub(crate) fn now(&self) -> u64 {
+    pub(crate) fn now(&self) -> KernelTime {
         self.now
     }
 
@@ -101,8 +135,8 @@ impl Clock {
         self.reading.local
     }
 
-    pub(crate) fn to_local(&self, time: u64) -> LocalTime {
-        LocalTime(self.local().0.saturating_add(time.saturating_sub(self.now)))
+    pub(crate) fn to_local(&self, time: KernelTime) -> LocalTime {
+        LocalTime(self.local().0.saturating_add(time.0.saturating_sub(self.now.0)))
     }
 
     pub(crate) fn to_wall(&self, LocalTime(local): LocalTime) -> Duration {
@@ -111,19 +145,19 @@ impl Clock {
 
     pub(crate) fn read(&self, timeline: Timeline) -> Duration {
         match timeline {
-            Timeline::Wall => self.to_wall(LocalTime(self.local().0 + (self.seen - self.now))),
-            Timeline::Monotonic => self.origin + Duration::from_nanos(self.seen),
+            Timeline::Wall => self.to_wall(LocalTime(self.local().0 + (self.seen.0 - self.now.0))),
+            Timeline::Monotonic => self.origin + self.seen.since(KernelTime::BOOT),
         }
     }
 
     /// Returns the time that lies `length` after what the programs see.
     pub(crate) fn after(&self, length: Duration) -> Deadline {
-        let nanoseconds = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
         Deadline {
             // A wait that is over at once must not depend on how far the node is ahead.
-            at: match nanoseconds {
-                0 => self.now,
-                _ => self.seen.saturating_add(nanoseconds).min(HORIZON),
+            at: if length.is_zero() {
+                self.now
+            } else {
+                (self.seen + length).min(HORIZON)
             },
             follows_wall: false,
         }
@@ -137,8 +171,8 @@ impl Clock {
         }
     }
 
-    /// Makes a sleep last at least `slack` nanoseconds, unless it is over at once.
-    pub(crate) fn add_slack(&self, mut deadline: Deadline, slack: u64) -> Deadline {
+    /// Makes a sleep last at least `slack`, unless it is over at once.
+    pub(crate) fn add_slack(&self, mut deadline: Deadline, slack: Duration) -> Deadline {
         if deadline.at > self.seen {
             deadline.at = deadline.at.max(self.seen + slack);
         }
@@ -150,26 +184,26 @@ impl Clock {
     }
 
     pub(crate) fn measure_left(&self, deadline: Deadline) -> Duration {
-        Duration::from_nanos(deadline.at.saturating_sub(self.seen))
+        deadline.at.since(self.seen)
     }
 
     /// Lets the programs see that their work has taken time.
-    pub(crate) fn advance(&mut self, nanoseconds: u64) {
-        self.seen += nanoseconds;
+    pub(crate) fn advance(&mut self, length: Duration) {
+        self.seen = self.seen + length;
     }
 
-    /// Moves the clocks for code that spins on them, and returns by how many nanoseconds.
-    pub(crate) fn spin(&mut self) -> u64 {
+    /// Moves the clocks for code that spins on them, and returns how far.
+    pub(crate) fn spin(&mut self) -> Duration {
         self.spins += 1;
         // The steps grow, so that a long spin takes few of them.
-        let step = SPIN_STEP << (self.spins / 2_048).min(10);
-        self.seen += step;
+        let step = SPIN_STEP * (1 << (self.spins / 2_048).min(10));
+        self.advance(step);
         step
     }
 
     /// Returns the time that the programs have seen, if the host must catch up with it before they go on.
-    pub(crate) fn find_excessive_lead(&self) -> Option<u64> {
-        (self.seen - self.now > LEAD_MAX).then_some(self.seen)
+    pub(crate) fn find_excessive_lead(&self) -> Option<KernelTime> {
+        (self.seen.since(self.now) > LEAD_MAX).then_some(self.seen)
     }
 
     /// Shows the time on the page from which the programs read it. All processes of a run share that page.

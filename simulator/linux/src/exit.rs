@@ -99,7 +99,7 @@ impl Kernel {
         if let Some(parent) = self.processes.get(pid).vfork_parent.take()
             && self.threads.has(parent)
         {
-            self.threads.make_ready(parent, Resumption::Answer(pid.0.into()));
+            self.threads.make_ready(parent, Resumption::Answer(Ok(pid.0.into())));
         }
     }
 

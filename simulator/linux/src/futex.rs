@@ -54,7 +54,7 @@ impl Kernel {
         let mut waiters = self.list_waiters(futex, wanted);
         waiters.truncate(most);
         for id in &waiters {
-            self.threads.make_ready(*id, Resumption::Answer(0));
+            self.threads.make_ready(*id, Resumption::Answer(Ok(0)));
         }
         waiters.len()
     }

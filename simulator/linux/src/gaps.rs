@@ -1,19 +1,21 @@
 //! What the programs of a node have asked for and the simulation lacks. A report names these, so that a gap of ours is
 //! not taken for their bug.
 
+use crate::clock::KernelTime;
 use crate::process::Pid;
 use crate::thread::ThreadId;
 use squall_base::plain;
 use std::fmt;
 use std::path::Path;
+use std::time::Duration;
 
 /// A process that ends within this many calls after a gap has probably ended because of it. Printing does not count.
 const CALLS_AFTER_MAX: u64 = 32;
 /// The same for a missing file that its last lines do not name. Runtimes look for many such files, and do without.
 const CALLS_AFTER_FILE_MAX: u64 = 6;
-/// It must also exit or crash within this many nanoseconds. An orderly exit may first wait for other threads.
-const EXIT_WITHIN: u64 = 1_000_000_000;
-const CRASH_WITHIN: u64 = 100_000_000;
+/// It must also exit or crash within this time. An orderly exit may first wait for other threads.
+const EXIT_WITHIN: Duration = Duration::from_secs(1);
+const CRASH_WITHIN: Duration = Duration::from_millis(100);
 /// How many failed calls are remembered, and how many paths of each sort.
 const FAILED_CALLS_MAX: usize = 16;
 const PATHS_MAX: usize = 4;
@@ -59,7 +61,7 @@ pub enum Suspicion {
 pub(crate) struct Occasion {
     pub pid: Pid,
     pub thread: ThreadId,
-    pub now: u64,
+    pub now: KernelTime,
 }
 
 /// A call that has failed for a gap, and what its process has done since.
@@ -187,7 +189,13 @@ impl Gaps {
     }
 
     /// Returns the call that has just failed in a process, unless the process has survived that.
-    pub(crate) fn find_recent(&self, pid: Pid, suspicion: Suspicion, now: u64, output_tail: &str) -> Option<&Gap> {
+    pub(crate) fn find_recent(
+        &self,
+        pid: Pid,
+        suspicion: Suspicion,
+        now: KernelTime,
+        output_tail: &str,
+    ) -> Option<&Gap> {
         let mut latest_first = self.failed_calls.iter().rev().filter(|it| it.occasion.pid == pid);
         let found = latest_first.find(|it| it.may_explain(suspicion, now, output_tail))?;
         Some(&found.gap)
@@ -213,7 +221,7 @@ impl Gaps {
 }
 
 impl FailedCall {
-    fn may_explain(&self, suspicion: Suspicion, now: u64, output_tail: &str) -> bool {
+    fn may_explain(&self, suspicion: Suspicion, now: KernelTime, output_tail: &str) -> bool {
         let is_near = match (&self.gap.path, suspicion) {
             (None, _) => self.calls_after <= CALLS_AFTER_MAX,
             (Some(path), _) if output_tail.contains(path) => suspicion != Suspicion::RuntimeError,
@@ -222,7 +230,7 @@ impl FailedCall {
             (Some(_), Suspicion::Signal) => self.calls_after == 0,
             (Some(_), Suspicion::Panic | Suspicion::RuntimeError) => false,
         };
-        let age = now - self.occasion.now;
+        let age = now.since(self.occasion.now);
         let is_at_once = age <= CRASH_WITHIN && !self.has_gone_on;
         is_near
             && match suspicion {

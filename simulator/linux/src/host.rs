@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
 use squall_fs::{Controller, Device};
-use squall_net::Port;
+use squall_net::Environment;
 use squall_net::packet::Packet;
 
 /// The simulator's context of a node, as far as its kernel needs it.
@@ -122,7 +122,7 @@ pub enum Limit {
     Memory,
 }
 
-impl Port for &mut dyn Host {
+impl Environment for &mut dyn Host {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         Host::send(*self, to, packet);
     }

@@ -16,6 +16,7 @@ use crate::process::Pid;
 use squall_tracer::exchange;
 use std::io;
 use std::os::unix::process::CommandExt;
+use std::time::Duration;
 
 /// The folder in which a job finds `sdk.jsonl`, the file for the assertions of Antithesis's SDKs.
 pub const SDK_FOLDER: &str = "/dev/antithesis";
@@ -144,7 +145,7 @@ impl Kernel {
     pub fn has_met_disk_error(&self, id: JobId, within: u64) -> bool {
         self.disk_errors
             .get(&id)
-            .is_some_and(|at| self.clock.now() <= at + within)
+            .is_some_and(|at| self.clock.now() <= *at + Duration::from_nanos(within))
     }
 
     pub(crate) fn note_disk_error(&mut self, pid: Pid) {

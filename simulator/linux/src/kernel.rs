@@ -1,6 +1,6 @@
 //! One boot of a node: all that its processes have in common, and what happens at each event of the simulator.
 
-use crate::clock::{Clock, Reading, Timeline};
+use crate::clock::{Clock, KernelTime, Reading, Timeline};
 use crate::fd::socket::Network;
 use crate::fd::table::Descriptors;
 use crate::fd::{ClosedFile, File, OpenFiles};
@@ -104,11 +104,11 @@ pub struct Kernel {
     pub(crate) shared: Arc<std::fs::File>,
     pub(crate) traces_calls: bool,
     /// No thread runs before this.
-    pub(crate) busy_until: Option<u64>,
+    pub(crate) busy_until: Option<KernelTime>,
     pub(crate) has_started: bool,
     pub(crate) jobs: BTreeMap<JobId, Job>,
     /// When each job has last got an error of the disk. That outlives the job.
-    pub(crate) disk_errors: BTreeMap<JobId, u64>,
+    pub(crate) disk_errors: BTreeMap<JobId, KernelTime>,
     /// Whether the host wants no more code to run in this event.
     pub(crate) is_event_over: bool,
     /// Whether the current call has written to a log on standard output or error.
@@ -208,13 +208,17 @@ impl Kernel {
     pub fn deadline(&self) -> Option<LocalTime> {
         let of_programs = [self.threads.deadline(), self.timers.deadline()];
         let of_programs = self.busy_until.or(of_programs.into_iter().flatten().min());
-        let next = [of_programs, self.sockets().deadline()].into_iter().flatten().min()?;
+        let of_sockets = self.sockets().deadline().map(KernelTime::from_nanos);
+        let next = [of_programs, of_sockets].into_iter().flatten().min()?;
         Some(self.clock.to_local(next))
     }
 
     /// Returns when each of its connections that has backed off will have tried again.
     pub fn stalled_until(&self) -> Option<LocalTime> {
-        Some(self.clock.to_local(self.sockets().stalled_until()?))
+        Some(
+            self.clock
+                .to_local(KernelTime::from_nanos(self.sockets().stalled_until()?)),
+        )
     }
 
     /// Takes the result of a sync. The thread that waits for it goes on in the next [`run`](Self::run).
@@ -242,7 +246,7 @@ impl Kernel {
             self.threads.follow_step(step);
             self.timers.follow_step(step);
         }
-        let now = self.clock.now();
+        let now = self.clock.now().as_nanos();
         self.network.cuts.refill(host.stream());
         if std::mem::replace(&mut self.has_started, true) {
             self.draw_delay(packet.is_some(), host);
@@ -280,7 +284,7 @@ impl Kernel {
         let first = self.processes.find(self.processes.first);
         match self.delays.draw_for_event(is_packet, host.stream()) {
             Some(Drawn::Busy(length)) => {
-                self.busy_until = Some(now + length);
+                self.busy_until = Some(now + Duration::from_nanos(length));
                 disturb(host, "busy", Some(length), &|| {
                     format!("is busy, and runs no task for {}", span(length.into()))
                 });
@@ -341,7 +345,7 @@ impl Kernel {
 
     /// Sends what the threads have written, and returns whether any of that was for this machine.
     pub(crate) fn flush_sockets(&mut self, mut host: &mut dyn Host) -> bool {
-        self.network.sockets.flush(self.clock.now(), &mut host)
+        self.network.sockets.flush(self.clock.now().as_nanos(), &mut host)
     }
 
     /// Finishes closing the files to which nothing refers any more. That may close others, which were sent to them.

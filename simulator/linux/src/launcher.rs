@@ -4,6 +4,7 @@ use crate::fs::mappings::{IN_MEMORY, clear};
 use crate::limits;
 use crate::syscall::table;
 use rustix::fs::{SeekFrom, seek};
+use rustix::io::Errno;
 use rustix::process::Resource;
 use squall_base::clock::add_delegated_time;
 use squall_tracer::{MAPPED_BYTES, SHARED_FILE, Template};
@@ -45,7 +46,7 @@ impl Launcher {
         limits::allow_file_size(MAPPED_BYTES)?;
         limits::raise(Resource::Nproc);
         if limits::raise(Resource::Nofile) <= SHARED_FILE as u64 {
-            return Err(io::Error::from_raw_os_error(libc::EMFILE));
+            return Err(Errno::MFILE.into());
         }
         let mut unseen = if traces_calls { Vec::new() } else { table::list_unseen() };
         if limits::find_memory_cap().is_some() {

@@ -4,7 +4,8 @@
 //! is a call for memory: runtimes probe with huge reservations and survive the failure, so that is only noted as a gap.
 
 use crate::host::{End, Limit};
-use crate::outcome::Detour;
+use crate::outcome::SyscallError;
+use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 
@@ -29,18 +30,18 @@ pub(crate) fn exceed(advice: &str) -> End {
 
 /// Returns the advice for an error of a real call, if a limit has caused it.
 pub(crate) fn explain(error: &io::Error) -> Option<&'static str> {
-    match error.raw_os_error()? {
-        libc::EFBIG => Some(FILE_SIZE),
-        libc::EMFILE | libc::ENFILE => Some(OPEN_FILES),
-        libc::EAGAIN => Some(PROCESSES),
+    match Errno::from_io_error(error)? {
+        Errno::FBIG => Some(FILE_SIZE),
+        Errno::MFILE | Errno::NFILE => Some(OPEN_FILES),
+        Errno::AGAIN => Some(PROCESSES),
         // Squall writes only to files in memory here.
-        libc::ENOMEM | libc::ENOSPC => Some(MEMORY),
+        Errno::NOMEM | Errno::NOSPC => Some(MEMORY),
         _ => None,
     }
 }
 
 /// Converts the error of a real call that Squall has made for a program. The program gets any that is no limit.
-pub(crate) fn pass_on(error: io::Error) -> Detour {
+pub(crate) fn pass_on(error: io::Error) -> SyscallError {
     explain(&error).map_or_else(|| error.into(), |advice| exceed(advice).into())
 }
 
@@ -61,7 +62,7 @@ pub(crate) fn allow_file_size(bytes: u64) -> io::Result<()> {
     if is_allowed || raise(Resource::Fsize) >= bytes {
         return Ok(());
     }
-    Err(io::Error::from_raw_os_error(libc::EFBIG))
+    Err(Errno::FBIG.into())
 }
 
 /// Returns the advice for a failed call for memory, if the simulated processes have a real limit on that.

@@ -1,31 +1,51 @@
 //! The ways in which a system call can end.
 
+use crate::clock::KernelTime;
 use crate::host::End;
 use crate::limits;
 use crate::thread::Wait;
+use rustix::io::Errno;
 use std::io::{self, ErrorKind};
 
-/// How a call ends, if not with a result at once.
-pub(crate) enum Detour {
-    /// It fails with this `errno`, as it would on Linux.
-    Error(i32),
-    /// It fails with this `errno` only because the simulation lacks something, which the text names with a remedy.
-    Lacks(i32, &'static str),
-    /// It cannot be simulated, and no error would be true. The run ends as unsupported.
+/// What the thread gets back from a call: a value, or an error number.
+pub(crate) type Answer = Result<i64, Errno>;
+
+/// Returns an answer as the register `rax` carries it: see syscall(2).
+pub(crate) fn encode_answer(answer: Answer) -> i64 {
+    answer.unwrap_or_else(|errno| -i64::from(errno.raw_os_error()))
+}
+
+/// Reads the result of a call that the real kernel has carried out.
+pub(crate) fn decode_answer(register: i64) -> Answer {
+    match register {
+        -4_095..0 => Err(Errno::from_raw_os_error(-register as i32)),
+        value => Ok(value),
+    }
+}
+
+/// Why a handler has no value for its thread now. Not each of these is a failure, but each ends the handler by `?`.
+pub(crate) enum SyscallError {
+    /// The call fails as it would on Linux.
+    Failed(Errno),
+    /// The call fails only because the simulation lacks something. The text names the gap, with a remedy.
+    Unsupported(Errno, &'static str),
+    /// The call cannot be simulated, and no error would be true. The run ends as unsupported.
     Refused(String),
-    Wait(Wait),
-    /// It would wait, but the thread has a signal to handle.
+    /// The thread must wait.
+    Blocked(Wait),
+    /// The thread would wait, but has a signal to handle.
     Interrupted(Restart),
-    /// It has this result, but has only looked whether something has changed. Other threads go first.
-    Idle(i64),
-    /// It has this result, but only at that time.
-    Late(u64, i64),
-    /// Linux carries it out.
+    /// The call has only polled, and found nothing. Other threads run before the caller gets this answer.
+    Yielded(Answer),
+    /// The call succeeds, but returns later.
+    Delayed { until: KernelTime, result: i64 },
+    /// The real kernel carries the call out.
     Native,
-    /// It has given the thread other registers, with which that goes on.
-    Replaced,
+    /// The handler has replaced the registers, as `execve` and `rt_sigreturn` do. Write no return value.
+    RegistersReplaced,
     /// The thread has ended.
     Exited,
+    /// The node cannot go on.
     End(End),
 }
 
@@ -37,24 +57,24 @@ pub(crate) enum Restart {
     IfAsked,
 }
 
-pub(crate) type Outcome<T = i64> = Result<T, Detour>;
+pub(crate) type Outcome<T = i64> = Result<T, SyscallError>;
 
-pub(crate) fn fail<T>(errno: i32) -> Outcome<T> {
-    Err(Detour::Error(errno))
+pub(crate) fn fail<T>(errno: Errno) -> Outcome<T> {
+    Err(SyscallError::Failed(errno))
 }
 
 /// Fails with `errno` unless `condition` holds.
-pub(crate) fn require(condition: bool, errno: i32) -> Outcome<()> {
+pub(crate) fn require(condition: bool, errno: Errno) -> Outcome<()> {
     if condition { Ok(()) } else { fail(errno) }
 }
 
-pub(crate) fn lack<T>(errno: i32, why: &'static str) -> Outcome<T> {
-    Err(Detour::Lacks(errno, why))
+pub(crate) fn unsupported<T>(errno: Errno, why: &'static str) -> Outcome<T> {
+    Err(SyscallError::Unsupported(errno, why))
 }
 
 /// `reason` ends with a remedy, if there is one.
 pub(crate) fn refuse<T>(reason: impl Into<String>) -> Outcome<T> {
-    Err(Detour::Refused(reason.into()))
+    Err(SyscallError::Refused(reason.into()))
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is for `map_err`")]
@@ -65,31 +85,31 @@ pub(crate) fn lose_control(error: io::Error) -> End {
     End::Refused("ptrace", format!("Squall has lost control of the process: {error}"))
 }
 
-impl From<End> for Detour {
+impl From<End> for SyscallError {
     fn from(end: End) -> Self {
         Self::End(end)
     }
 }
 
-impl From<io::Error> for Detour {
+impl From<io::Error> for SyscallError {
     fn from(error: io::Error) -> Self {
-        Self::Error(to_errno(&error))
+        Self::Failed(to_errno(&error))
     }
 }
 
 /// The errors of the simulated sockets have a kind, but mostly no number.
-pub(crate) fn to_errno(error: &io::Error) -> i32 {
-    error.raw_os_error().unwrap_or(match error.kind() {
-        ErrorKind::WouldBlock => libc::EAGAIN,
-        ErrorKind::AddrInUse => libc::EADDRINUSE,
-        ErrorKind::AddrNotAvailable => libc::EADDRNOTAVAIL,
-        ErrorKind::BrokenPipe => libc::EPIPE,
-        ErrorKind::ConnectionAborted => libc::ECONNABORTED,
-        ErrorKind::ConnectionRefused => libc::ECONNREFUSED,
-        ErrorKind::ConnectionReset => libc::ECONNRESET,
-        ErrorKind::HostUnreachable => libc::EHOSTUNREACH,
-        ErrorKind::NotConnected => libc::ENOTCONN,
-        ErrorKind::TimedOut => libc::ETIMEDOUT,
-        _ => libc::EINVAL,
+pub(crate) fn to_errno(error: &io::Error) -> Errno {
+    Errno::from_io_error(error).unwrap_or(match error.kind() {
+        ErrorKind::WouldBlock => Errno::AGAIN,
+        ErrorKind::AddrInUse => Errno::ADDRINUSE,
+        ErrorKind::AddrNotAvailable => Errno::ADDRNOTAVAIL,
+        ErrorKind::BrokenPipe => Errno::PIPE,
+        ErrorKind::ConnectionAborted => Errno::CONNABORTED,
+        ErrorKind::ConnectionRefused => Errno::CONNREFUSED,
+        ErrorKind::ConnectionReset => Errno::CONNRESET,
+        ErrorKind::HostUnreachable => Errno::HOSTUNREACH,
+        ErrorKind::NotConnected => Errno::NOTCONN,
+        ErrorKind::TimedOut => Errno::TIMEDOUT,
+        _ => Errno::INVAL,
     })
 }

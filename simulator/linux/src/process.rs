@@ -72,9 +72,9 @@ pub(crate) struct Process {
     pub nice: i32,
     /// The uptime of the machine when it began.
     pub started_at: Duration,
-    /// The nanoseconds of CPU time of all its threads, and of the children that it has waited for.
-    pub cpu_time: u64,
-    pub children_cpu_time: u64,
+    /// The CPU time of all its threads, and of the children that it has waited for.
+    pub cpu_time: Duration,
+    pub children_cpu_time: Duration,
 }
 
 /// What `wait` and `kill` select processes by.
@@ -94,7 +94,7 @@ pub(crate) struct Zombie {
     pub family: Family,
     /// As `wait4` gives it.
     pub status: i32,
-    pub cpu_time: u64,
+    pub cpu_time: Duration,
 }
 
 impl Process {
@@ -147,8 +147,8 @@ impl Process {
             limits,
             nice: 0,
             started_at,
-            cpu_time: 0,
-            children_cpu_time: 0,
+            cpu_time: Duration::ZERO,
+            children_cpu_time: Duration::ZERO,
         }
     }
 
@@ -187,8 +187,8 @@ impl Process {
             limits: self.limits,
             nice: self.nice,
             started_at,
-            cpu_time: 0,
-            children_cpu_time: 0,
+            cpu_time: Duration::ZERO,
+            children_cpu_time: Duration::ZERO,
         }
     }
 

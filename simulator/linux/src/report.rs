@@ -6,6 +6,7 @@ use crate::futex::FutexKey;
 use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
+use rustix::io::Errno;
 use squall_tracer::Memory;
 
 const PARKED: &str = "is parked: idle, or waiting for a channel or a lock";
@@ -126,8 +127,7 @@ impl Kernel {
         drop(threads);
         let Some(id) = found else { return };
         if matches!(self.threads[id].state, State::Waiting(Wait::Futex { .. })) {
-            self.threads
-                .make_ready(id, Resumption::Answer(-i64::from(libc::ETIMEDOUT)));
+            self.threads.make_ready(id, Resumption::Answer(Err(Errno::TIMEDOUT)));
         }
         self.threads.next_delay = None;
         // If the process ends now, what it has said is still worth showing.

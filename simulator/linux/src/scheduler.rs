@@ -4,6 +4,7 @@
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
 
+use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::host::{Host, disturb};
 use crate::process::Pid;
@@ -14,6 +15,7 @@ use squall_base::plain;
 use squall_base::text::span;
 use squall_tracer::Tracee;
 use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
 
 /// The distance between the IDs of two threads, so that none has that of another node's or boot's first process.
 const ID_STEP: u64 = 1 << 16;
@@ -153,10 +155,10 @@ impl Threads {
         }
     }
 
-    /// Returns when a thread next goes on by itself. The time 0 means at once.
-    pub(crate) fn deadline(&self) -> Option<u64> {
+    /// Returns when a thread next goes on by itself. The time of the boot means at once.
+    pub(crate) fn deadline(&self) -> Option<KernelTime> {
         let deadlines = self.all.values().filter_map(|thread| match thread.state {
-            State::Ready(_) => Some(0),
+            State::Ready(_) => Some(KernelTime::BOOT),
             State::Late(until, _) => Some(until),
             State::Waiting(_) => Some(thread.progress.deadline?.at),
             State::Running | State::Stopped(_) | State::Zombie => None,
@@ -224,7 +226,7 @@ impl Threads {
     }
 
     /// Takes the thread whose turn it is.
-    pub(crate) fn pick(&mut self, now: u64, delays: Delays, host: &mut dyn Host) -> Option<ThreadId> {
+    pub(crate) fn pick(&mut self, now: KernelTime, delays: Delays, host: &mut dyn Host) -> Option<ThreadId> {
         loop {
             let place = delays.draw_place(self.ready.len(), host.stream());
             let id = self.ready.remove(place)?;
@@ -243,7 +245,7 @@ impl Threads {
         id: ThreadId,
         moment: Moment,
         resumption: Resumption,
-        now: u64,
+        now: KernelTime,
         host: &mut dyn Host,
     ) -> bool {
         let Some(delay) = self.next_delay.as_mut().filter(|delay| delay.moment == moment) else {
@@ -255,7 +257,7 @@ impl Threads {
         }
         let length = delay.length;
         self.next_delay = None;
-        self.get(id).state = State::Late(now + length, resumption);
+        self.get(id).state = State::Late(now + Duration::from_nanos(length), resumption);
         disturb(host, "thread-late", Some(length), &|| {
             let thread = self.describe(id);
             let length = span(length.into());

@@ -1,16 +1,18 @@
 //! A thread: its state, what it waits for, and how far its current call has come.
 
-use crate::clock::Deadline;
+use crate::clock::{Deadline, KernelTime};
 use crate::copy::Copier;
 use crate::crash::ending::Mistake;
 use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::locks::Lock;
 use crate::futex::FutexKey;
+use crate::outcome::Answer;
 use crate::process::Pid;
 use crate::signal::{Pending, SignalSet};
 use squall_tracer::{Call, Tracee};
 use std::rc::Rc;
+use std::time::Duration;
 
 /// The number of a thread among all of its node, in the order in which they have started. The first has 0.
 pub(crate) type ThreadId = u32;
@@ -53,7 +55,7 @@ pub(crate) enum Resumption {
     /// It has no open call.
     Plain,
     /// Its call has this result.
-    Answer(i64),
+    Answer(Answer),
     /// Its call is to be made again.
     Retry,
 }
@@ -64,7 +66,7 @@ pub(crate) enum State {
     Running,
     Waiting(Wait),
     /// It could go on, but only does at this time.
-    Late(u64, Resumption),
+    Late(KernelTime, Resumption),
     /// It could go on, but a signal has stopped its process.
     Stopped(Resumption),
     /// The first thread of a process has ended before the others. The real one stays, as its end would be theirs.
@@ -115,8 +117,7 @@ pub(crate) struct Thread {
     pub exit_word: u64,
     /// The address of its list of robust mutexes, or 0.
     pub robust_list: u64,
-    /// In nanoseconds.
-    pub cpu_time: u64,
+    pub cpu_time: Duration,
     pub scheduling: Scheduling,
 
     /// How often it has asked for CPU time since it last waited.
@@ -150,7 +151,7 @@ impl Thread {
             mistake: None,
             exit_word: 0,
             robust_list: 0,
-            cpu_time: 0,
+            cpu_time: Duration::ZERO,
             scheduling: Scheduling::default(),
             cpu_readings: 0,
             busy_calls: 0,

@@ -1,7 +1,7 @@
 //! Timers: those that send a signal, and those behind a `timerfd`.
 
 use crate::abi::Siginfo;
-use crate::clock::{Clock, Deadline, Timeline};
+use crate::clock::{Clock, Deadline, KernelTime, Timeline};
 use crate::copy::Copier;
 use crate::fd::{File, OpenFile};
 use crate::kernel::Kernel;
@@ -63,16 +63,16 @@ impl Timer {
     }
 
     /// Returns how often it has expired since the last call.
-    fn take_expirations(&mut self, now: u64) -> u64 {
+    fn take_expirations(&mut self, now: KernelTime) -> u64 {
         let Some(due) = self.due.as_mut().filter(|due| due.at <= now) else {
             return 0;
         };
         let interval = u64::try_from(self.interval.as_nanos()).unwrap_or(u64::MAX);
-        let Some(missed) = (now - due.at).checked_div(interval) else {
+        let Some(missed) = (now.as_nanos() - due.at.as_nanos()).checked_div(interval) else {
             self.due = None;
             return 1;
         };
-        due.at = due.at.saturating_add((missed + 1).saturating_mul(interval));
+        due.at = due.at + Duration::from_nanos((missed + 1).saturating_mul(interval));
         missed + 1
     }
 
@@ -121,7 +121,7 @@ impl Timers {
     /// The ID of the timer of `alarm`. The other two of `setitimer` lie below, and those of `timer_create` above.
     pub(crate) const ALARM: i32 = -1;
 
-    pub(crate) fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<KernelTime> {
         let signalling = self.signalling.values().filter(|it| it.signal.is_some());
         let mut deadlines: Vec<Deadline> = signalling.filter_map(|it| it.timer.due).collect();
         // Nobody can be waiting for one that is readable already, so it may catch up later.

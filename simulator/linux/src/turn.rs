@@ -1,14 +1,15 @@
 //! Runs one thread, and answers its calls, until it waits or gives way. Also finds the threads whose waits are over.
 
-use crate::clock::Timeline;
+use crate::clock::{KernelTime, Timeline};
 use crate::exit::Exit;
 use crate::fd::Poller;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Restart, lose_control};
+use crate::outcome::{Answer, Restart, SyscallError, encode_answer, lose_control};
 use crate::signal::delivery::Signals;
 use crate::syscall::{self, Effect};
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
+use rustix::io::Errno;
 use simulator::delays::Moment;
 use squall_base::clock::cpu_time_of;
 use squall_tracer::{Call, Stop};
@@ -18,23 +19,23 @@ use std::time::Duration;
 /// After this many calls in one event, a node is taken to be busy for a while. Otherwise threads that keep each other
 /// busy would stop the time.
 const CALLS_MAX: u64 = 20_000;
-const BUSY_NS: u64 = 1_000_000;
+const BUSY_TIME: Duration = Duration::from_millis(1);
 /// So this is what a call takes.
-const CALL_NS: u64 = BUSY_NS / CALLS_MAX;
+const CALL_TIME: Duration = BUSY_TIME.checked_div(CALLS_MAX as u32).unwrap();
 /// The clocks show that time once a thread has made this many calls that others could notice, and has not waited.
 /// Before that they stand still, so that a short piece of work is one instant whatever else the C library calls.
 const INSTANT_CALLS_MAX: u32 = 32;
 /// A thread that is that busy this often in a row probably loops for ever, and its run would take hours. From then on
 /// it makes this many times fewer calls, and each pause is this many times longer.
 const OVERRUNS_MAX: u32 = 16;
-const THROTTLE: u64 = 32;
+const THROTTLE: u32 = 32;
 /// How often in a row a thread may look in vain whether something has changed, before time passes.
 const IDLE_CALLS_MAX: u32 = 32;
-/// It first waits for this many nanoseconds, and then twice as long each time, up to this many times.
-const IDLE_NS: u64 = 10_000;
+/// It first waits for this time, and then twice as long each time, up to this many times.
+const IDLE_TIME: Duration = Duration::from_micros(10);
 const IDLE_DOUBLINGS_MAX: u32 = 7;
-/// A handler of an invalid address that sleeps for this many nanoseconds does not mean to go on.
-const HANDLER_SLEEP_MAX: u64 = 1_000_000_000;
+/// A handler of an invalid address that sleeps for this long does not mean to go on.
+const HANDLER_SLEEP_MAX: Duration = Duration::from_secs(1);
 /// The memory is measured at every so many stops, and whenever a thread has computed for a while.
 const STOPS_PER_MEASUREMENT: u64 = 4_096;
 
@@ -154,13 +155,13 @@ impl Kernel {
         Next::GivesWay
     }
 
-    fn answer(&mut self, id: ThreadId, result: i64) -> Next {
-        if result == -i64::from(libc::EIO) || result == -i64::from(libc::ENOSPC) {
+    fn answer(&mut self, id: ThreadId, result: Answer) -> Next {
+        if matches!(result, Err(Errno::IO | Errno::NOSPC)) {
             self.note_disk_error(self.threads[id].pid);
         }
         let thread = self.threads.get(id);
         thread.progress = Progress::default();
-        thread.tracee.answer(result);
+        thread.tracee.answer(encode_answer(result));
         self.restore_mask(id);
         Next::GoesOn
     }
@@ -178,19 +179,19 @@ impl Kernel {
         self.release_files();
         self.threads.calls += u64::from(effect != Effect::Private);
         let result = match outcome {
-            Ok(result) => result,
-            Err(Detour::Error(errno)) => -i64::from(errno),
-            Err(Detour::Lacks(..) | Detour::Refused(_)) => unreachable!("`dispatch` turns those into others"),
-            Err(Detour::Native | Detour::Replaced) => return Ok(Next::GoesOn),
-            Err(Detour::Exited) => return Ok(Next::GivesWay),
-            Err(Detour::Wait(wait)) => {
+            Ok(result) => Ok(result),
+            Err(SyscallError::Failed(errno)) => Err(errno),
+            Err(SyscallError::Unsupported(..) | SyscallError::Refused(_)) => {
+                unreachable!("`dispatch` turns those into others")
+            }
+            Err(SyscallError::Native | SyscallError::RegistersReplaced) => return Ok(Next::GoesOn),
+            Err(SyscallError::Exited) => return Ok(Next::GivesWay),
+            Err(SyscallError::Blocked(wait)) => {
                 // A handler may wait for a debugger. One that only waits for other threads or for a file may yet
                 // return.
-                let until = self.threads[id]
-                    .progress
-                    .deadline
-                    .map_or(u64::MAX, |deadline| deadline.at);
-                if matches!(wait, Wait::Time | Wait::Signal(_)) && until >= self.clock.now() + HANDLER_SLEEP_MAX {
+                let deadline = self.threads[id].progress.deadline;
+                let is_long = deadline.is_none_or(|it| it.at.since(self.clock.now()) >= HANDLER_SLEEP_MAX);
+                if matches!(wait, Wait::Time | Wait::Signal(_)) && is_long {
                     self.examine_abandoned_handler(id, host);
                 }
                 let thread = self.threads.get(id);
@@ -201,12 +202,12 @@ impl Kernel {
                 self.threads.make_wait(id, wait);
                 return Ok(Next::GivesWay);
             }
-            Err(Detour::Interrupted(restart)) => return Ok(self.interrupt(id, call, restart)),
-            Err(Detour::Idle(result)) => return Ok(self.give_way(id, result)),
-            Err(Detour::Late(until, result)) => return Ok(self.hold(id, until, result)),
-            Err(Detour::End(end)) => return Err(end),
+            Err(SyscallError::Interrupted(restart)) => return Ok(self.interrupt(id, call, restart)),
+            Err(SyscallError::Yielded(result)) => return Ok(self.give_way(id, result)),
+            Err(SyscallError::Delayed { until, result }) => return Ok(self.hold(id, until, Ok(result))),
+            Err(SyscallError::End(end)) => return Err(end),
         };
-        if has_moved_data(call, result) {
+        if result.is_ok_and(|result| has_moved_data(call, result)) {
             self.gaps.note_work(id);
             self.threads.get(id).idle_calls = 0;
         }
@@ -243,51 +244,51 @@ impl Kernel {
         if restarts {
             thread.tracee.restart(call.number);
         } else {
-            thread.tracee.answer(-i64::from(libc::EINTR));
+            thread.tracee.answer(encode_answer(Err(Errno::INTR)));
         }
         Next::GoesOn
     }
 
     fn charge_call(&mut self, id: ThreadId) {
-        self.charge(id, CALL_NS);
+        self.charge(id, CALL_TIME);
         let thread = self.threads.get(id);
         thread.busy_calls = thread.busy_calls.saturating_add(1);
         if thread.busy_calls > INSTANT_CALLS_MAX {
-            self.clock.advance(CALL_NS);
+            self.clock.advance(CALL_TIME);
             self.clock.publish(&self.shared);
         }
     }
 
     /// Adds to the CPU time of a thread and of its process.
-    pub(crate) fn charge(&mut self, id: ThreadId, nanoseconds: u64) {
+    pub(crate) fn charge(&mut self, id: ThreadId, time: Duration) {
         let thread = self.threads.get(id);
-        thread.cpu_time += nanoseconds;
-        self.processes.get(thread.pid).cpu_time += nanoseconds;
+        thread.cpu_time += time;
+        self.processes.get(thread.pid).cpu_time += time;
     }
 
     /// Returns until when a thread must pause, if its node has made too many calls in this event.
-    fn find_throttle(&mut self, id: ThreadId) -> Option<u64> {
+    fn find_throttle(&mut self, id: ThreadId) -> Option<KernelTime> {
         let calls = self.threads.calls;
         let thread = self.threads.get(id);
         let factor = if thread.overruns < OVERRUNS_MAX { 1 } else { THROTTLE };
-        if calls <= CALLS_MAX / factor {
+        if calls <= CALLS_MAX / u64::from(factor) {
             return None;
         }
         thread.overruns = thread.overruns.saturating_add(1);
-        Some(self.clock.now() + BUSY_NS * factor)
+        Some(self.clock.now() + BUSY_TIME * factor)
     }
 
-    fn hold(&mut self, id: ThreadId, until: u64, result: i64) -> Next {
+    fn hold(&mut self, id: ThreadId, until: KernelTime, result: Answer) -> Next {
         self.threads.get(id).state = State::Late(until, Resumption::Answer(result));
         Next::GivesWay
     }
 
     /// Lets the other threads run. If this one keeps spinning, time must pass, since it may wait for a timer.
-    fn give_way(&mut self, id: ThreadId, result: i64) -> Next {
+    fn give_way(&mut self, id: ThreadId, result: Answer) -> Next {
         let thread = self.threads.get(id);
         thread.idle_calls = thread.idle_calls.saturating_add(1);
         if let Some(doublings) = thread.idle_calls.checked_sub(IDLE_CALLS_MAX) {
-            let pause = IDLE_NS << doublings.min(IDLE_DOUBLINGS_MAX);
+            let pause = IDLE_TIME * (1 << doublings.min(IDLE_DOUBLINGS_MAX));
             return self.hold(id, self.clock.now() + pause, result);
         }
         self.threads.make_ready(id, Resumption::Answer(result));
@@ -302,8 +303,8 @@ impl Kernel {
             let is_due = thread.progress.deadline.is_some_and(|deadline| deadline.at <= now);
             let resumption = match &thread.state {
                 State::Late(until, resumption) if *until <= now => *resumption,
-                State::Waiting(Wait::Futex { .. }) if is_due => Resumption::Answer(-i64::from(libc::ETIMEDOUT)),
-                State::Waiting(Wait::Time) if is_due => Resumption::Answer(0),
+                State::Waiting(Wait::Futex { .. }) if is_due => Resumption::Answer(Err(Errno::TIMEDOUT)),
+                State::Waiting(Wait::Time) if is_due => Resumption::Answer(Ok(0)),
                 State::Waiting(wait) if is_due && wait.is_interruptible() => Resumption::Retry,
                 State::Waiting(Wait::Events(wanted))
                     if Poller::new(&mut self.network.sockets, &self.processes, thread).has_any(wanted) =>

@@ -1,8 +1,8 @@
 //! TCP and UDP over the simulator's links. The simulated Linux and the simulated Tokio both have their sockets here.
 //!
-//! It does no I/O: a host hands each [`packet`] that arrives to its machine's [`sockets`], and gives them a [`Port`]
-//! through which they send. `connection` is one end of a TCP stream, `addresses` says who has which address, and
-//! `chance` draws the faults that belong to streams.
+//! It does no I/O: a host hands each [`packet`] that arrives to its machine's [`sockets`], and gives them an
+//! [`Environment`] through which they send. `connection` is one end of a TCP stream, `addresses` says who has which
+//! address, and `chance` draws the faults that belong to streams.
 //!
 //! It does not use turmoil-net's TCP, which would fill stories with segments and acknowledgements, counts ticks instead
 //! of time, and cannot reset a node.
@@ -20,8 +20,8 @@ use packet::Packet;
 use serde_json::Value;
 use simulator::{Endpoint, Stream};
 
-/// The simulator's context of a node or of a client, as far as they are alike.
-pub trait Port {
+/// What sockets need of the simulator: the links, the trace and the random decisions of a node or of a client.
+pub trait Environment {
     fn send(&mut self, to: Endpoint, packet: Packet);
     fn note(&mut self, kind: &'static str, fields: Value);
     fn stream(&mut self) -> &mut Stream;

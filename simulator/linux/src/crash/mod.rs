@@ -82,7 +82,7 @@ impl<'a> ProcessInfo<'a> {
     pub fn find_gap(self, suspicion: Suspicion, output_tail: &str) -> Option<&'a Gap> {
         self.kernel
             .gaps
-            .find_recent(self.pid, suspicion, self.now(), output_tail)
+            .find_recent(self.pid, suspicion, self.kernel.clock.now(), output_tail)
     }
 
     /// Returns the time of its [kernel](Kernel::now).
@@ -110,7 +110,7 @@ impl Kernel {
 
     /// Returns the nanoseconds on a clock that never steps, as of the latest event.
     pub fn now(&self) -> u64 {
-        self.clock.now()
+        self.clock.now().as_nanos()
     }
 
     /// Returns whether every thread waits for something. One that is only held up may be in the middle of a report.

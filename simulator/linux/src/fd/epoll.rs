@@ -5,6 +5,7 @@ use super::{File, OpenFile, Poller};
 use crate::abi::EpollEvent;
 use crate::copy::Copier;
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -72,21 +73,21 @@ impl Epoll {
     }
 
     pub(crate) fn add(&mut self, fd: Fd, file: &Rc<OpenFile>, wanted: EpollEvent) -> Outcome<()> {
-        require(!self.interests.contains_key(&(fd, file.id)), libc::EEXIST)?;
+        require(!self.interests.contains_key(&(fd, file.id)), Errno::EXIST)?;
         self.interests.insert((fd, file.id), Interest::new(file, wanted));
         Ok(())
     }
 
     pub(crate) fn modify(&mut self, fd: Fd, file: &Rc<OpenFile>, wanted: EpollEvent) -> Outcome<()> {
         let Some(interest) = self.interests.get_mut(&(fd, file.id)) else {
-            return fail(libc::ENOENT);
+            return fail(Errno::NOENT);
         };
         *interest = Interest::new(file, wanted);
         Ok(())
     }
 
     pub(crate) fn remove(&mut self, fd: Fd, file: &OpenFile) -> Outcome<()> {
-        require(self.interests.remove(&(fd, file.id)).is_some(), libc::ENOENT)
+        require(self.interests.remove(&(fd, file.id)).is_some(), Errno::NOENT)
     }
 
     /// Forgets the interests in files that have been closed.

@@ -2,6 +2,7 @@
 
 use super::{IN, OUT, flag};
 use crate::outcome::{Outcome, require};
+use rustix::io::Errno;
 
 const COUNT_MAX: u64 = u64::MAX - 1;
 
@@ -17,15 +18,15 @@ impl Eventfd {
     }
 
     pub(crate) fn take(&mut self) -> Outcome<u64> {
-        require(self.count > 0, libc::EAGAIN)?;
+        require(self.count > 0, Errno::AGAIN)?;
         let taken = if self.is_semaphore { 1 } else { self.count };
         self.count -= taken;
         Ok(taken)
     }
 
     pub(crate) fn add(&mut self, added: u64) -> Outcome<()> {
-        require(added <= COUNT_MAX, libc::EINVAL)?;
-        require(added <= COUNT_MAX - self.count, libc::EAGAIN)?;
+        require(added <= COUNT_MAX, Errno::INVAL)?;
+        require(added <= COUNT_MAX - self.count, Errno::AGAIN)?;
         self.count += added;
         Ok(())
     }

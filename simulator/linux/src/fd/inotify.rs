@@ -10,6 +10,7 @@ use crate::fs::spelling;
 use crate::outcome::{Outcome, require};
 use libc::{IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR};
 use libc::{IN_MOVE_SELF, IN_MOVED_FROM, IN_MOVED_TO};
+use rustix::io::Errno;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
@@ -36,7 +37,7 @@ impl Inotify {
     /// Returns the number of the watch. A file has one, however often it is added.
     pub(crate) fn add_watch(&mut self, path: String, mask: u32) -> Outcome<i32> {
         if let Some((number, watch)) = self.watches.iter_mut().find(|(_, watch)| watch.path == path) {
-            require(mask & libc::IN_MASK_CREATE == 0, libc::EEXIST)?;
+            require(mask & libc::IN_MASK_CREATE == 0, Errno::EXIST)?;
             let kept = if mask & libc::IN_MASK_ADD == 0 { 0 } else { watch.mask };
             watch.mask = kept | mask;
             return Ok(*number);
@@ -65,12 +66,12 @@ impl Inotify {
 
     /// Takes as many whole events as fit.
     pub(crate) fn take(&mut self, room: usize) -> Outcome<Vec<u8>> {
-        require(self.has_events(), libc::EAGAIN)?;
+        require(self.has_events(), Errno::AGAIN)?;
         let mut bytes = Vec::new();
         while let Some(event) = self.events.pop_front_if(|event| bytes.len() + event.len() <= room) {
             bytes.extend(event);
         }
-        require(!bytes.is_empty(), libc::EINVAL)?;
+        require(!bytes.is_empty(), Errno::INVAL)?;
         Ok(bytes)
     }
 

@@ -3,6 +3,7 @@
 use super::{Changes, ERROR, HUNG_UP, IN, OUT, flag};
 use crate::copy::Copier;
 use crate::outcome::{Outcome, require};
+use rustix::io::Errno;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -70,9 +71,9 @@ impl Pipe {
     }
 
     pub(crate) fn set_capacity(&mut self, bytes: usize) -> Outcome<()> {
-        require(bytes <= CAPACITY_MAX, libc::EPERM)?;
+        require(bytes <= CAPACITY_MAX, Errno::PERM)?;
         let pages = bytes.div_ceil(PAGE_BYTES).next_power_of_two();
-        require(pages >= self.pages.len(), libc::EBUSY)?;
+        require(pages >= self.pages.len(), Errno::BUSY)?;
         self.pages_max = pages;
         self.for_writers.note();
         Ok(())
@@ -89,7 +90,7 @@ impl Pipe {
 
     /// Returns up to `most` of the first bytes, which stay until they are [consumed](Self::consume).
     pub(crate) fn peek(&self, most: usize) -> Outcome<Vec<u8>> {
-        require(!self.pages.is_empty() || self.writers == 0, libc::EAGAIN)?;
+        require(!self.pages.is_empty() || self.writers == 0, Errno::AGAIN)?;
         let mut bytes = Vec::new();
         for page in &self.pages {
             let unread = &page.bytes[page.read..];
@@ -116,7 +117,7 @@ impl Pipe {
 
     /// Writes as many of the bytes as there is room for.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Outcome<usize> {
-        require(self.readers > 0, libc::EPIPE)?;
+        require(self.readers > 0, Errno::PIPE)?;
         let mut written = 0;
         // What would not fill a page goes into the last one, but only if all of it fits.
         let odd = bytes.len() % PAGE_BYTES;
@@ -136,7 +137,7 @@ impl Pipe {
             });
             written += part.len();
         }
-        require(written > 0, libc::EAGAIN)?;
+        require(written > 0, Errno::AGAIN)?;
         self.for_readers.note();
         Ok(written)
     }

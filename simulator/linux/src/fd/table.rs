@@ -4,6 +4,7 @@ use super::{File, OpenFile, OpenFiles};
 use crate::copy::Copier;
 use crate::fs::device::Device;
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use squall_tracer::SHARED_FILE;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -60,7 +61,7 @@ impl Descriptors {
     }
 
     pub(crate) fn get(&mut self, fd: Fd) -> Outcome<&mut Descriptor> {
-        self.open.get_mut(&fd).map_or(fail(libc::EBADF), Ok)
+        self.open.get_mut(&fd).map_or(fail(Errno::BADF), Ok)
     }
 
     pub(crate) fn find(&self, fd: Fd) -> Option<&Rc<OpenFile>> {
@@ -79,7 +80,7 @@ impl Descriptors {
     /// Returns the lowest free number from `least` on, if that is below `limit`.
     pub(crate) fn find_free(&self, least: Fd, limit: u64) -> Outcome<Fd> {
         let free = self.skip_open(least.0.max(self.first_free));
-        require((free as u64) < limit, libc::EMFILE)?;
+        require((free as u64) < limit, Errno::MFILE)?;
         Ok(Fd(free))
     }
 

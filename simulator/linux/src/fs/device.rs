@@ -4,6 +4,7 @@ use crate::host::{Destination, Host};
 use crate::job::{Channel, JobId};
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
+use rustix::io::Errno;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Device {
@@ -95,7 +96,7 @@ impl Kernel {
                 self.has_printed = true;
             }
             Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, host),
-            _ => return require(device != Device::Full, libc::ENOSPC),
+            _ => return require(device != Device::Full, Errno::NOSPC),
         }
         Ok(())
     }

@@ -5,15 +5,16 @@
 use super::FileSystem;
 use crate::host::Host;
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome};
+use crate::outcome::{Outcome, SyscallError};
 use crate::thread::{Resumption, ThreadId, Wait};
+use rustix::io::Errno;
 use simulator::{LocalTime, SyncToken};
 use squall_fs::{Device, Extent, FileError, Files};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 
 /// A sync that is under way.
-pub(super) struct Job {
+pub(super) struct PendingSync {
     thread: ThreadId,
     /// What the thread's call returns if the sync succeeds.
     result: i64,
@@ -32,16 +33,16 @@ impl FileSystem {
         if result.is_err() {
             self.controller.failed_at = Some(now);
         }
-        for job in &self.jobs {
-            job.device.complete(token, result);
+        for sync in &self.syncs {
+            sync.device.complete(token, result);
         }
         self.has_sync_ended = true;
     }
 
     /// Lets the sync of a thread go on without it. A new program has the first thread of the old one.
-    pub(crate) fn abandon_jobs(&mut self, thread: ThreadId) {
-        for job in self.jobs.iter_mut().filter(|job| job.thread == thread) {
-            job.thread = ThreadId::MAX;
+    pub(crate) fn abandon_syncs(&mut self, thread: ThreadId) {
+        for sync in self.syncs.iter_mut().filter(|sync| sync.thread == thread) {
+            sync.thread = ThreadId::MAX;
         }
     }
 
@@ -91,23 +92,23 @@ impl Kernel {
     pub(crate) fn sync(&mut self, thread: ThreadId, extent: Extent, result: i64, host: &mut dyn Host) -> Outcome {
         self.write_back_mappings(host);
         let files = self.view_files();
-        let mut job = Job {
+        let mut sync = PendingSync {
             thread,
             result,
             ignores_errors: false,
             device: files.device.clone(),
             future: Box::pin(async move { files.sync(extent).await }),
         };
-        let ended = self.files.advance(job.future.as_mut(), &job.device, host);
+        let ended = self.files.advance(sync.future.as_mut(), &sync.device, host);
         assert!(ended.is_none(), "a sync ends in a later event");
-        self.files.jobs.push(job);
-        Err(Detour::Wait(Wait::Disk))
+        self.files.syncs.push(sync);
+        Err(SyscallError::Blocked(Wait::Disk))
     }
 
     /// Syncs all files, and tells the thread of no error.
     pub(crate) fn sync_blindly(&mut self, thread: ThreadId, host: &mut dyn Host) -> Outcome {
         let waits = self.sync(thread, Extent::All, 0, host);
-        self.files.jobs.last_mut().expect("it has just begun").ignores_errors = true;
+        self.files.syncs.last_mut().expect("it has just begun").ignores_errors = true;
         waits
     }
 
@@ -116,43 +117,43 @@ impl Kernel {
         if !std::mem::take(&mut self.files.has_sync_ended) {
             return;
         }
-        for mut job in std::mem::take(&mut self.files.jobs) {
-            let answer = match self.files.advance(job.future.as_mut(), &job.device, host) {
+        for mut sync in std::mem::take(&mut self.files.syncs) {
+            let answer = match self.files.advance(sync.future.as_mut(), &sync.device, host) {
                 None => {
-                    self.files.jobs.push(job);
+                    self.files.syncs.push(sync);
                     continue;
                 }
-                Some(Err(error)) if !job.ignores_errors => -i64::from(to_errno(error)),
-                Some(_) => job.result,
+                Some(Err(error)) if !sync.ignores_errors => Err(to_errno(error)),
+                Some(_) => Ok(sync.result),
             };
             // Its process may have ended meanwhile.
-            if self.threads.has(job.thread) {
-                self.threads.make_ready(job.thread, Resumption::Answer(answer));
+            if self.threads.has(sync.thread) {
+                self.threads.make_ready(sync.thread, Resumption::Answer(answer));
             }
         }
     }
 }
 
-impl From<FileError> for Detour {
+impl From<FileError> for SyscallError {
     fn from(error: FileError) -> Self {
-        Self::Error(to_errno(error))
+        Self::Failed(to_errno(error))
     }
 }
 
-fn to_errno(error: FileError) -> i32 {
+fn to_errno(error: FileError) -> Errno {
     match error {
-        FileError::NotFound => libc::ENOENT,
-        FileError::Exists => libc::EEXIST,
-        FileError::IsADirectory => libc::EISDIR,
-        FileError::NotADirectory => libc::ENOTDIR,
-        FileError::NotEmpty => libc::ENOTEMPTY,
-        FileError::NameTooLong => libc::ENAMETOOLONG,
-        FileError::TooLarge => libc::EFBIG,
-        FileError::NoSpace => libc::ENOSPC,
-        FileError::Io => libc::EIO,
-        FileError::Busy => libc::EBUSY,
-        FileError::Invalid => libc::EINVAL,
-        FileError::Loop => libc::ELOOP,
-        FileError::NotPermitted => libc::EPERM,
+        FileError::NotFound => Errno::NOENT,
+        FileError::Exists => Errno::EXIST,
+        FileError::IsADirectory => Errno::ISDIR,
+        FileError::NotADirectory => Errno::NOTDIR,
+        FileError::NotEmpty => Errno::NOTEMPTY,
+        FileError::NameTooLong => Errno::NAMETOOLONG,
+        FileError::TooLarge => Errno::FBIG,
+        FileError::NoSpace => Errno::NOSPC,
+        FileError::Io => Errno::IO,
+        FileError::Busy => Errno::BUSY,
+        FileError::Invalid => Errno::INVAL,
+        FileError::Loop => Errno::LOOP,
+        FileError::NotPermitted => Errno::PERM,
     }
 }

@@ -9,6 +9,7 @@ use crate::kernel::Kernel;
 use crate::limits;
 use crate::outcome::{Outcome, refuse, require};
 use crate::process::Pid;
+use rustix::io::Errno;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -38,7 +39,7 @@ impl MemoryFile {
 
     /// Fails if it has one of these seals.
     pub(crate) fn check_seals(&self, seals: i32) -> Outcome<()> {
-        require(self.seals.get() & seals == 0, libc::EPERM)
+        require(self.seals.get() & seals == 0, Errno::PERM)
     }
 
     pub(crate) fn resize(&self, shared: &File, len: u64) -> Outcome<()> {

@@ -31,7 +31,7 @@ use crate::fd::inotify::Watchers;
 use crate::fd::pipe::Pipe;
 use crate::fd::{File, OpenFile};
 use device::Device;
-use disk::Job;
+use disk::PendingSync;
 use locks::Locks;
 use mappings::Mappings;
 use memory::MemoryFiles;
@@ -46,7 +46,7 @@ use std::sync::Arc;
 pub(crate) struct FileSystem {
     volume: Volume,
     controller: Controller,
-    jobs: Vec<Job>,
+    syncs: Vec<PendingSync>,
     has_sync_ended: bool,
     mappings: Mappings,
     pub real: RealFiles,
@@ -70,7 +70,7 @@ impl FileSystem {
             fifos: fifos.collect(),
             volume: copier.volume.volume(),
             controller: self.controller.clone(),
-            jobs: Vec::new(),
+            syncs: Vec::new(),
             mappings: self.mappings.copy(copier),
             real: self.real.clone(),
             memory: self.memory.copy(copier),
@@ -81,14 +81,14 @@ impl FileSystem {
     }
 
     pub(crate) fn is_syncing(&self) -> bool {
-        !self.jobs.is_empty()
+        !self.syncs.is_empty()
     }
 
     pub(crate) fn new(volume: Volume, shared: Arc<std::fs::File>, node: u16) -> Self {
         Self {
             volume,
             controller: Controller::default(),
-            jobs: Vec::new(),
+            syncs: Vec::new(),
             has_sync_ended: false,
             mappings: Mappings::new(shared, node),
             real: RealFiles::default(),

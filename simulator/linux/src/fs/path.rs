@@ -5,8 +5,9 @@ use super::regular::Content;
 use super::{Folder, Found, Node, proc};
 use crate::host::Host;
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome, fail, require};
+use crate::outcome::{Outcome, SyscallError, fail, require};
 use crate::thread::ThreadId;
+use rustix::io::Errno;
 use squall_fs::{Directory, Entry, FileError, Files, normalize};
 use std::path::Path;
 
@@ -26,7 +27,7 @@ pub(crate) struct Place {
 impl Place {
     /// `folder` is where `path` starts if it is relative.
     pub(crate) fn new(folder: &Folder, path: &str) -> Outcome<Self> {
-        require(!path.is_empty(), libc::ENOENT)?;
+        require(!path.is_empty(), Errno::NOENT)?;
         let is_given_absolute = path.starts_with('/');
         let spelled = if is_given_absolute {
             path.to_owned()
@@ -104,7 +105,7 @@ impl Kernel {
         let found = self.look_beyond_disk(thread, place, follows)?;
         require(
             !place.spelled.ends_with('/') || matches!(found.node, Node::Directory(_)),
-            libc::ENOTDIR,
+            Errno::NOTDIR,
         )?;
         Ok(found)
     }
@@ -122,11 +123,11 @@ impl Kernel {
             if place.is_given_absolute && place.parent() == "/tmp" && Path::new(&place.absolute).is_dir() {
                 self.gaps.note_hidden(&place.absolute);
             }
-            require(place.is_given_absolute && !is_own, libc::ENOENT)?;
+            require(place.is_given_absolute && !is_own, Errno::NOENT)?;
         }
         let Some(node) = self.files.real.find(place, visibility, follows)? else {
             self.gaps.note_hidden(&place.absolute);
-            return fail(libc::ENOENT);
+            return fail(Errno::NOENT);
         };
         self.files.has_used_real = true;
         Ok(Found {
@@ -145,14 +146,14 @@ impl Kernel {
         work: impl AsyncFn(&Files) -> Result<T, FileError>,
     ) -> Outcome<T> {
         match self.on_disk(host, &work) {
-            Err(Detour::Error(libc::ENOENT)) => {}
+            Err(SyscallError::Failed(Errno::NOENT)) => {}
             result => return result,
         }
         let parent = Place::new(&Folder::root(), place.parent())?;
-        require(self.find_on_disk(&parent)?.is_none(), libc::ENOENT)?;
+        require(self.find_on_disk(&parent)?.is_none(), Errno::NOENT)?;
         let found = self.look_beyond_disk(thread, &parent, true)?;
-        require(matches!(found.node, Node::Directory(_)), libc::ENOTDIR)?;
-        require(!proc::is_kernels(&parent.absolute), libc::EACCES)?;
+        require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
+        require(!proc::is_kernels(&parent.absolute), Errno::ACCESS)?;
         self.on_disk(host, async |files| files.adopt_directories(&parent.absolute).await)?;
         self.on_disk(host, work)
     }

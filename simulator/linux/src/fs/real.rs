@@ -10,6 +10,7 @@ use super::{Folder, Node};
 use crate::host::Host;
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +90,7 @@ impl RealFiles {
 
     /// Returns what a node sees at a place, or `None` if that is a folder which is kept from it.
     pub(super) fn find(&self, place: &Place, visibility: Visibility, follows: bool) -> Outcome<Option<Node>> {
-        require(visibility != Visibility::Hidden, libc::ENOENT)?;
+        require(visibility != Visibility::Hidden, Errno::NOENT)?;
         let is_declared = visibility != Visibility::Undeclared;
         let target = fs::read_link(&place.spelled).ok().filter(|_| !follows);
         let link = target.map(|target| Node::Link(target.to_string_lossy().into_owned()));
@@ -99,11 +100,11 @@ impl RealFiles {
         let metadata = match fs::metadata(&place.spelled) {
             Ok(metadata) => metadata,
             Err(error) if is_declared => return Err(error.into()),
-            Err(_) => return fail(libc::ENOENT),
+            Err(_) => return fail(Errno::NOENT),
         };
         // Links such as `/etc/mtab` and `/var/run` lead to what is hidden.
         let path = fs::canonicalize(&place.spelled)?.to_string_lossy().into_owned();
-        require(!HIDDEN.contains(&find_top(&path)), libc::ENOENT)?;
+        require(!HIDDEN.contains(&find_top(&path)), Errno::NOENT)?;
         if metadata.is_dir() {
             let is_visible = self.classify(&path) != Visibility::Undeclared;
             let folder = Folder {
@@ -113,7 +114,7 @@ impl RealFiles {
             return Ok(is_declared.then_some(Node::Directory(folder)));
         }
         // Reading a pipe or a device could block for real.
-        require(metadata.is_file(), libc::ENOENT)?;
+        require(metadata.is_file(), Errno::NOENT)?;
         Ok(link.or(Some(Node::File(RealFile::wrap(path, metadata, is_declared)))))
     }
 

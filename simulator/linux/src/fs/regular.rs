@@ -6,6 +6,7 @@ use crate::copy::Copier;
 use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail};
+use rustix::io::Errno;
 use squall_fs::Handle;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
@@ -69,7 +70,7 @@ impl Kernel {
             Content::Memory(file) => (&*self.shared, file.start + start),
         };
         let mut bytes = vec![0; len as usize];
-        file.read_exact_at(&mut bytes, offset).or(fail(libc::EIO))?;
+        file.read_exact_at(&mut bytes, offset).or(fail(Errno::IO))?;
         Ok(bytes)
     }
 
@@ -93,7 +94,7 @@ impl Kernel {
                 Ok(len)
             }
             Content::Memory(file) => file.write(&self.shared, start, &bytes).map(|()| bytes.len() as u64),
-            Content::Real(_) | Content::Text(_) => fail(libc::EBADF),
+            Content::Real(_) | Content::Text(_) => fail(Errno::BADF),
         }
     }
 
@@ -104,7 +105,7 @@ impl Kernel {
                 self.on_disk(host, async |files| files.resize(handle, len).await)
             }
             Content::Memory(file) => file.resize(&self.shared, len),
-            Content::Real(_) | Content::Text(_) => fail(libc::EACCES),
+            Content::Real(_) | Content::Text(_) => fail(Errno::ACCESS),
         }
     }
 

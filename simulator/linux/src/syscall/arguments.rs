@@ -5,6 +5,7 @@ use crate::fd::table::Fd;
 use crate::outcome::{Outcome, require};
 use crate::process::Pid;
 use crate::signal::SIGNALS;
+use rustix::io::Errno;
 use std::marker::PhantomData;
 
 /// The address of a `T` in the caller's memory. It may be null.
@@ -97,14 +98,14 @@ impl Argument for Pid {
 
 impl Argument for Signal {
     fn decode(register: u64) -> Outcome<Self> {
-        require((0..=SIGNALS).contains(&(register as i32)), libc::EINVAL)?;
+        require((0..=SIGNALS).contains(&(register as i32)), Errno::INVAL)?;
         Ok(Self(register as i32))
     }
 }
 
 impl<const KNOWN: i32> Argument for Flags<KNOWN> {
     fn decode(register: u64) -> Outcome<Self> {
-        require(register as i32 & !KNOWN == 0, libc::EINVAL)?;
+        require(register as i32 & !KNOWN == 0, Errno::INVAL)?;
         Ok(Self(register as i32))
     }
 

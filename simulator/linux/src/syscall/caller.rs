@@ -10,11 +10,12 @@ use crate::fs::regular::Content;
 use crate::fs::{Folder, Found, Node, spelling};
 use crate::host::Host;
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome, Restart, fail, lose_control, require};
+use crate::outcome::{Outcome, Restart, SyscallError, decode_answer, fail, lose_control, require};
 use crate::process::{Pid, Process};
 use crate::signal::SignalSet;
 use crate::thread::{Thread, ThreadId, Wait};
 use bytemuck::Pod;
+use rustix::io::Errno;
 use squall_tracer::{Call, Memory, SCRATCH, SCRATCH_BYTES};
 use std::rc::Rc;
 use std::time::Duration;
@@ -71,15 +72,12 @@ impl<'a> Caller<'a> {
     /// Has Linux carry out a call for the thread.
     pub(super) fn inject(&mut self, number: i64, arguments: &[u64]) -> Outcome {
         let result = self.thread().tracee.inject(Call::new(number, arguments));
-        match result.map_err(lose_control)? {
-            result @ -4_095..0 => fail(-result as i32),
-            result => Ok(result),
-        }
+        decode_answer(result.map_err(lose_control)?).or_else(fail)
     }
 
     /// Puts an argument for such a call into the thread's memory, in place of the last one. Returns its address.
     pub(super) fn put_in_scratch(&self, bytes: &[u8]) -> Outcome<u64> {
-        require(bytes.len() <= SCRATCH_BYTES, libc::ENAMETOOLONG)?;
+        require(bytes.len() <= SCRATCH_BYTES, Errno::NAMETOOLONG)?;
         self.memory().write(SCRATCH, bytes).map_err(lose_control)?;
         Ok(SCRATCH)
     }
@@ -135,7 +133,7 @@ impl Caller<'_> {
     }
 
     /// Loads a C string. It fails with `errno` unless that ends within `most` bytes.
-    pub(super) fn load_string(&self, Text(mut address): Text, most: usize, errno: i32) -> Outcome<Vec<u8>> {
+    pub(super) fn load_string(&self, Text(mut address): Text, most: usize, errno: Errno) -> Outcome<Vec<u8>> {
         let mut text = Vec::new();
         while text.len() < most {
             // The next page may not exist.
@@ -153,7 +151,7 @@ impl Caller<'_> {
 
     /// Loads a path or a name.
     pub(super) fn load_text(&self, text: Text) -> Outcome<String> {
-        let bytes = self.load_string(text, libc::PATH_MAX as usize, libc::ENAMETOOLONG)?;
+        let bytes = self.load_string(text, libc::PATH_MAX as usize, Errno::NAMETOOLONG)?;
         Ok(spelling::to_text(&bytes))
     }
 
@@ -162,9 +160,9 @@ impl Caller<'_> {
     }
 
     pub(super) fn load_iovecs(&self, pointer: Ptr<Iovec>, count: usize) -> Outcome<Vec<Iovec>> {
-        require(count <= IOVECS_MAX, libc::EINVAL)?;
+        require(count <= IOVECS_MAX, Errno::INVAL)?;
         let iovecs = self.load_array(pointer, count)?;
-        require(iovecs.iter().all(|it| isize::try_from(it.len).is_ok()), libc::EINVAL)?;
+        require(iovecs.iter().all(|it| isize::try_from(it.len).is_ok()), Errno::INVAL)?;
         Ok(iovecs)
     }
 
@@ -226,7 +224,7 @@ impl Caller<'_> {
 
     pub(super) fn file(&mut self, fd: Fd) -> Outcome<Rc<OpenFile>> {
         let open = self.any_file(fd)?;
-        require(!open.has_flag(libc::O_PATH), libc::EBADF)?;
+        require(!open.has_flag(libc::O_PATH), Errno::BADF)?;
         Ok(open)
     }
 
@@ -280,7 +278,7 @@ impl Caller<'_> {
             Fd::CWD => self.process().working_directory.clone(),
             _ => match &*self.any_file(base)?.file.borrow() {
                 File::Directory(directory) => directory.folder.clone(),
-                _ => return fail(libc::ENOTDIR),
+                _ => return fail(Errno::NOTDIR),
             },
         };
         self.kernel.expand(Place::new(&folder, path)?, false)
@@ -348,9 +346,9 @@ impl Caller<'_> {
     /// Makes the thread wait, unless it has a signal to handle.
     pub(super) fn block<T>(&self, wait: Wait, restart: Restart) -> Outcome<T> {
         if self.kernel.list_deliverable(self.id).is_empty() {
-            return Err(Detour::Wait(wait));
+            return Err(SyscallError::Blocked(wait));
         }
-        Err(Detour::Interrupted(restart))
+        Err(SyscallError::Interrupted(restart))
     }
 
     /// Makes the thread wait for events of a file, or fails with `EAGAIN` once `timeout` has passed.
@@ -361,7 +359,7 @@ impl Caller<'_> {
         events: u32,
         timeout: Option<Duration>,
     ) -> Outcome<T> {
-        require(!self.has_timed_out(timeout), libc::EAGAIN)?;
+        require(!self.has_timed_out(timeout), Errno::AGAIN)?;
         self.thread().progress.file = Some((fd, Rc::clone(open)));
         // Linux could not tell a restarted call how much of the timeout is left.
         let restart = if timeout.is_some() {
@@ -375,7 +373,7 @@ impl Caller<'_> {
     /// Gives the thread another mask of signals until the call is over, unless `mask` is null.
     pub(super) fn use_mask(&mut self, mask: Ptr<SignalSet>, size: usize) -> Outcome<()> {
         if !mask.is_null() && self.thread().saved_mask.is_none() {
-            require(size == size_of::<SignalSet>(), libc::EINVAL)?;
+            require(size == size_of::<SignalSet>(), Errno::INVAL)?;
             let mask = self.load(mask)?;
             let thread = self.thread();
             thread.saved_mask = Some(thread.mask);

@@ -5,13 +5,14 @@ use super::caller::Caller;
 use crate::abi::CloneArgs;
 use crate::clock::Timeline;
 use crate::limits;
-use crate::outcome::{Detour, Outcome, fail, lack, lose_control, refuse, require};
+use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require, unsupported};
 use crate::process::Pid;
 use crate::scheduler::THREADS_MAX;
 use crate::signal::SIGNALS;
 use crate::thread::{ThreadId, Wait};
 use bytemuck::Zeroable;
 use libc::{CLONE_FILES, CLONE_FS, CLONE_SETTLS, CLONE_SIGHAND, CLONE_THREAD, CLONE_VFORK, CLONE_VM};
+use rustix::io::Errno;
 use squall_tracer::Call;
 use std::rc::Rc;
 
@@ -56,7 +57,7 @@ pub(super) fn clone(
 }
 
 pub(super) fn clone3(caller: &mut Caller<'_>, request: Ptr<CloneArgs>, size: usize) -> Outcome {
-    require(size >= size_of::<CloneArgs>(), libc::EINVAL)?;
+    require(size >= size_of::<CloneArgs>(), Errno::INVAL)?;
     let request = caller.load(request)?;
     start(caller, &request)
 }
@@ -64,21 +65,21 @@ pub(super) fn clone3(caller: &mut Caller<'_>, request: Ptr<CloneArgs>, size: usi
 fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     let flags = request.flags as i32;
     let is_thread = flags & CLONE_THREAD != 0;
-    require(request.exit_signal <= SIGNALS as u64, libc::EINVAL)?;
+    require(request.exit_signal <= SIGNALS as u64, Errno::INVAL)?;
     if flags & NAMESPACES != 0 || request.flags >> 33 != 0 {
-        return lack(
-            libc::EPERM,
+        return unsupported(
+            Errno::PERM,
             "there are no namespaces or control groups. Turn the program's sandbox off",
         );
     } else if flags & libc::CLONE_PIDFD != 0 {
-        return lack(libc::EINVAL, super::table::NO_PIDFD);
+        return unsupported(Errno::INVAL, super::table::NO_PIDFD);
     } else if flags & libc::CLONE_UNTRACED != 0 {
         // The sanitizers start a helper so, which then stops all threads with `ptrace`.
         return refuse(super::table::NO_TRACING);
     } else if ![SHARING, CLONE_VM, 0].contains(&(flags & SHARING)) || flags & libc::CLONE_PARENT != 0 {
         return refuse("only threads, and children as `fork` and `vfork` make them, are simulated");
     } else if caller.kernel.threads.count() >= THREADS_MAX {
-        return lack(libc::EAGAIN, "a node can have 4,096 threads and processes");
+        return unsupported(Errno::AGAIN, "a node can have 4,096 threads and processes");
     }
     // All real processes are children of the run's, which waits for them. Their family is only in our books, and so
     // is the wait of `vfork`: Linux would not let us run the child before the parent's call has ended.
@@ -92,7 +93,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     let call = Call::new(libc::SYS_clone, &[real_flags as u64, stack, 0, 0, request.tls]);
     let tracee = match caller.thread().tracee.spawn(call).map_err(lose_control)? {
         Ok(tracee) => tracee,
-        Err(result) if result == -i64::from(libc::EINVAL) => return fail(libc::EINVAL),
+        Err(result) if decode_answer(result) == Err(Errno::INVAL) => return fail(Errno::INVAL),
         Err(result) => {
             let error = std::io::Error::from_raw_os_error(-result as i32);
             return Err(limits::exceed(limits::explain(&error).unwrap_or(limits::PROCESSES)).into());
@@ -120,7 +121,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     processes.insert(child);
     caller.has_started_process = true;
     if waits {
-        Err(Detour::Wait(Wait::Vfork))
+        Err(SyscallError::Blocked(Wait::Vfork))
     } else {
         Ok(tid.0.into())
     }

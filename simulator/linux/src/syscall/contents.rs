@@ -9,7 +9,8 @@ use crate::fs::device::Device;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::job::Channel;
-use crate::outcome::{Outcome, fail, lack, require};
+use crate::outcome::{Outcome, fail, require, unsupported};
+use rustix::io::Errno;
 use squall_fs::Extent;
 
 const WRITE: i32 = libc::SYNC_FILE_RANGE_WRITE as i32;
@@ -21,7 +22,7 @@ pub(super) fn fsync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
     let is_of_sdk = matches!(node, Node::Device(Device::OfJob(_, Channel::Assertions)));
     require(
         is_of_sdk || matches!(node, Node::File(_) | Node::Directory(_)),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     let Some(entry) = node.entry() else { return Ok(0) };
     caller.kernel.begin_changing(caller.host);
@@ -54,8 +55,8 @@ pub(super) fn sync_file_range(
     flags: Flags<{ WRITE | WAIT_BEFORE | WAIT_AFTER }>,
 ) -> Outcome {
     let node = Found::of(&*caller.file(fd)?).node;
-    require(start >= 0 && len >= 0 && start.checked_add(len).is_some(), libc::EINVAL)?;
-    require(matches!(node, Node::File(_) | Node::Directory(_)), libc::ESPIPE)?;
+    require(start >= 0 && len >= 0 && start.checked_add(len).is_some(), Errno::INVAL)?;
+    require(matches!(node, Node::File(_) | Node::Directory(_)), Errno::SPIPE)?;
     match node {
         Node::File(Content::Disk(file)) if flags.has(WRITE) && flags.has(WAIT_AFTER) => {
             let end = if len == 0 { i64::MAX } else { start + len };
@@ -69,10 +70,10 @@ pub(super) fn sync_file_range(
 
 pub(super) fn fadvise64(caller: &mut Caller<'_>, fd: Fd, _start: i64, len: i64, advice: i32) -> Outcome {
     let node = Found::of(&*caller.file(fd)?).node;
-    require(!matches!(node, Node::Pipe(_)), libc::ESPIPE)?;
+    require(!matches!(node, Node::Pipe(_)), Errno::SPIPE)?;
     require(
         len >= 0 && (libc::POSIX_FADV_NORMAL..=libc::POSIX_FADV_NOREUSE).contains(&advice),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     if let (Node::File(Content::Disk(handle)), libc::POSIX_FADV_DONTNEED) = (node, advice) {
         caller.kernel.drop_cache(&handle, caller.host)?;
@@ -87,7 +88,7 @@ pub(super) fn ftruncate(caller: &mut Caller<'_>, fd: Fd, len: i64) -> Outcome {
         Node::File(content) if open.is_writable() => resize(caller, &content, &path, len),
         // The SDKs take it for a regular file, and report nothing if they cannot empty it.
         Node::Device(Device::OfJob(_, Channel::Assertions)) => Ok(0),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
@@ -97,16 +98,16 @@ pub(super) fn truncate(caller: &mut Caller<'_>, path: Text, len: i64) -> Outcome
     // Like `ftruncate`, this uses up no decision of its own.
     caller.kernel.files.has_used_disk = false;
     match node {
-        Node::Directory(_) => fail(libc::EISDIR),
-        Node::File(Content::Real(_)) => lack(libc::EROFS, READ_ONLY),
-        Node::File(_) if !status.allows(libc::W_OK) => fail(libc::EACCES),
+        Node::Directory(_) => fail(Errno::ISDIR),
+        Node::File(Content::Real(_)) => unsupported(Errno::ROFS, READ_ONLY),
+        Node::File(_) if !status.allows(libc::W_OK) => fail(Errno::ACCESS),
         Node::File(content) if status.is(libc::S_IFREG) => resize(caller, &content, &path, len),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
 fn resize(caller: &mut Caller<'_>, content: &Content, path: &str, len: i64) -> Outcome {
-    let len = u64::try_from(len).or(fail(libc::EINVAL))?;
+    let len = u64::try_from(len).or(fail(Errno::INVAL))?;
     caller.kernel.begin_changing(caller.host);
     if len > caller.kernel.measure(content) {
         check_size_limit(caller, len)?;
@@ -117,27 +118,27 @@ fn resize(caller: &mut Caller<'_>, content: &Content, path: &str, len: i64) -> O
 
 pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, len: i64) -> Outcome {
     let open = caller.file(fd)?;
-    require(start >= 0 && len > 0, libc::EINVAL)?;
-    require(open.is_writable(), libc::EBADF)?;
+    require(start >= 0 && len > 0, Errno::INVAL)?;
+    require(open.is_writable(), Errno::BADF)?;
     let Found { node, path } = Found::of(&open);
     let content = match node {
         Node::File(content) => content,
-        Node::Pipe(_) => return fail(libc::ESPIPE),
-        _ => return fail(libc::ENODEV),
+        Node::Pipe(_) => return fail(Errno::SPIPE),
+        _ => return fail(Errno::NODEV),
     };
     caller.kernel.begin_changing(caller.host);
     let range = start as u64..start.saturating_add(len) as u64;
     let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
     let grows = !keeps_length && range.end > caller.kernel.measure(&content);
     let action = mode & !libc::FALLOC_FL_KEEP_SIZE;
-    require(action != libc::FALLOC_FL_PUNCH_HOLE || keeps_length, libc::EOPNOTSUPP)?;
+    require(action != libc::FALLOC_FL_PUNCH_HOLE || keeps_length, Errno::OPNOTSUPP)?;
     let file = match (&content, action) {
         (Content::Disk(file), 0 | libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) => file,
         (_, 0) if grows => return resize(caller, &content, &path, range.end as i64),
         (_, 0) => return Ok(0),
         _ => {
-            return lack(
-                libc::EOPNOTSUPP,
+            return unsupported(
+                Errno::OPNOTSUPP,
                 "only the simulated disk punches holes, and it does not move a file's data",
             );
         }

@@ -9,7 +9,8 @@ use crate::fd::socket::options::Options;
 use crate::fd::table::Fd;
 use crate::fd::{File, OpenFile};
 use crate::kernel::USER;
-use crate::outcome::{Outcome, lack, require};
+use crate::outcome::{Outcome, require, unsupported};
+use rustix::io::Errno;
 use std::net::IpAddr;
 use std::rc::Rc;
 
@@ -20,13 +21,13 @@ const HEADER_BYTES: usize = size_of::<Cmsghdr>();
 
 /// Returns the files that a message's control messages name.
 pub(super) fn load_rights(caller: &mut Caller<'_>, header: &Msghdr) -> Outcome<Vec<Rc<OpenFile>>> {
-    require(header.control_len <= CONTROL_BYTES_MAX, libc::ENOBUFS)?;
+    require(header.control_len <= CONTROL_BYTES_MAX, Errno::NOBUFS)?;
     let control = caller.load_bytes(Ptr::new(header.control), header.control_len)?;
     let mut rest = &control[..];
     let mut rights = Vec::new();
     while rest.len() >= HEADER_BYTES {
         let Cmsghdr { len, level, kind } = bytemuck::pod_read_unaligned(&rest[..HEADER_BYTES]);
-        require((HEADER_BYTES..=rest.len()).contains(&len), libc::EINVAL)?;
+        require((HEADER_BYTES..=rest.len()).contains(&len), Errno::INVAL)?;
         match (level, kind) {
             (libc::SOL_SOCKET, libc::SCM_RIGHTS) => {
                 for number in rest[HEADER_BYTES..len].as_chunks().0 {
@@ -38,12 +39,14 @@ pub(super) fn load_rights(caller: &mut Caller<'_>, header: &Msghdr) -> Outcome<V
             (libc::SOL_SOCKET, libc::SCM_CREDENTIALS)
             | (libc::IPPROTO_IP, libc::IP_PKTINFO)
             | (libc::IPPROTO_IPV6, libc::IPV6_PKTINFO) => {}
-            (libc::IPPROTO_UDP, libc::UDP_SEGMENT) => return lack(libc::EIO, "datagrams are neither split nor joined"),
+            (libc::IPPROTO_UDP, libc::UDP_SEGMENT) => {
+                return unsupported(Errno::IO, "datagrams are neither split nor joined");
+            }
             _ => caller.note_ignored("a control message cannot set the options of one datagram"),
         }
         rest = rest.get(len.next_multiple_of(8)..).unwrap_or_default();
     }
-    require(rights.len() <= RIGHTS_MAX, libc::EINVAL)?;
+    require(rights.len() <= RIGHTS_MAX, Errno::INVAL)?;
     Ok(rights)
 }
 

@@ -6,7 +6,8 @@ use super::io::{check_offset, sync_if_asked, write_regular};
 use super::messages::{self, Envelope};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
-use crate::outcome::{Detour, Outcome, fail, require};
+use crate::outcome::{Outcome, SyscallError, fail, require};
+use rustix::io::Errno;
 use std::rc::Rc;
 
 /// One end of a copy.
@@ -24,7 +25,7 @@ impl Side {
         let offset = caller.load_unless_null(offset_at)?.map(check_offset).transpose()?;
         require(
             offset.is_none() || matches!(*open.file.borrow(), File::Regular(_) | File::Device(_)),
-            libc::ESPIPE,
+            Errno::SPIPE,
         )?;
         Ok(Self {
             fd,
@@ -55,7 +56,7 @@ impl Side {
                 messages::take(caller, socket, most, libc::MSG_PEEK).map(|received| received.bytes)
             }
             File::Device(device) => Ok(caller.kernel.read_device(*device, most)),
-            _ => fail(libc::EINVAL),
+            _ => fail(Errno::INVAL),
         }
     }
 
@@ -74,13 +75,13 @@ impl Side {
 pub(super) fn sendfile(caller: &mut Caller<'_>, to: Fd, from: Fd, offset: Ptr<i64>, len: usize) -> Outcome {
     let from = Side::new(caller, from, offset)?;
     let to = Side::new(caller, to, Ptr::NULL)?;
-    require(from.open.is_readable() && to.open.is_writable(), libc::EBADF)?;
+    require(from.open.is_readable() && to.open.is_writable(), Errno::BADF)?;
     let has_pages = matches!(*from.open.file.borrow(), File::Regular(_) | File::Device(_));
     require(
         (has_pages || to.is_pipe()) && !to.open.has_flag(libc::O_APPEND),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
-    require(isize::try_from(len).is_ok(), libc::EINVAL)?;
+    require(isize::try_from(len).is_ok(), Errno::INVAL)?;
     copy(caller, &from, &to, len, to.open.blocks())
 }
 
@@ -100,10 +101,10 @@ pub(super) fn splice(
 ) -> Outcome {
     let from = Side::new(caller, from, from_offset)?;
     let to = Side::new(caller, to, to_offset)?;
-    require(from.open.is_readable() && to.open.is_writable(), libc::EBADF)?;
+    require(from.open.is_readable() && to.open.is_writable(), Errno::BADF)?;
     require(
         (from.is_pipe() || to.is_pipe()) && !to.open.has_flag(libc::O_APPEND),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     copy(caller, &from, &to, len, !flags.has(SPLICE_NONBLOCK))
 }
@@ -119,10 +120,10 @@ pub(super) fn copy_file_range(
 ) -> Outcome {
     let from = Side::new(caller, from, from_offset)?;
     let to = Side::new(caller, to, to_offset)?;
-    require(from.is_regular() && to.is_regular(), libc::EINVAL)?;
+    require(from.is_regular() && to.is_regular(), Errno::INVAL)?;
     require(
         from.open.is_readable() && to.open.is_writable() && !to.open.has_flag(libc::O_APPEND),
-        libc::EBADF,
+        Errno::BADF,
     )?;
     copy(caller, &from, &to, len, true)
 }
@@ -137,7 +138,7 @@ fn copy(caller: &mut Caller<'_>, from: &Side, to: &Side, len: usize, blocks: boo
     };
     let wanted = len - moved;
     let bytes = match from.peek(caller, wanted.min(most)) {
-        Err(Detour::Error(libc::EAGAIN)) if blocks && from.open.blocks() => {
+        Err(SyscallError::Failed(Errno::AGAIN)) if blocks && from.open.blocks() => {
             return caller.block_on(from.fd, &from.open, IN, None);
         }
         bytes => bytes?,

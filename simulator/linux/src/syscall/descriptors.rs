@@ -9,8 +9,9 @@ use crate::fd::table::Fd;
 use crate::fd::{File, OpenFile};
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
-use crate::outcome::{Outcome, fail, lack, require};
+use crate::outcome::{Outcome, fail, require, unsupported};
 use libc::{O_CLOEXEC, O_NONBLOCK};
+use rustix::io::Errno;
 
 /// The flags that `F_SETFL` changes.
 const CHANGEABLE: i32 = libc::O_APPEND | O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME | libc::O_ASYNC;
@@ -31,7 +32,7 @@ pub(super) fn pipe2(
     flags: Flags<{ O_CLOEXEC | O_NONBLOCK | libc::O_DIRECT }>,
 ) -> Outcome {
     if flags.has(libc::O_DIRECT) {
-        return lack(libc::EINVAL, "a pipe cannot keep packets apart. Use a pair of sockets");
+        return unsupported(Errno::INVAL, "a pipe cannot keep packets apart. Use a pair of sockets");
     }
     let pipe = Pipe::new(caller.kernel.open_files.make_id());
     let ends =
@@ -70,9 +71,9 @@ pub(super) fn close_range(
     last: u32,
     flags: Flags<{ CLOSE_RANGE_CLOEXEC | CLOSE_RANGE_UNSHARE }>,
 ) -> Outcome {
-    require(first <= last, libc::EINVAL)?;
+    require(first <= last, Errno::INVAL)?;
     if flags.has(CLOSE_RANGE_UNSHARE) && caller.kernel.threads.list_of(caller.pid).count() > 1 {
-        return lack(libc::EINVAL, "all threads of a process have the same descriptors");
+        return unsupported(Errno::INVAL, "all threads of a process have the same descriptors");
     }
     let open = caller.process().descriptors.list().map(|(fd, _)| fd);
     for fd in open
@@ -101,10 +102,10 @@ pub(super) fn dup2(caller: &mut Caller<'_>, old: Fd, new: Fd) -> Outcome {
 }
 
 pub(super) fn dup3(caller: &mut Caller<'_>, old: Fd, new: Fd, flags: Flags<O_CLOEXEC>) -> Outcome {
-    require(old != new, libc::EINVAL)?;
+    require(old != new, Errno::INVAL)?;
     require(
         u64::from(new.0 as u32) < caller.process().limit(libc::RLIMIT_NOFILE),
-        libc::EBADF,
+        Errno::BADF,
     )?;
     let open = caller.any_file(old)?;
     caller.close(new);
@@ -119,21 +120,21 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
         libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => {
             require(
                 u64::from(number as u32) < caller.process().limit(libc::RLIMIT_NOFILE),
-                libc::EINVAL,
+                Errno::INVAL,
             )?;
             caller.install_from(number, open, command == libc::F_DUPFD_CLOEXEC)
         }
         libc::F_GETFD => Ok(caller.process().descriptors.get(fd)?.closes_on_exec.into()),
         libc::F_SETFD => set_close_on_exec(caller, fd, number & libc::FD_CLOEXEC != 0),
         libc::F_GETFL => Ok(open.flags.get().into()),
-        _ if open.has_flag(libc::O_PATH) => fail(libc::EBADF),
+        _ if open.has_flag(libc::O_PATH) => fail(Errno::BADF),
         libc::F_SETFL => set_flags(caller, &open, CHANGEABLE, number),
         libc::F_GETLK..=libc::F_SETLKW | libc::F_OFD_GETLK..=libc::F_OFD_SETLKW => {
             locks::lock_range(caller, &open, command, Ptr::new(argument))
         }
         libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => {
             let File::Pipe(end) = &*open.file.borrow() else {
-                return fail(libc::EBADF);
+                return fail(Errno::BADF);
             };
             let pipe = &mut *end.pipe.borrow_mut();
             if command == libc::F_SETPIPE_SZ {
@@ -145,7 +146,7 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
         libc::F_SETOWN | libc::F_GETOWN | F_SETSIG | F_SETOWN_EX | F_GET_RW_HINT..=F_SET_FILE_RW_HINT => Ok(0),
         libc::F_ADD_SEALS | libc::F_GET_SEALS => {
             let Node::File(Content::Memory(file)) = Found::of(&open).node else {
-                return fail(libc::EINVAL);
+                return fail(Errno::INVAL);
             };
             if command == libc::F_GET_SEALS {
                 return Ok(file.seals.get().into());
@@ -155,9 +156,9 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
             Ok(0)
         }
         libc::F_SETLEASE | libc::F_GETLEASE | libc::F_NOTIFY => {
-            lack(libc::EINVAL, "files have no leases or notices. Use inotify")
+            unsupported(Errno::INVAL, "files have no leases or notices. Use inotify")
         }
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
@@ -192,13 +193,13 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, fd: Fd, request: u32, argument: Ptr
         libc::FIONREAD => {
             let waiting = match &*open.file.borrow() {
                 File::Socket(socket) => {
-                    require(!socket.is_listening(), libc::EINVAL)?;
+                    require(!socket.is_listening(), Errno::INVAL)?;
                     socket.measure_input(&mut caller.kernel.network.sockets) as u64
                 }
                 File::Pipe(end) => end.pipe.borrow().measure_input() as u64,
                 File::Inotify(inotify) => inotify.measure_input() as u64,
                 File::Regular(it) => caller.kernel.measure(&it.content).saturating_sub(it.position),
-                _ => return fail(libc::ENOTTY),
+                _ => return fail(Errno::NOTTY),
             };
             caller.store(argument, waiting as i32)
         }
@@ -208,10 +209,10 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, fd: Fd, request: u32, argument: Ptr
             File::Device(device) if device.seems_terminal() => match request {
                 libc::TCGETS => caller.store(Ptr::new(argument.0), [0_u32; 9]),
                 libc::TIOCGWINSZ => caller.store(Ptr::new(argument.0), [0_u16; 4]),
-                _ => fail(libc::ENOTTY),
+                _ => fail(Errno::NOTTY),
             },
             // Nothing else is a terminal, and no file can be cloned.
-            _ => fail(libc::ENOTTY),
+            _ => fail(Errno::NOTTY),
         },
     }
 }

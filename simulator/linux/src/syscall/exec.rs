@@ -10,10 +10,11 @@ use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
 use crate::limits;
-use crate::outcome::{Detour, Outcome, fail, lose_control, refuse, require};
+use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require};
 use crate::process::Program;
 use crate::thread::{Resumption, ThreadId};
 use crate::timer::Timers;
+use rustix::io::Errno;
 use squall_tracer::Call;
 use std::io::Write;
 use std::os::fd::AsRawFd;
@@ -63,26 +64,26 @@ pub(super) fn execveat(
     let real = caller.put_in_scratch(format!("{real_path}\0").as_bytes())?;
     // With the program's own words, Linux makes the stack large enough for them.
     let call = Call::new(libc::SYS_execve, &[real, arguments.0, environment.0]);
-    match caller.thread().tracee.exec(call).map_err(lose_control)? {
-        0 => {}
-        result if let Some(advice) = limits::explain(&std::io::Error::from_raw_os_error(-result as i32)) => {
+    if let Err(errno) = decode_answer(caller.thread().tracee.exec(call).map_err(lose_control)?) {
+        let error = std::io::Error::from(errno);
+        if let Some(advice) = limits::explain(&error) {
             return Err(limits::exceed(advice).into());
         }
-        result if had_others => {
-            let error = std::io::Error::from_raw_os_error(-result as i32);
+        // A failed `execve` leaves the process as it was, but the other threads are gone by now.
+        if had_others {
             return refuse(format!(
                 "Linux cannot start {name}: {error}. Check that it runs outside the simulation"
             ));
         }
-        result => return fail(-result as i32),
+        return fail(errno);
     }
     build_stack(caller, &program, &name, real_path.len())?;
     begin_program(caller, program, &name);
     if own == leader {
-        return Err(Detour::Replaced);
+        return Err(SyscallError::RegistersReplaced);
     }
     caller.kernel.threads.make_ready(leader, Resumption::Plain);
-    Err(Detour::Exited)
+    Err(SyscallError::Exited)
 }
 
 fn load_words(caller: &Caller<'_>, list: Ptr<u64>) -> Outcome<Words> {
@@ -91,9 +92,9 @@ fn load_words(caller: &Caller<'_>, list: Ptr<u64>) -> Outcome<Words> {
     while !list.is_null()
         && let address @ 1.. = caller.load(list.at(words.len()))?
     {
-        let word = caller.load_string(Text(address), WORD_BYTES_MAX, libc::E2BIG)?;
+        let word = caller.load_string(Text(address), WORD_BYTES_MAX, Errno::TOOBIG)?;
         bytes += word.len() + 1 + size_of::<u64>();
-        require(bytes <= WORDS_BYTES_MAX, libc::E2BIG)?;
+        require(bytes <= WORDS_BYTES_MAX, Errno::TOOBIG)?;
         words.push(word);
     }
     Ok(words)
@@ -113,8 +114,8 @@ fn find_executable(
         let status = caller.kernel.find_status(&found.node);
         let content = match found.node {
             Node::File(content) if status.is(libc::S_IFREG) && status.allows(libc::X_OK) => content,
-            Node::Link(_) => return fail(libc::ELOOP),
-            _ => return fail(libc::EACCES),
+            Node::Link(_) => return fail(Errno::LOOP),
+            _ => return fail(Errno::ACCESS),
         };
         let header = caller.kernel.read_content(&content, 0, HEADER_BYTES, caller.host)?;
         let Some(line) = header.strip_prefix(b"#!") else {
@@ -130,7 +131,7 @@ fn find_executable(
         let line = line.split('\n').next().unwrap_or_default().trim_matches([' ', '\t']);
         // All that follows the interpreter is one argument.
         let (interpreter, argument) = line.split_once([' ', '\t']).unwrap_or((line, ""));
-        require(!interpreter.is_empty(), libc::ENOEXEC)?;
+        require(!interpreter.is_empty(), Errno::NOEXEC)?;
         let words = [interpreter, argument.trim_start_matches([' ', '\t']), &name];
         let words = words.into_iter().filter(|word| !word.is_empty());
         program
@@ -140,13 +141,13 @@ fn find_executable(
         let place = caller.place_of(Fd::CWD, interpreter)?;
         found = caller.look_up(&place, true)?;
     }
-    fail(libc::ELOOP)
+    fail(Errno::LOOP)
 }
 
 fn check_elf(header: &[u8]) -> Outcome<()> {
     require(
         header.starts_with(b"\x7fELF") && header.len() >= size_of::<libc::Elf64_Ehdr>(),
-        libc::ENOEXEC,
+        Errno::NOEXEC,
     )?;
     if header[libc::EI_CLASS] != libc::ELFCLASS64 || header[18..20] != libc::EM_X86_64.to_le_bytes() {
         return refuse("only programs for x86-64 can be simulated. Take a build for that");
@@ -175,7 +176,7 @@ fn end_other_threads(caller: &mut Caller<'_>) -> Outcome<bool> {
     let kernel = &mut *caller.kernel;
     let others: Vec<ThreadId> = kernel.threads.list_of(caller.pid).map(|(id, _)| id).skip(1).collect();
     if caller.id != leader {
-        kernel.files.abandon_jobs(leader);
+        kernel.files.abandon_syncs(leader);
         for child in kernel.processes.list_mut() {
             child.vfork_parent.take_if(|parent| *parent == leader);
         }

@@ -5,8 +5,9 @@ use super::caller::Caller;
 use crate::abi::{RobustListHead, Timespec};
 use crate::clock::{Deadline, Timeline};
 use crate::futex::FutexKey;
-use crate::outcome::{Detour, Outcome, Restart, fail, refuse, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, refuse, require};
 use crate::thread::{State, Wait};
+use rustix::io::Errno;
 
 const ANY: u32 = u32::MAX;
 
@@ -20,13 +21,13 @@ pub(super) fn futex(
     other: Ptr<u32>,
     third: u32,
 ) -> Outcome {
-    require(word.0.is_multiple_of(4), libc::EINVAL)?;
+    require(word.0.is_multiple_of(4), Errno::INVAL)?;
     let may_be_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
     let key = caller.kernel.find_futex(caller.id, word.0, may_be_shared);
     let second_count = timeout.0 as u32 as usize;
     match operation & libc::FUTEX_CMD_MASK {
         libc::FUTEX_WAKE => Ok(caller.kernel.wake_futex(key, ANY, value.max(1) as usize) as i64),
-        libc::FUTEX_WAKE_BITSET | libc::FUTEX_WAIT_BITSET if third == 0 => fail(libc::EINVAL),
+        libc::FUTEX_WAKE_BITSET | libc::FUTEX_WAIT_BITSET if third == 0 => fail(Errno::INVAL),
         libc::FUTEX_WAKE_BITSET => Ok(caller.kernel.wake_futex(key, third, value.max(1) as usize) as i64),
         libc::FUTEX_WAIT => {
             let deadline = caller
@@ -45,7 +46,7 @@ pub(super) fn futex(
         command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
             require(
                 command == libc::FUTEX_REQUEUE || caller.load(word)? == third,
-                libc::EAGAIN,
+                Errno::AGAIN,
             )?;
             let target = caller.kernel.find_futex(caller.id, other.0, may_be_shared);
             let woken = caller.kernel.wake_futex(key, ANY, value as usize);
@@ -63,14 +64,14 @@ pub(super) fn futex(
         libc::FUTEX_LOCK_PI..=libc::FUTEX_LOCK_PI2 => {
             refuse("locks that inherit a priority are not simulated. Use ordinary ones")
         }
-        _ => fail(libc::ENOSYS),
+        _ => fail(Errno::NOSYS),
     }
 }
 
 fn wait(caller: &mut Caller<'_>, word: Ptr<u32>, expected: u32, wait: Wait, deadline: Option<Deadline>) -> Outcome {
-    require(caller.load(word)? == expected, libc::EAGAIN)?;
+    require(caller.load(word)? == expected, Errno::AGAIN)?;
     if caller.has_reached(deadline) {
-        return Err(Detour::Idle(-i64::from(libc::ETIMEDOUT)));
+        return Err(SyscallError::Yielded(Err(Errno::TIMEDOUT)));
     }
     caller.block(
         wait,
@@ -111,7 +112,7 @@ fn operate(caller: &Caller<'_>, word: Ptr<u32>, encoded: u32) -> Outcome<bool> {
         libc::FUTEX_OP_OR => old | operand,
         libc::FUTEX_OP_ANDN => old & !operand,
         libc::FUTEX_OP_XOR => old ^ operand,
-        _ => return fail(libc::ENOSYS),
+        _ => return fail(Errno::NOSYS),
     };
     caller.store(word, new as u32)?;
     Ok(match comparison {
@@ -121,7 +122,7 @@ fn operate(caller: &Caller<'_>, word: Ptr<u32>, encoded: u32) -> Outcome<bool> {
         libc::FUTEX_OP_CMP_LE => old <= compared,
         libc::FUTEX_OP_CMP_GT => old > compared,
         libc::FUTEX_OP_CMP_GE => old >= compared,
-        _ => return fail(libc::ENOSYS),
+        _ => return fail(Errno::NOSYS),
     })
 }
 
@@ -132,7 +133,7 @@ pub(super) fn set_tid_address(caller: &mut Caller<'_>, word: Ptr<u32>) -> Outcom
 }
 
 pub(super) fn set_robust_list(caller: &mut Caller<'_>, head: Ptr<RobustListHead>, len: usize) -> Outcome {
-    require(len == size_of::<RobustListHead>(), libc::EINVAL)?;
+    require(len == size_of::<RobustListHead>(), Errno::INVAL)?;
     caller.thread().robust_list = head.0;
     Ok(0)
 }

@@ -8,6 +8,7 @@ use crate::fd::table::Fd;
 use crate::fs::Node;
 use crate::outcome::{Outcome, fail, require};
 use libc::{IN_DONT_FOLLOW, IN_MASK_ADD, IN_MASK_CREATE, IN_ONLYDIR, O_CLOEXEC, O_NONBLOCK};
+use rustix::io::Errno;
 
 /// These are only ever reported, but Linux lets a program ask for them.
 const WITHOUT_EFFECT: u32 = libc::IN_UNMOUNT | libc::IN_Q_OVERFLOW | libc::IN_IGNORED | libc::IN_ISDIR;
@@ -28,14 +29,14 @@ pub(super) fn inotify_init1(caller: &mut Caller<'_>, flags: Flags<{ O_CLOEXEC | 
 pub(super) fn inotify_add_watch(caller: &mut Caller<'_>, fd: Fd, path: Text, mask: u32) -> Outcome {
     let is_known = mask & !(libc::IN_ALL_EVENTS | OPTIONS | WITHOUT_EFFECT) == 0;
     let is_contradictory = mask & IN_MASK_ADD != 0 && mask & IN_MASK_CREATE != 0;
-    require(mask != 0 && is_known && !is_contradictory, libc::EINVAL)?;
+    require(mask != 0 && is_known && !is_contradictory, Errno::INVAL)?;
     let open = caller.file(fd)?;
-    require(matches!(*open.file.borrow(), File::Inotify(_)), libc::EINVAL)?;
+    require(matches!(*open.file.borrow(), File::Inotify(_)), Errno::INVAL)?;
     let place = caller.place(Fd::CWD, path)?;
     let node = caller.look_up(&place, mask & IN_DONT_FOLLOW == 0)?.node;
     require(
         mask & IN_ONLYDIR == 0 || matches!(node, Node::Directory(_)),
-        libc::ENOTDIR,
+        Errno::NOTDIR,
     )?;
     match &mut *open.file.borrow_mut() {
         File::Inotify(inotify) => inotify.add_watch(place.absolute, mask).map(i64::from),
@@ -46,9 +47,9 @@ pub(super) fn inotify_add_watch(caller: &mut Caller<'_>, fd: Fd, path: Text, mas
 pub(super) fn inotify_rm_watch(caller: &mut Caller<'_>, fd: Fd, watch: i32) -> Outcome {
     let open = caller.file(fd)?;
     let File::Inotify(inotify) = &mut *open.file.borrow_mut() else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
-    require(inotify.remove_watch(watch), libc::EINVAL)?;
+    require(inotify.remove_watch(watch), Errno::INVAL)?;
     open.changes.note();
     Ok(0)
 }

@@ -8,7 +8,8 @@ use crate::abi::{Iovec, Siginfo};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::regular::{Content, Regular};
-use crate::outcome::{Detour, Outcome, fail, require};
+use crate::outcome::{Outcome, SyscallError, fail, require};
+use rustix::io::Errno;
 use squall_fs::Extent;
 use std::ops::Range;
 
@@ -88,13 +89,13 @@ pub(super) fn pwritev2(
     let iovecs = caller.load_iovecs(iovecs, count)?;
     // An empty `writev` gets no further, but an empty `write` does.
     if measure(&iovecs) == 0 {
-        return require(caller.file(fd)?.is_writable(), libc::EBADF).map(|()| 0);
+        return require(caller.file(fd)?.is_writable(), Errno::BADF).map(|()| 0);
     }
     write_from(caller, fd, &iovecs, check_optional_offset(offset)?, check_flags(flags)?)
 }
 
 pub(super) fn check_offset(offset: i64) -> Outcome<u64> {
-    offset.try_into().or(fail(libc::EINVAL))
+    offset.try_into().or(fail(Errno::INVAL))
 }
 
 /// An offset of -1 stands for the file's own position.
@@ -104,13 +105,13 @@ fn check_optional_offset(offset: i64) -> Outcome<Option<u64>> {
 
 /// These calls have another error for an unknown flag than all others.
 fn check_flags(flags: i32) -> Outcome<VectorFlags> {
-    super::arguments::Argument::decode(flags as u64).or(fail(libc::EOPNOTSUPP))
+    super::arguments::Argument::decode(flags as u64).or(fail(Errno::OPNOTSUPP))
 }
 
 fn check_alignment(open: &OpenFile, regular: &Regular, iovecs: &[Iovec], start: u64) -> Outcome<()> {
     let is_direct = open.has_flag(libc::O_DIRECT) && matches!(regular.content, Content::Disk(_));
     let bits = iovecs.iter().fold(start, |bits, it| bits | it.address | it.len as u64);
-    require(!is_direct || bits.is_multiple_of(SECTOR_BYTES), libc::EINVAL)
+    require(!is_direct || bits.is_multiple_of(SECTOR_BYTES), Errno::INVAL)
 }
 
 fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u64>, flags: VectorFlags) -> Outcome {
@@ -119,8 +120,8 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
         *open.file.borrow(),
         File::Regular(_) | File::Directory(_) | File::Device(_)
     );
-    require(offset.is_none() || has_position, libc::ESPIPE)?;
-    require(open.is_readable(), libc::EBADF)?;
+    require(offset.is_none() || has_position, Errno::SPIPE)?;
+    require(open.is_readable(), Errno::BADF)?;
     let room = measure(iovecs);
     let blocks = open.blocks() && !flags.has(libc::RWF_NOWAIT);
     let mut file = open.file.borrow_mut();
@@ -150,22 +151,22 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
             pipe.peek(room).inspect(|bytes| pipe.consume(bytes.len()))
         }
         File::Device(device) => Ok(caller.kernel.read_device(*device, room)),
-        File::Directory(_) => fail(libc::EISDIR),
-        File::Eventfd(_) | File::Timerfd(_) if room < size_of::<u64>() => fail(libc::EINVAL),
+        File::Directory(_) => fail(Errno::ISDIR),
+        File::Eventfd(_) | File::Timerfd(_) if room < size_of::<u64>() => fail(Errno::INVAL),
         File::Eventfd(eventfd) => {
             let taken = eventfd.take().inspect(|_| open.changes.note());
             taken.map(|count| count.to_ne_bytes().to_vec())
         }
         File::Timerfd(timerfd) => match std::mem::take(&mut timerfd.expirations) {
-            0 => fail(libc::EAGAIN),
+            0 => fail(Errno::AGAIN),
             count => Ok(count.to_ne_bytes().to_vec()),
         },
         File::Signalfd(signals) => signals::read_signalfd(caller, *signals, room),
         File::Inotify(inotify) => inotify.take(room),
-        File::Epoll(_) | File::Blank => fail(libc::EINVAL),
+        File::Epoll(_) | File::Blank => fail(Errno::INVAL),
     };
     match bytes {
-        Err(Detour::Error(libc::EAGAIN)) if blocks => caller.block_on(fd, &open, IN, None),
+        Err(SyscallError::Failed(Errno::AGAIN)) if blocks => caller.block_on(fd, &open, IN, None),
         bytes => caller.scatter(iovecs, &bytes?),
     }
 }
@@ -214,8 +215,8 @@ fn write_to_file(
         *open.file.borrow(),
         File::Regular(_) | File::Directory(_) | File::Device(_)
     );
-    require(offset.is_none() || has_position, libc::ESPIPE)?;
-    require(open.is_writable(), libc::EBADF)?;
+    require(offset.is_none() || has_position, Errno::SPIPE)?;
+    require(open.is_writable(), Errno::BADF)?;
     let blocks = open.blocks() && !flags.has(libc::RWF_NOWAIT);
     let mut file = open.file.borrow_mut();
     match &mut *file {
@@ -241,9 +242,9 @@ fn write_to_file(
             let added = caller
                 .gather(iovecs, size_of::<u64>())?
                 .try_into()
-                .or(fail(libc::EINVAL))?;
+                .or(fail(Errno::INVAL))?;
             match eventfd.add(u64::from_ne_bytes(added)) {
-                Err(Detour::Error(libc::EAGAIN)) if blocks => return caller.block_on(fd, &open, OUT, None),
+                Err(SyscallError::Failed(Errno::AGAIN)) if blocks => return caller.block_on(fd, &open, OUT, None),
                 added => added?,
             }
             open.changes.note();
@@ -255,7 +256,7 @@ fn write_to_file(
             let flags = if blocks { 0 } else { libc::MSG_DONTWAIT };
             messages::send(caller, fd, &open, iovecs, &Envelope::plain(flags))
         }
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
@@ -296,7 +297,7 @@ pub(super) fn check_size_limit(caller: &mut Caller<'_>, len: u64) -> Outcome<u64
     if len > limit {
         let info = Siginfo::new(libc::SIGXFSZ, libc::SI_USER, caller.pid);
         caller.kernel.signal_thread(caller.id, info);
-        return fail(libc::EFBIG);
+        return fail(Errno::FBIG);
     }
     Ok(limit)
 }
@@ -332,16 +333,16 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
     let (position, len) = match &mut *file {
         File::Regular(it) => (&mut it.position, caller.kernel.measure(&it.content)),
         File::Directory(it) => (&mut it.position, 0),
-        File::Socket(_) | File::Pipe(_) => return fail(libc::ESPIPE),
-        File::Device(device) if device.seems_pipe() => return fail(libc::ESPIPE),
+        File::Socket(_) | File::Pipe(_) => return fail(Errno::SPIPE),
+        File::Device(device) if device.seems_pipe() => return fail(Errno::SPIPE),
         _ => return Ok(0),
     };
     let new = match whence {
         libc::SEEK_CUR => (*position as i64).checked_add(offset),
         libc::SEEK_END => (len as i64).checked_add(offset),
-        libc::SEEK_DATA | libc::SEEK_HOLE if offset as u64 >= len => return fail(libc::ENXIO),
+        libc::SEEK_DATA | libc::SEEK_HOLE if offset as u64 >= len => return fail(Errno::NXIO),
         libc::SEEK_SET => Some(offset),
-        libc::SEEK_DATA => Some(data.ok_or(Detour::Error(libc::ENXIO))?.start as i64),
+        libc::SEEK_DATA => Some(data.ok_or(SyscallError::Failed(Errno::NXIO))?.start as i64),
         libc::SEEK_HOLE => Some(
             data.filter(|it| it.start == offset as u64)
                 .map_or(offset, |it| it.end.min(len) as i64),
@@ -349,7 +350,7 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
         _ => None,
     };
     let Some(new @ 0..) = new else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
     *position = new as u64;
     Ok(new)

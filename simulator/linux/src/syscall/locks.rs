@@ -10,6 +10,7 @@ use crate::fs::locks::{Lock, Owner};
 use crate::outcome::{Outcome, Restart, fail, require};
 use crate::thread::{State, Wait};
 use libc::{LOCK_EX, LOCK_NB, LOCK_SH, LOCK_UN};
+use rustix::io::Errno;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -20,7 +21,7 @@ pub(super) fn flock(
 ) -> Outcome {
     require(
         matches!(operation.0 & !LOCK_NB, LOCK_SH | LOCK_EX | LOCK_UN),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     let open = caller.file(fd)?;
     let lock = Lock {
@@ -46,7 +47,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
     let is_classic = command < libc::F_OFD_GETLK;
     require(
         (libc::F_RDLCK..=libc::F_UNLCK).contains(&kind) && (is_classic || request.pid == 0),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     let lock = Lock {
         file: caller.kernel.identify(&Found::of(open).node),
@@ -76,7 +77,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
         } else {
             open.is_readable()
         },
-        libc::EBADF,
+        Errno::BADF,
     )?;
     take(caller, lock, matches!(command, libc::F_SETLKW | libc::F_OFD_SETLKW))
 }
@@ -86,16 +87,16 @@ fn find_range(caller: &mut Caller<'_>, open: &OpenFile, request: &Flock) -> Outc
         (libc::SEEK_CUR, File::Regular(regular)) => regular.position,
         (libc::SEEK_END, File::Regular(regular)) => caller.kernel.measure(&regular.content),
         (libc::SEEK_SET | libc::SEEK_CUR | libc::SEEK_END, _) => 0,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     let Some(start) = origin.checked_add_signed(request.start) else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
     // A length of zero reaches to the end, however far the file grows. A negative one reaches back.
     match start.checked_add_signed(request.len) {
         _ if request.len == 0 => Ok(start..u64::MAX),
         Some(end) => Ok(start.min(end)..start.max(end)),
-        None => fail(libc::EINVAL),
+        None => fail(Errno::INVAL),
     }
 }
 
@@ -129,7 +130,7 @@ fn take(caller: &mut Caller<'_>, lock: Lock, waits: bool) -> Outcome {
         kernel.threads.wake_for_files();
         return Ok(0);
     }
-    require(waits, libc::EAGAIN)?;
+    require(waits, Errno::AGAIN)?;
     let mut awaited = BTreeMap::new();
     for (_, thread) in kernel.threads.list() {
         if let State::Waiting(Wait::Lock(lock)) = &thread.state
@@ -138,6 +139,6 @@ fn take(caller: &mut Caller<'_>, lock: Lock, waits: bool) -> Outcome {
             awaited.insert(pid, lock);
         }
     }
-    require(!kernel.files.locks.would_deadlock(&lock, &awaited), libc::EDEADLK)?;
+    require(!kernel.files.locks.would_deadlock(&lock, &awaited), Errno::DEADLK)?;
     caller.block(Wait::Lock(lock), Restart::IfAsked)
 }

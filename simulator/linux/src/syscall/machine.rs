@@ -5,9 +5,10 @@ use super::caller::{BYTES_MAX, Caller};
 use super::process::{find_process, find_thread};
 use crate::abi::{RELEASE, Sysinfo, Timespec, VERSION};
 use crate::clock::Timeline;
-use crate::outcome::{Detour, Outcome, fail, require};
+use crate::outcome::{Outcome, SyscallError, fail, require};
 use crate::process::Pid;
 use libc::{SCHED_BATCH, SCHED_FIFO, SCHED_IDLE, SCHED_OTHER, SCHED_RR};
+use rustix::io::Errno;
 use std::time::Duration;
 
 /// For the calls that give only hints, or wishes that change nothing for the program.
@@ -17,12 +18,12 @@ pub(super) fn succeed(_: &mut Caller<'_>) -> Outcome {
 
 /// For the calls that need a privilege.
 pub(super) fn forbid(_: &mut Caller<'_>) -> Outcome {
-    fail(libc::EPERM)
+    fail(Errno::PERM)
 }
 
 /// For the calls that say so if the processor or the kernel lacks a feature that programs do not depend on.
 pub(super) fn decline(_: &mut Caller<'_>) -> Outcome {
-    fail(libc::ENOSYS)
+    fail(Errno::NOSYS)
 }
 
 pub(super) fn getrandom(
@@ -69,7 +70,7 @@ pub(super) fn sysinfo(caller: &mut Caller<'_>, result: Ptr<Sysinfo>) -> Outcome 
 
 /// Only the query is answered, which says that the addresses are as usual.
 pub(super) fn personality(_: &mut Caller<'_>, persona: u32) -> Outcome {
-    require([0, u32::MAX].contains(&persona), libc::EINVAL)?;
+    require([0, u32::MAX].contains(&persona), Errno::INVAL)?;
     Ok(0)
 }
 
@@ -84,7 +85,7 @@ pub(super) fn rseq(caller: &mut Caller<'_>, area: Ptr<[u32; 2]>) -> Outcome {
 }
 
 pub(super) fn sched_yield(_: &mut Caller<'_>) -> Outcome {
-    Err(Detour::Idle(0))
+    Err(SyscallError::Yielded(Ok(0)))
 }
 
 /// Returns the set of all cores.
@@ -98,18 +99,18 @@ fn list_cores(caller: &Caller<'_>) -> Vec<u8> {
 }
 
 pub(super) fn sched_getaffinity(caller: &mut Caller<'_>, tid: Pid, room: u32, set: Ptr<u8>) -> Outcome {
-    let thread = find_thread(caller, tid).or(fail(libc::ESRCH))?;
+    let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
     let chosen = caller.kernel.threads[thread].scheduling.cores.clone();
     let bits = chosen.unwrap_or_else(|| list_cores(caller));
-    require(room as usize >= bits.len() && room.is_multiple_of(8), libc::EINVAL)?;
+    require(room as usize >= bits.len() && room.is_multiple_of(8), Errno::INVAL)?;
     caller.store_bytes(set, &bits)
 }
 
 pub(super) fn sched_setaffinity(caller: &mut Caller<'_>, tid: Pid, len: u32, set: Ptr<u8>) -> Outcome {
-    let thread = find_thread(caller, tid).or(fail(libc::ESRCH))?;
+    let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
     let mut bits = list_cores(caller);
     let wanted = caller.load_bytes(set, len.min(1_024) as usize)?;
-    require(wanted.iter().any(|byte| *byte != 0), libc::EINVAL)?;
+    require(wanted.iter().any(|byte| *byte != 0), Errno::INVAL)?;
     for (index, byte) in bits.iter_mut().enumerate() {
         *byte &= wanted.get(index).unwrap_or(&0);
     }
@@ -131,9 +132,9 @@ pub(super) fn sched_setscheduler(caller: &mut Caller<'_>, tid: Pid, policy: i32,
     let thread = find_thread(caller, tid)?;
     let policy = policy & !libc::SCHED_RESET_ON_FORK;
     let range = sched_get_priority_min(caller, policy)?..=sched_get_priority_max(caller, policy)?;
-    require(!priority.is_null(), libc::EINVAL)?;
+    require(!priority.is_null(), Errno::INVAL)?;
     let priority = caller.load(priority)?;
-    require(range.contains(&priority.into()), libc::EINVAL)?;
+    require(range.contains(&priority.into()), Errno::INVAL)?;
     caller.kernel.threads.get(thread).scheduling.policy = policy;
     caller.kernel.threads.get(thread).scheduling.priority = priority;
     Ok(0)
@@ -159,7 +160,7 @@ pub(super) fn sched_get_priority_max(_: &mut Caller<'_>, policy: i32) -> Outcome
     match policy {
         SCHED_FIFO | SCHED_RR => Ok(99),
         SCHED_OTHER | SCHED_BATCH | SCHED_IDLE => Ok(0),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
@@ -173,7 +174,7 @@ fn find_target(caller: &Caller<'_>, which: u32, who: Pid) -> Outcome<Pid> {
     match which {
         libc::PRIO_PROCESS => find_process(caller, who),
         libc::PRIO_PGRP | libc::PRIO_USER => Ok(caller.pid),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 

@@ -12,11 +12,12 @@ use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
 use crate::limits;
-use crate::outcome::{Detour, Outcome, fail, lack, require};
+use crate::outcome::{Outcome, SyscallError, encode_answer, fail, require, unsupported};
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
+use rustix::io::Errno;
 use squall_fs::{Extent, Handle};
 use squall_tracer::{Call, SHARED_FILE, SHARED_FILE_READ_ONLY};
-use std::io;
+
 use std::ops::Range;
 
 /// The bit of a segment's mode that says that it has been removed.
@@ -54,7 +55,7 @@ pub(super) fn mmap(
     };
     if flags & MAP_ANONYMOUS != 0 {
         // Whether a machine has huge pages set aside must not matter.
-        require(!is_shared || flags & libc::MAP_HUGETLB == 0, libc::ENOMEM)?;
+        require(!is_shared || flags & libc::MAP_HUGETLB == 0, Errno::NOMEM)?;
         // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
         if is_shared && caller.process().job.is_some() && len <= SLOT_BYTES {
             let start = caller.kernel.create_memory_file(0, caller.host)?.start;
@@ -65,25 +66,25 @@ pub(super) fn mmap(
     let open = caller.file(fd)?;
     let is_writable = is_shared && access & PROT_WRITE != 0;
     let content = match Found::of(&open).node {
-        Node::File(Content::Text(_)) | Node::Directory(_) => return fail(libc::ENODEV),
-        _ if !open.is_readable() || is_writable && !open.is_writable() => return fail(libc::EACCES),
+        Node::File(Content::Text(_)) | Node::Directory(_) => return fail(Errno::NODEV),
+        _ if !open.is_readable() || is_writable && !open.is_writable() => return fail(Errno::ACCESS),
         Node::File(content) => content,
         Node::Device(Device::Zero) => return map(caller, flags | MAP_ANONYMOUS, -1, 0),
-        _ => return fail(libc::ENODEV),
+        _ => return fail(Errno::NODEV),
     };
     let start = match &content {
         Content::Real(real) => {
             // The process has the real file open only for this moment, and only for reading.
             let path = caller.put_in_scratch(format!("{}\0", real.path).as_bytes())?;
             let real_fd = match caller.inject(libc::SYS_open, &[path, libc::O_RDONLY as u64]) {
-                Err(Detour::Error(errno)) => return Err(limits::pass_on(io::Error::from_raw_os_error(errno))),
+                Err(SyscallError::Failed(errno)) => return Err(limits::pass_on(errno.into())),
                 opened => opened?,
             };
             let mapped = map(caller, flags, real_fd, offset);
             caller.inject(libc::SYS_close, &[real_fd as u64])?;
             return mapped;
         }
-        _ if offset >= SLOT_BYTES => return fail(libc::EINVAL),
+        _ if offset >= SLOT_BYTES => return fail(Errno::INVAL),
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.start)?,
         Content::Memory(file) => file.start,
         Content::Disk(handle) => {
@@ -108,7 +109,9 @@ pub(super) fn mmap(
 /// Has Linux carry out a call that asks for `len` bytes. A failure under a real limit on memory is a gap.
 fn allocate(caller: &mut Caller<'_>, number: i64, arguments: &[u64], len: u64) -> Outcome {
     match caller.inject(number, arguments) {
-        Err(Detour::Error(libc::ENOMEM)) if let Some(advice) = find_cap(len) => lack(libc::ENOMEM, advice),
+        Err(SyscallError::Failed(Errno::NOMEM)) if let Some(advice) = find_cap(len) => {
+            unsupported(Errno::NOMEM, advice)
+        }
         result => result,
     }
 }
@@ -124,19 +127,19 @@ fn pass_on_allocation(caller: &mut Caller<'_>, len: u64) -> Outcome {
     if find_cap(len).is_some() {
         let Call { number, arguments } = caller.call;
         let result = match allocate(caller, number, &arguments, len) {
-            Err(Detour::Error(errno)) => -i64::from(errno),
+            Err(SyscallError::Failed(errno)) => encode_answer(Err(errno)),
             result => result?,
         };
         caller.thread().tracee.answer(result);
     }
     // A call that is passed on takes no time and uses up no decision. So a limit that is not reached changes no run.
-    Err(Detour::Native)
+    Err(SyscallError::Native)
 }
 
 pub(super) fn mremap(caller: &mut Caller<'_>, _address: Ptr<u8>, _old_len: u64, len: u64, flags: i32) -> Outcome {
     // A mapping that must stay in its place usually fails to grow because another is in the way.
     if flags & libc::MREMAP_MAYMOVE == 0 {
-        return Err(Detour::Native);
+        return Err(SyscallError::Native);
     }
     pass_on_allocation(caller, len)
 }
@@ -150,7 +153,7 @@ pub(super) fn brk(caller: &mut Caller<'_>, wanted: Ptr<u8>) -> Outcome {
         }
         caller.thread().tracee.answer(end);
     }
-    Err(Detour::Native)
+    Err(SyscallError::Native)
 }
 
 fn list_overlapping(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64) -> Vec<Mapping> {
@@ -175,13 +178,13 @@ pub(super) fn mprotect(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, acce
     if access & PROT_WRITE != 0 && limits::has_data_cap() {
         return pass_on_allocation(caller, len);
     }
-    Err(Detour::Native)
+    Err(SyscallError::Native)
 }
 
 pub(super) fn madvise(_: &mut Caller<'_>, _address: Ptr<u8>, _len: u64, advice: i32) -> Outcome {
     // Those from here on take real pages out of service, or are newer than the simulated kernel.
-    require(advice < libc::MADV_HWPOISON, libc::EINVAL)?;
-    Err(Detour::Native)
+    require(advice < libc::MADV_HWPOISON, Errno::INVAL)?;
+    Err(SyscallError::Native)
 }
 
 pub(super) fn msync(
@@ -191,10 +194,10 @@ pub(super) fn msync(
     flags: Flags<{ libc::MS_ASYNC | libc::MS_SYNC | libc::MS_INVALIDATE }>,
 ) -> Outcome {
     let has_both = flags.has(libc::MS_ASYNC) && flags.has(libc::MS_SYNC);
-    require(address.0.is_multiple_of(PAGE_BYTES) && !has_both, libc::EINVAL)?;
+    require(address.0.is_multiple_of(PAGE_BYTES) && !has_both, Errno::INVAL)?;
     if !flags.has(libc::MS_SYNC) {
         // This does nothing on Linux either, but says whether the range is mapped.
-        return Err(Detour::Native);
+        return Err(SyscallError::Native);
     }
     caller.kernel.begin_changing(caller.host);
     let mappings = list_overlapping(caller, address, len.max(1));
@@ -202,7 +205,7 @@ pub(super) fn msync(
         mappings
             .first()
             .is_some_and(|first| first.addresses.contains(&address.0)),
-        libc::ENOMEM,
+        Errno::NOMEM,
     )?;
     let mut parts: Vec<(Handle, Range<u64>)> = Vec::new();
     for mapping in mappings.iter().filter(|mapping| mapping.is_shared()) {
@@ -235,14 +238,14 @@ pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -
     if let Some((id, segment)) = segments.find(|(_, segment)| segment.key == key && key != libc::IPC_PRIVATE) {
         require(
             flags & libc::IPC_CREAT == 0 || flags & libc::IPC_EXCL == 0,
-            libc::EEXIST,
+            Errno::EXIST,
         )?;
-        require(size <= segment.file.len.get(), libc::EINVAL)?;
+        require(size <= segment.file.len.get(), Errno::INVAL)?;
         return Ok((*id).into());
     }
-    require(flags & libc::IPC_CREAT != 0 || key == libc::IPC_PRIVATE, libc::ENOENT)?;
-    require(size > 0, libc::EINVAL)?;
-    require(flags & libc::SHM_HUGETLB == 0, libc::ENOMEM)?;
+    require(flags & libc::IPC_CREAT != 0 || key == libc::IPC_PRIVATE, Errno::NOENT)?;
+    require(size > 0, Errno::INVAL)?;
+    require(flags & libc::SHM_HUGETLB == 0, Errno::NOMEM)?;
     let file = caller.kernel.create_memory_file(flags as u32 & 0o777, caller.host)?;
     file.resize(&caller.kernel.shared, size)?;
     let id = file.inode as i32;
@@ -265,7 +268,7 @@ fn find_segment<'a>(caller: &'a mut Caller<'_>, id: i32) -> Outcome<&'a mut Segm
         .memory
         .segments
         .get_mut(&id)
-        .map_or(fail(libc::EINVAL), Ok)
+        .map_or(fail(Errno::INVAL), Ok)
 }
 
 pub(super) fn shmat(
@@ -294,7 +297,7 @@ pub(super) fn shmat(
         file.start,
     ];
     let address = match allocate(caller, libc::SYS_mmap, &arguments, file.len.get()) {
-        Err(Detour::Error(_)) => return fail(libc::EINVAL),
+        Err(SyscallError::Failed(_)) => return fail(Errno::INVAL),
         mapped => mapped?,
     };
     let space = &caller.process().space;
@@ -306,7 +309,7 @@ pub(super) fn shmat(
 pub(super) fn shmdt(caller: &mut Caller<'_>, address: Ptr<u8>) -> Outcome {
     let attached = caller.process().space.segments.borrow_mut().remove(&address.0);
     let Some(segment) = attached.and_then(|id| caller.kernel.files.memory.segments.get(&id)) else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
     let len = segment.file.len.get();
     caller.inject(libc::SYS_munmap, &[address.0, len])
@@ -338,6 +341,6 @@ pub(super) fn shmctl(caller: &mut Caller<'_>, id: i32, command: i32, result: Ptr
             caller.store(result, status)
         }
         libc::SHM_LOCK | libc::SHM_UNLOCK => Ok(0),
-        _ => lack(libc::EINVAL, "a segment can only be described and removed"),
+        _ => unsupported(Errno::INVAL, "a segment can only be described and removed"),
     }
 }

@@ -9,8 +9,9 @@ use crate::fd::socket::address::Address;
 use crate::fd::socket::{Protocol, Received, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
-use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::{Progress, Wait};
+use rustix::io::Errno;
 use std::rc::Rc;
 
 /// No connection has room for more at once.
@@ -79,14 +80,14 @@ pub(super) fn conclude(
             caller.thread().progress.moved += len;
             caller.block_on(fd, open, events, timeout)
         }
-        Err(Detour::Error(libc::EAGAIN)) if blocks => caller.block_on(fd, open, events, timeout),
+        Err(SyscallError::Failed(Errno::AGAIN)) if blocks => caller.block_on(fd, open, events, timeout),
         result => result,
     };
     // The bytes of earlier tries take the place of an error.
     match (result, caller.thread().progress.moved) {
         (Ok(len), moved) => Ok((moved + len) as i64),
-        (Err(Detour::Error(_) | Detour::Interrupted(_)), moved @ 1..) => Ok(moved as i64),
-        (Err(detour), _) => Err(detour),
+        (Err(SyscallError::Failed(_) | SyscallError::Interrupted(_)), moved @ 1..) => Ok(moved as i64),
+        (Err(error), _) => Err(error),
     }
 }
 
@@ -153,8 +154,8 @@ fn for_each_message(
         let message: Ptr<Msghdr> = messages.at(index).cast();
         match transfer(caller, message, flags) {
             Ok(len) => caller.store(message.at(1).cast(), len as u32)?,
-            Err(Detour::Error(_)) if index > 0 => return Ok(index as i64),
-            Err(detour) => return Err(detour),
+            Err(SyscallError::Failed(_)) if index > 0 => return Ok(index as i64),
+            Err(error) => return Err(error),
         };
         caller.thread().progress = Progress::default();
     }
@@ -185,7 +186,7 @@ pub(super) fn send(
     // The sender's own events say nothing of a receiver that is not its peer.
     if matches!(
         (&result, &envelope.to),
-        (Err(Detour::Error(libc::EAGAIN)), Some(Address::Unix(_)))
+        (Err(SyscallError::Failed(Errno::AGAIN)), Some(Address::Unix(_)))
     ) && blocks
     {
         return caller.block(Wait::Peer, Restart::IfAsked);
@@ -211,16 +212,16 @@ pub(super) fn put(
 ) -> Outcome<usize> {
     let flags = envelope.flags;
     if flags & libc::MSG_OOB != 0 {
-        require(is_stream(open), libc::EOPNOTSUPP)?;
+        require(is_stream(open), Errno::OPNOTSUPP)?;
         caller.note_ignored(NO_URGENT_DATA);
     } else if flags & libc::MSG_FASTOPEN != 0 {
-        return lack(libc::EOPNOTSUPP, "there is no fast open. Call `connect` first");
+        return unsupported(Errno::OPNOTSUPP, "there is no fast open. Call `connect` first");
     } else if flags & libc::MSG_MORE != 0 && !is_stream(open) {
         caller.note_ignored("each call sends a datagram of its own, even with `MSG_MORE`");
     }
     let is_stream = is_stream(open);
     let receiver = match &envelope.to {
-        Some(Address::Unix(_)) if is_stream => return fail(libc::EISCONN),
+        Some(Address::Unix(_)) if is_stream => return fail(Errno::ISCONN),
         Some(Address::Unix(name)) => Some(find_unix(caller, name)?),
         _ => None,
     };
@@ -250,9 +251,9 @@ pub(super) fn put(
             Protocol::Unix(unix) => unix.send(bytes, rights, receiver, caller.pid),
             Protocol::Netlink(netlink) => netlink.send(bytes, network.own_ip()).inspect(|_| open.changes.note()),
         },
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     };
-    if matches!(result, Err(Detour::Error(libc::EPIPE))) && is_stream && flags & libc::MSG_NOSIGNAL == 0 {
+    if matches!(result, Err(SyscallError::Failed(Errno::PIPE))) && is_stream && flags & libc::MSG_NOSIGNAL == 0 {
         let info = Siginfo::new(libc::SIGPIPE, libc::SI_USER, caller.pid);
         caller.kernel.signal_thread(caller.id, info);
     }
@@ -282,11 +283,11 @@ pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, fl
 pub(super) fn receive(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], flags: i32) -> Outcome<(i64, Received)> {
     let open = find_socket(caller, fd)?;
     if flags & libc::MSG_OOB != 0 {
-        return lack(libc::EINVAL, NO_URGENT_DATA);
+        return unsupported(Errno::INVAL, NO_URGENT_DATA);
     }
     if flags & libc::MSG_ERRQUEUE != 0 {
         caller.note_ignored("a socket's queue of errors stays empty, whatever `IP_RECVERR` says");
-        return fail(libc::EAGAIN);
+        return fail(Errno::AGAIN);
     }
     let blocks = blocks(&open, flags);
     let flags = if blocks { flags } else { flags | libc::MSG_DONTWAIT };

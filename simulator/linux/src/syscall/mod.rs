@@ -38,10 +38,11 @@ use crate::fd::table::Fd;
 use crate::gaps::Occasion;
 use crate::host::{End, Host, HypercallReply, disturb};
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome, lack, refuse};
+use crate::outcome::{Outcome, SyscallError, encode_answer, refuse, unsupported};
 use crate::thread::ThreadId;
 use arguments::Ptr;
 use caller::Caller;
+use rustix::io::Errno;
 use serde_json::json;
 use squall_tracer::{Call, MESSAGE};
 use table::{Entry, Support};
@@ -73,13 +74,13 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
     let occasion = find_occasion(caller);
     let outcome = match entry.map(|entry| &entry.support) {
         Some(Support::Simulated { run, .. }) => run(caller),
-        Some(Support::Native) => Err(Detour::Native),
-        Some(Support::Absent { errno, why }) => lack(*errno, why),
+        Some(Support::Native) => Err(SyscallError::Native),
+        Some(Support::Absent { errno, why }) => unsupported(*errno, why),
         Some(Support::Refused { why }) => refuse(*why),
         None if call.number == MESSAGE => arguments::run(hypercall, caller),
         // Programs try calls that are newer than the kernel, and expect this.
-        None => lack(
-            libc::ENOSYS,
+        None => unsupported(
+            Errno::NOSYS,
             "Linux 6.1, which is simulated, has no call with that number",
         ),
     };
@@ -92,15 +93,15 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
     let effect = find_effect(caller, entry, &outcome);
     let is_counted = effect != Effect::Private && !has_printed;
     caller.kernel.gaps.end_call(name, is_counted, occasion);
-    let outcome = outcome.map_err(|detour| match detour {
-        Detour::Lacks(errno, why) => {
+    let outcome = outcome.map_err(|error| match error {
+        SyscallError::Unsupported(errno, why) => {
             note_gap(caller, why, true);
-            Detour::Error(errno)
+            SyscallError::Failed(errno)
         }
-        Detour::Refused(why) if caller.pid == caller.kernel.processes.first && caller.kernel.jobs.is_empty() => {
+        SyscallError::Refused(why) if caller.pid == caller.kernel.processes.first && caller.kernel.jobs.is_empty() => {
             End::Refused(name, why).into()
         }
-        Detour::Refused(why) => {
+        SyscallError::Refused(why) => {
             let program = caller.process().name();
             End::Refused(name, format!("{why}. The caller was its process \"{program}\"")).into()
         }
@@ -116,7 +117,7 @@ fn find_effect(caller: &mut Caller<'_>, entry: Option<&Entry>, outcome: &Outcome
     // A debug log must not change the run that it is to explain.
     let has_printed = std::mem::take(&mut kernel.has_printed) && !kernel.rules.is_second_edition;
     let usual = entry.map_or(Effect::Counted, |entry| entry.effect);
-    if matches!(outcome, Err(Detour::Native)) {
+    if matches!(outcome, Err(SyscallError::Native)) {
         // Most of these stop only for a trace of calls, which must not change the run.
         return Effect::Private;
     } else if has_printed && kernel.threads.private_calls < PRIVATE_CALLS_MAX {
@@ -185,12 +186,19 @@ fn show_outcome(outcome: &Outcome) -> String {
     match outcome {
         // Like the addresses among the arguments.
         Ok(0x1_0000_0000..) => "*".to_owned(),
-        Ok(result) | Err(Detour::Idle(result) | Detour::Late(_, result)) => result.to_string(),
-        Err(Detour::Error(errno) | Detour::Lacks(errno, _)) => std::io::Error::from_raw_os_error(*errno).to_string(),
-        Err(Detour::Refused(_) | Detour::End(End::Refused(..) | End::Exceeded(..))) => "is refused".to_owned(),
-        Err(Detour::Wait(_)) => "waits".to_owned(),
-        Err(Detour::Interrupted(_)) => "is interrupted by a signal".to_owned(),
-        Err(Detour::Native) => "is passed on to Linux".to_owned(),
-        Err(Detour::Replaced | Detour::Exited | Detour::End(_)) => "does not return".to_owned(),
+        Ok(result) | Err(SyscallError::Delayed { result, .. }) => result.to_string(),
+        Err(SyscallError::Yielded(answer)) => encode_answer(*answer).to_string(),
+        Err(SyscallError::Failed(errno) | SyscallError::Unsupported(errno, _)) => {
+            std::io::Error::from(*errno).to_string()
+        }
+        Err(SyscallError::Refused(_) | SyscallError::End(End::Refused(..) | End::Exceeded(..))) => {
+            "is refused".to_owned()
+        }
+        Err(SyscallError::Blocked(_)) => "waits".to_owned(),
+        Err(SyscallError::Interrupted(_)) => "is interrupted by a signal".to_owned(),
+        Err(SyscallError::Native) => "is passed on to Linux".to_owned(),
+        Err(SyscallError::RegistersReplaced | SyscallError::Exited | SyscallError::End(_)) => {
+            "does not return".to_owned()
+        }
     }
 }

@@ -9,7 +9,8 @@ use crate::fs::memory::MemoryFiles;
 use crate::fs::path::Place;
 use crate::fs::real::Visibility;
 use crate::fs::{Folder, Found, Node, spelling};
-use crate::outcome::{Detour, Outcome, fail, lack, require};
+use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
+use rustix::io::Errno;
 use squall_fs::{FileError, Files, Renaming};
 use std::path::Path;
 
@@ -24,7 +25,7 @@ pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) 
     caller.kernel.begin_changing(caller.host);
     let place = caller.place(base, path)?;
     // Every machine has it, although the disk would let a program create it.
-    require(place.absolute != "/tmp", libc::EEXIST)?;
+    require(place.absolute != "/tmp", Errno::EXIST)?;
     let mode = caller.apply_umask(mode & 0o1777);
     caller
         .kernel
@@ -54,7 +55,7 @@ pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Fla
         0 => files.remove_file(place.base, &place.path).await,
         _ => files.remove_directory(place.base, &place.path).await,
     });
-    if matches!(removed, Err(Detour::Error(libc::ENOENT))) {
+    if matches!(removed, Err(SyscallError::Failed(Errno::NOENT))) {
         let named = &mut caller.kernel.files.memory.named;
         if MemoryFiles::name_of(&place.absolute)
             .and_then(|name| named.remove(name))
@@ -87,9 +88,9 @@ fn note_if_uncovered(caller: &mut Caller<'_>, place: &Place) {
 fn explain_absence(caller: &mut Caller<'_>, place: &Place) -> Outcome {
     let is_declared = caller.kernel.files.real.classify(&place.absolute) == Visibility::Declared;
     if is_declared && caller.kernel.look_beyond_disk(caller.id, place, false).is_ok() {
-        return fail(libc::EROFS);
+        return fail(Errno::ROFS);
     }
-    fail(libc::ENOENT)
+    fail(Errno::NOENT)
 }
 
 pub(super) fn rename(caller: &mut Caller<'_>, from: Text, to: Text) -> Outcome {
@@ -118,23 +119,27 @@ pub(super) fn renameat2(
         0 => Renaming::Replaces,
         NO_REPLACE => Renaming::Fails,
         EXCHANGE => Renaming::Exchanges,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     let rename = async |files: &Files| files.rename((from.base, &from.path), (to.base, &to.path), how).await;
     let Caller { kernel, host, id, .. } = caller;
     if matches!(kernel.find_on_disk(&from), Ok(Some(_))) {
-        require(MemoryFiles::name_of(&to.absolute).is_none(), libc::EXDEV)?;
+        require(MemoryFiles::name_of(&to.absolute).is_none(), Errno::XDEV)?;
         kernel.create_on_disk(*id, &to, *host, rename)?;
     } else {
         // Linux looks for both folders before it looks at a name, so the error may be another.
         return match kernel.on_disk(*host, rename) {
-            Err(Detour::Error(libc::ENOENT)) if how == Renaming::Exchanges && caller.look_up(&from, false).is_ok() => {
-                lack(
-                    libc::EINVAL,
+            Err(SyscallError::Failed(Errno::NOENT))
+                if how == Renaming::Exchanges && caller.look_up(&from, false).is_ok() =>
+            {
+                unsupported(
+                    Errno::INVAL,
                     "only the simulated disk can exchange two names. Rename one after the other",
                 )
             }
-            Err(Detour::Error(libc::ENOENT)) => rename_in_memory(caller, &from, &to, how == Renaming::Fails, false),
+            Err(SyscallError::Failed(Errno::NOENT)) => {
+                rename_in_memory(caller, &from, &to, how == Renaming::Fails, false)
+            }
             result => result.map(|()| 0),
         };
     }
@@ -185,9 +190,9 @@ fn rename_in_memory(caller: &mut Caller<'_>, from: &Place, to: &Place, must_be_n
         return explain_absence(caller, from);
     };
     let Some(new) = MemoryFiles::name_of(&to.absolute) else {
-        return fail(libc::EXDEV);
+        return fail(Errno::XDEV);
     };
-    require(!must_be_new || !named.contains_key(new), libc::EEXIST)?;
+    require(!must_be_new || !named.contains_key(new), Errno::EXIST)?;
     if !keeps {
         named.remove(old);
     }
@@ -228,12 +233,12 @@ pub(super) fn linkat(
             caller.kernel.files.watchers.announce(&found.path, libc::IN_ATTRIB);
             Ok(0)
         }
-        _ if matches!(found.node, Node::Directory(_)) => fail(libc::EPERM),
+        _ if matches!(found.node, Node::Directory(_)) => fail(Errno::PERM),
         // `sem_open` needs this.
         None if MemoryFiles::name_of(&found.path).is_some() => {
             rename_in_memory(caller, &Place::new(&Folder::root(), &found.path)?, &to, true, true)
         }
-        _ => fail(libc::EXDEV),
+        _ => fail(Errno::XDEV),
     }
 }
 
@@ -244,10 +249,10 @@ pub(super) fn symlink(caller: &mut Caller<'_>, target: Text, path: Text) -> Outc
 pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: Text) -> Outcome {
     caller.kernel.begin_changing(caller.host);
     let target = caller.load_text(target)?;
-    require(!target.is_empty(), libc::ENOENT)?;
+    require(!target.is_empty(), Errno::NOENT)?;
     let place = caller.place(base, path)?;
     if MemoryFiles::name_of(&place.absolute).is_some() {
-        return lack(libc::EPERM, "`/dev/shm` has no symbolic links. Make it on the disk");
+        return unsupported(Errno::PERM, "`/dev/shm` has no symbolic links. Make it on the disk");
     }
     create_name(caller, &place, async |files| {
         files.create_link(place.base, &place.path, &target).await
@@ -257,7 +262,7 @@ pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: T
 /// Makes a link of either kind.
 fn create_name(caller: &mut Caller<'_>, place: &Place, work: impl AsyncFn(&Files) -> Result<(), FileError>) -> Outcome {
     // The disk does not know of the real files and the kernel's.
-    require(caller.look_up(place, false).is_err(), libc::EEXIST)?;
+    require(caller.look_up(place, false).is_err(), Errno::EXIST)?;
     caller.kernel.create_on_disk(caller.id, place, caller.host, work)?;
     caller.kernel.files.watchers.announce_creation(&place.absolute, 0);
     Ok(0)
@@ -268,10 +273,10 @@ pub(super) fn readlink(caller: &mut Caller<'_>, path: Text, buffer: Ptr<u8>, roo
 }
 
 pub(super) fn readlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, buffer: Ptr<u8>, room: i32) -> Outcome {
-    require(room > 0, libc::EINVAL)?;
+    require(room > 0, Errno::INVAL)?;
     // An empty path stands for a link that was opened with `O_PATH`.
     let is_empty = caller.load_text(path)?.is_empty();
-    require(!is_empty || base != Fd::CWD, libc::ENOENT)?;
+    require(!is_empty || base != Fd::CWD, Errno::NOENT)?;
     let node = caller
         .find(base, path, libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH)?
         .node;
@@ -279,7 +284,7 @@ pub(super) fn readlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, buffer: 
         .entry()
         .and_then(|entry| caller.kernel.view_files().read_link(&entry).ok());
     let ((Node::Link(target), _) | (_, Some(target))) = (node, on_disk) else {
-        return fail(if is_empty { libc::ENOENT } else { libc::EINVAL });
+        return fail(if is_empty { Errno::NOENT } else { Errno::INVAL });
     };
     let target = spelling::to_bytes(&target);
     caller.store_bytes(buffer, &target[..target.len().min(room as usize)])
@@ -288,7 +293,7 @@ pub(super) fn readlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, buffer: 
 pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room: u32) -> Outcome {
     let open = caller.file(fd)?;
     let File::Directory(directory) = &mut *open.file.borrow_mut() else {
-        return fail(libc::ENOTDIR);
+        return fail(Errno::NOTDIR);
     };
     let mut bytes = Vec::new();
     // One more than can fit, so that none is skipped.
@@ -296,7 +301,7 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
     for entry in caller.kernel.list_directory(directory, most) {
         let record = encode_entry(&entry);
         if bytes.len() + record.len() > room as usize {
-            require(!bytes.is_empty(), libc::EINVAL)?;
+            require(!bytes.is_empty(), Errno::INVAL)?;
             break;
         }
         bytes.extend(record);
@@ -332,7 +337,7 @@ pub(super) fn fchdir(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
 
 fn enter(caller: &mut Caller<'_>, found: Found) -> Outcome {
     let Node::Directory(folder) = found.node else {
-        return fail(libc::ENOTDIR);
+        return fail(Errno::NOTDIR);
     };
     caller.process().working_directory = folder;
     Ok(0)
@@ -344,8 +349,8 @@ pub(super) fn getcwd(caller: &mut Caller<'_>, buffer: Ptr<u8>, room: usize) -> O
     // A directory that has been removed has no path.
     require(
         caller.kernel.find_status(&Node::Directory(folder)).links > 0,
-        libc::ENOENT,
+        Errno::NOENT,
     )?;
-    require(path.len() <= room, libc::ERANGE)?;
+    require(path.len() <= room, Errno::RANGE)?;
     caller.store_bytes(buffer, &path)
 }

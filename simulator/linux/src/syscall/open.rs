@@ -12,9 +12,10 @@ use crate::fs::real::Visibility;
 use crate::fs::regular::{Content, Regular};
 use crate::fs::{Found, Node, sdk_file};
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::Wait;
 use libc::{O_ACCMODE, O_CREAT, O_EXCL, O_PATH, O_RDONLY, O_TRUNC, O_WRONLY};
+use rustix::io::Errno;
 use squall_fs::{Entry, Files, Opening};
 use std::rc::{Rc, Weak};
 
@@ -58,9 +59,9 @@ pub(super) fn openat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32, 
 }
 
 fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32) -> Outcome {
-    require(flags & O_ACCMODE != O_RDONLY && flags & O_CREAT == 0, libc::EINVAL)?;
+    require(flags & O_ACCMODE != O_RDONLY && flags & O_CREAT == 0, Errno::INVAL)?;
     let found = caller.look_up(folder, true)?;
-    require(matches!(found.node, Node::Directory(_)), libc::ENOTDIR)?;
+    require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
     let mode = libc::S_IFREG | caller.apply_umask(mode);
     let file = caller
         .kernel
@@ -100,19 +101,19 @@ fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32
         && place.parent() == "/dev"
         && !matches!(
             kernel.look_beyond_disk(*id, place, true),
-            Err(Detour::Error(libc::ENOENT))
+            Err(SyscallError::Failed(Errno::NOENT))
         );
     let opened = if is_device {
-        fail(libc::ENOENT)
+        fail(Errno::NOENT)
     } else {
         kernel.on_disk(*host, open)
     };
-    if !matches!(opened, Err(Detour::Error(libc::ENOENT))) {
+    if !matches!(opened, Err(SyscallError::Failed(Errno::NOENT))) {
         return Ok(note_opening(kernel, opened?, place, is_new));
     }
     match kernel.look_beyond_disk(*id, place, true) {
-        Err(Detour::Error(libc::ENOENT)) if how.creates => {}
-        Ok(_) if how.creates && how.is_exclusive => return fail(libc::EEXIST),
+        Err(SyscallError::Failed(Errno::NOENT)) if how.creates => {}
+        Ok(_) if how.creates && how.is_exclusive => return fail(Errno::EXIST),
         Ok(Found {
             node: Node::File(Content::Real(_)),
             ..
@@ -120,11 +121,11 @@ fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32
             // To the node, a file that it has not declared lies in no folder.
             require(
                 kernel.files.real.classify(&place.absolute) == Visibility::Declared,
-                libc::ENOENT,
+                Errno::NOENT,
             )?;
             // A new file can take the place of a real one. Changing that would need a copy of it.
             if !how.creates || flags & O_TRUNC == 0 {
-                return lack(libc::EROFS, READ_ONLY);
+                return unsupported(Errno::ROFS, READ_ONLY);
             }
         }
         found => return Ok((found?, false)),
@@ -154,7 +155,7 @@ fn note_opening(kernel: &mut Kernel, entry: Entry, place: &Place, is_new: bool) 
 fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, is_new: bool) -> Outcome {
     let writes = flags & (O_ACCMODE | O_TRUNC) != 0;
     let content = match node {
-        Node::Directory(_) if writes || flags & O_CREAT != 0 => return fail(libc::EISDIR),
+        Node::Directory(_) if writes || flags & O_CREAT != 0 => return fail(Errno::ISDIR),
         Node::Directory(folder) => {
             caller
                 .kernel
@@ -163,7 +164,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
                 .announce(&path, libc::IN_OPEN | libc::IN_ISDIR);
             return caller.install(File::Directory(OpenDirectory::new(folder)), flags);
         }
-        _ if flags & libc::O_DIRECTORY != 0 => return fail(libc::ENOTDIR),
+        _ if flags & libc::O_DIRECTORY != 0 => return fail(Errno::NOTDIR),
         // Through `/proc`, this may be what another descriptor has open. Each is told of errors by itself.
         Node::File(Content::Disk(file)) => Content::Disk(caller.kernel.view_files().reopen(&file)),
         Node::File(content) => content,
@@ -175,24 +176,24 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         }
         _ if flags & O_PATH != 0 => return caller.install(File::Blank, flags),
         Node::Pipe(pipe) => return caller.install(File::Pipe(PipeEnd::new(&pipe, flags)), flags),
-        Node::Link(_) => return fail(libc::ELOOP),
-        Node::Anonymous { .. } => return fail(libc::ENXIO),
+        Node::Link(_) => return fail(Errno::LOOP),
+        Node::Anonymous { .. } => return fail(Errno::NXIO),
     };
     if flags & O_PATH == 0 {
         let status = caller.kernel.find_status(&Node::File(content.clone()));
-        require(!status.is(libc::S_IFLNK), libc::ELOOP)?;
+        require(!status.is(libc::S_IFLNK), Errno::LOOP)?;
         let reading = if flags & O_ACCMODE == O_WRONLY { 0 } else { libc::R_OK };
         let writing = if writes { libc::W_OK } else { 0 };
         // Linux lets a process raise these. The other files of `/proc` that servers write need privileges.
         if writes && matches!(content, Content::Text(_)) && path.contains("/oom_") {
-            return lack(
-                libc::EACCES,
+            return unsupported(
+                Errno::ACCESS,
                 "a process cannot change its score for the OOM killer. Turn that option off",
             );
         }
         // Whoever creates a file may use it, whatever its mode says.
-        require(is_new || status.allows(reading | writing), libc::EACCES)?;
-        require(!status.is(libc::S_IFSOCK), libc::ENXIO)?;
+        require(is_new || status.allows(reading | writing), Errno::ACCESS)?;
+        require(!status.is(libc::S_IFSOCK), Errno::NXIO)?;
         if status.is(libc::S_IFIFO) {
             return open_fifo(caller, status.key.inode, flags);
         }
@@ -228,7 +229,7 @@ fn open_fifo(caller: &mut Caller<'_>, inode: u64, flags: i32) -> Outcome {
     let may_wait = flags & libc::O_NONBLOCK == 0;
     require(
         may_wait || flags & O_ACCMODE != O_WRONLY || pipe.borrow().readers > 0,
-        libc::ENXIO,
+        Errno::NXIO,
     )?;
     let open = caller
         .kernel
@@ -260,8 +261,8 @@ pub(super) fn mknodat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) 
     let kind = match mode & libc::S_IFMT {
         0 => libc::S_IFREG,
         kind @ (libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK) => kind,
-        libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return fail(libc::EPERM),
-        _ => return fail(libc::EINVAL),
+        libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return fail(Errno::PERM),
+        _ => return fail(Errno::INVAL),
     };
     let place = caller.place(base, path)?;
     let mode = kind | caller.apply_umask(mode);

@@ -9,10 +9,11 @@ use crate::fd::{ERROR, File, HUNG_UP, IN, OUT, OpenFile, Poller};
 use crate::fs::device::Device;
 use crate::job::Channel;
 use crate::kernel::Kernel;
-use crate::outcome::{Detour, Outcome, Restart, fail, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, require};
 use crate::signal::SignalSet;
 use crate::thread::Wait;
 use bytemuck::{Pod, Zeroable};
+use rustix::io::Errno;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -41,7 +42,7 @@ fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Opti
     // A mask that the call has set may let a pending signal through, even if the call does not wait.
     let has_signal = !caller.kernel.list_deliverable(caller.id).is_empty();
     if timeout == Some(Duration::ZERO) && !has_signal {
-        Err(Detour::Idle(0))
+        Err(SyscallError::Yielded(Ok(0)))
     } else if caller.has_timed_out(timeout) && !has_signal {
         Ok(0)
     } else {
@@ -50,7 +51,7 @@ fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Opti
 }
 
 pub(super) fn epoll_create(caller: &mut Caller<'_>, size: i32) -> Outcome {
-    require(size > 0, libc::EINVAL)?;
+    require(size > 0, Errno::INVAL)?;
     epoll_create1(caller, Flags(0))
 }
 
@@ -72,20 +73,20 @@ pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: 
         File::Regular(_)
         | File::Directory(_)
         | File::Device(Device::Null | Device::Zero | Device::Full | Device::OfJob(_, Channel::Assertions)) => {
-            return fail(libc::EPERM);
+            return fail(Errno::PERM);
         }
-        _ if target.id == open.id => return fail(libc::EINVAL),
-        File::Epoll(inner) if operation == libc::EPOLL_CTL_ADD && inner.leads_to(&open) => return fail(libc::ELOOP),
+        _ if target.id == open.id => return fail(Errno::INVAL),
+        File::Epoll(inner) if operation == libc::EPOLL_CTL_ADD && inner.leads_to(&open) => return fail(Errno::LOOP),
         _ => {}
     }
     let File::Epoll(epoll) = &mut *open.file.borrow_mut() else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
     match operation {
         libc::EPOLL_CTL_ADD => epoll.add(fd, &target, wanted)?,
         libc::EPOLL_CTL_MOD => epoll.modify(fd, &target, wanted)?,
         libc::EPOLL_CTL_DEL => epoll.remove(fd, &target)?,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     }
     Ok(0)
 }
@@ -140,7 +141,7 @@ fn wait_for_epoll(
             epoll.prune();
             epoll.report(most as usize, &mut make_poller(caller))
         }
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     caller.store_bytes(buffer.cast(), bytemuck::cast_slice(&events))?;
     caller.thread().progress.file = Some((fd, Rc::clone(&open)));
@@ -168,7 +169,7 @@ pub(super) fn ppoll(
 fn wait_for_list(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, timeout: Option<Duration>) -> Outcome {
     require(
         u64::from(count) <= caller.process().limit(libc::RLIMIT_NOFILE),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     let mut entries = caller.load_array(fds, count as usize)?;
     let mut wanted = Wanted::new();
@@ -193,7 +194,7 @@ fn wait_for_list(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, timeout:
 fn store_time_left<T: Pod + From<Duration>>(caller: &mut Caller<'_>, timeout: Ptr<T>, outcome: Outcome) -> Outcome {
     if let Some(left) = caller
         .measure_time_left()
-        .filter(|_| !matches!(outcome, Err(Detour::Wait(_))))
+        .filter(|_| !matches!(outcome, Err(SyscallError::Blocked(_))))
     {
         // The program may keep its timeout in memory that cannot be written.
         _ = caller.store(timeout, left.into());
@@ -238,7 +239,7 @@ pub(super) fn pselect6(
 }
 
 fn wait_for_sets(caller: &mut Caller<'_>, count: i32, sets: [Ptr<u64>; 3], timeout: Option<Duration>) -> Outcome {
-    require(count >= 0, libc::EINVAL)?;
+    require(count >= 0, Errno::INVAL)?;
     // Linux looks no further than its table of descriptors reaches, and programs pass their limit for `count`.
     let highest = caller.process().descriptors.list().last().map_or(0, |(fd, _)| fd.0);
     let count = (count as usize).min((highest as usize + 1).next_power_of_two().max(64));
@@ -266,7 +267,7 @@ fn wait_for_sets(caller: &mut Caller<'_>, count: i32, sets: [Ptr<u64>; 3], timeo
     }
     let outcome = conclude(caller, ready, wanted, timeout);
     // A call that waits is made again, and then needs its sets as they were.
-    if matches!(outcome, Ok(_) | Err(Detour::Idle(_))) {
+    if matches!(outcome, Ok(_) | Err(SyscallError::Yielded(_))) {
         for (set, found) in results {
             caller.store_bytes(set.cast(), bytemuck::cast_slice(&found))?;
         }

@@ -5,10 +5,11 @@ use super::caller::Caller;
 use crate::abi::Rlimit;
 use crate::exit::Exit;
 use crate::kernel::USER;
-use crate::outcome::{Detour, Outcome, fail, lack, require};
+use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
 use crate::process::{Family, Pid};
 use crate::signal::SIGNALS;
 use crate::thread::ThreadId;
+use rustix::io::Errno;
 
 const NAME_BYTES: usize = 16;
 /// In place of the ID of a user or a group, this leaves it as it is.
@@ -16,35 +17,35 @@ const UNCHANGED: u32 = u32::MAX;
 
 pub(super) fn exit(caller: &mut Caller<'_>, code: i32) -> Outcome {
     caller.kernel.exit_thread(caller.id, code, caller.host)?;
-    Err(Detour::Exited)
+    Err(SyscallError::Exited)
 }
 
 pub(super) fn exit_group(caller: &mut Caller<'_>, code: i32) -> Outcome {
     caller.kernel.exit_process(caller.pid, Exit::Code(code), caller.host)?;
-    Err(Detour::Exited)
+    Err(SyscallError::Exited)
 }
 
 /// Returns the thread with an ID, of which 0 is the caller's.
 pub(super) fn find_thread(caller: &Caller<'_>, tid: Pid) -> Outcome<ThreadId> {
-    require(tid.0 >= 0, libc::EINVAL)?;
+    require(tid.0 >= 0, Errno::INVAL)?;
     let found = if tid.0 == 0 {
         Some(caller.id)
     } else {
         caller.kernel.threads.find(tid)
     };
-    found.map_or(fail(libc::ESRCH), Ok)
+    found.map_or(fail(Errno::SRCH), Ok)
 }
 
 /// Returns the process that has a thread with this ID.
 pub(super) fn find_process(caller: &Caller<'_>, tid: Pid) -> Outcome<Pid> {
-    let thread = find_thread(caller, tid).or(fail(libc::ESRCH))?;
+    let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
     Ok(caller.kernel.threads[thread].pid)
 }
 
 /// The same for its family, which a zombie has too.
 fn find_family(caller: &Caller<'_>, pid: Pid) -> Outcome<Family> {
     let pid = find_process(caller, pid).unwrap_or(pid);
-    caller.kernel.processes.find_family(pid).map_or(fail(libc::ESRCH), Ok)
+    caller.kernel.processes.find_family(pid).map_or(fail(Errno::SRCH), Ok)
 }
 
 pub(super) fn getpid(caller: &mut Caller<'_>) -> Outcome {
@@ -72,22 +73,22 @@ pub(super) fn getsid(caller: &mut Caller<'_>, pid: Pid) -> Outcome {
 }
 
 pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome {
-    require(group.0 >= 0, libc::EINVAL)?;
+    require(group.0 >= 0, Errno::INVAL)?;
     let family = find_family(caller, pid)?;
     let pid = if pid.0 == 0 { caller.pid } else { pid };
     let group = if group.0 == 0 { pid } else { group };
     let session = caller.process().family.session;
     let processes = &mut caller.kernel.processes;
-    require(pid == caller.pid || family.parent == caller.pid, libc::ESRCH)?;
-    require(family.session == session && family.session != pid, libc::EPERM)?;
+    require(pid == caller.pid || family.parent == caller.pid, Errno::SRCH)?;
+    require(family.session == session && family.session != pid, Errno::PERM)?;
     require(
         pid == caller.pid || processes.find(pid).is_none_or(|child| !child.has_executed),
-        libc::EACCES,
+        Errno::ACCESS,
     )?;
     let exists = processes
         .list_families()
         .any(|(_, it)| it.group == group && it.session == session);
-    require(group == pid || exists, libc::EPERM)?;
+    require(group == pid || exists, Errno::PERM)?;
     if processes.find(pid).is_some() {
         processes.get(pid).family.group = group;
     }
@@ -98,7 +99,7 @@ pub(super) fn setsid(caller: &mut Caller<'_>) -> Outcome {
     let pid = caller.pid;
     require(
         caller.kernel.processes.list_families().all(|(_, it)| it.group != pid),
-        libc::EPERM,
+        Errno::PERM,
     )?;
     let family = &mut caller.process().family;
     family.group = pid;
@@ -123,8 +124,8 @@ pub(super) fn keep_user(ids: &[u32]) -> Outcome {
     if ids.iter().all(|id| [USER, UNCHANGED].contains(id)) {
         return Ok(0);
     }
-    lack(
-        libc::EPERM,
+    unsupported(
+        Errno::PERM,
         "every process and file has the user 1000, who has no privileges. Have the program keep its user",
     )
 }
@@ -148,7 +149,7 @@ pub(super) fn capget(caller: &mut Caller<'_>, header: Ptr<[u32; 2]>, sets: Ptr<[
     if !VERSIONS.contains(&version) {
         // That is how a program asks for the version.
         caller.store(header, [VERSIONS[2], pid])?;
-        return require(sets.is_null(), libc::EINVAL).map(|()| 0);
+        return require(sets.is_null(), Errno::INVAL).map(|()| 0);
     } else if !sets.is_null() {
         find_process(caller, Pid(pid as i32))?;
         for index in 0..if version == VERSIONS[0] { 1 } else { 2 } {
@@ -159,7 +160,7 @@ pub(super) fn capget(caller: &mut Caller<'_>, header: Ptr<[u32; 2]>, sets: Ptr<[
 }
 
 pub(super) fn capset(caller: &mut Caller<'_>, _header: Ptr<[u32; 2]>, sets: Ptr<[u32; 3]>) -> Outcome {
-    require(caller.load(sets)? == [0; 3], libc::EPERM)?;
+    require(caller.load(sets)? == [0; 3], Errno::PERM)?;
     Ok(0)
 }
 
@@ -180,11 +181,11 @@ pub(super) fn prlimit64(
 ) -> Outcome {
     let pid = find_process(caller, pid)?;
     let Some(current) = caller.kernel.processes[pid].limits.get(resource as usize).copied() else {
-        return fail(libc::EINVAL);
+        return fail(Errno::INVAL);
     };
     if let Some(limit) = caller.load_unless_null(new)? {
-        require(limit.soft <= limit.hard, libc::EINVAL)?;
-        require(limit.hard <= current.hard, libc::EPERM)?;
+        require(limit.soft <= limit.hard, Errno::INVAL)?;
+        require(limit.hard <= current.hard, Errno::PERM)?;
         caller.kernel.processes.get(pid).limits[resource as usize] = limit;
         match resource {
             libc::RLIMIT_STACK if pid == caller.pid => resize_stack(caller, limit.soft)?,
@@ -214,7 +215,7 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
     match option {
         libc::PR_SET_NAME => {
             // A longer name is cut.
-            let name = caller.load_string(Text(argument.0), NAME_BYTES, libc::E2BIG);
+            let name = caller.load_string(Text(argument.0), NAME_BYTES, Errno::TOOBIG);
             let name = name.or_else(|_| caller.load_bytes(argument, NAME_BYTES - 1))?;
             caller.thread().name = String::from_utf8_lossy(&name).into_owned();
             Ok(0)
@@ -226,7 +227,7 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
             caller.store_bytes(argument, &name).map(|_| 0)
         }
         libc::PR_SET_PDEATHSIG => {
-            require(argument.0 <= SIGNALS as u64, libc::EINVAL)?;
+            require(argument.0 <= SIGNALS as u64, Errno::INVAL)?;
             caller.process().death_signal = argument.0 as i32;
             Ok(0)
         }
@@ -256,17 +257,17 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
         | libc::PR_GET_THP_DISABLE
         | libc::PR_SET_VMA => Ok(0),
         // Programs count up until this fails.
-        libc::PR_CAPBSET_READ => require(argument.0 <= 40, libc::EINVAL).map(|()| 1),
-        _ if (1..=libc::PR_SCHED_CORE).contains(&option) => lack(
-            libc::EINVAL,
+        libc::PR_CAPBSET_READ => require(argument.0 <= 40, Errno::INVAL).map(|()| 1),
+        _ if (1..=libc::PR_SCHED_CORE).contains(&option) => unsupported(
+            Errno::INVAL,
             "of its options, only those about names, parents and hints are simulated",
         ),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }
 
 pub(super) fn arch_prctl(_: &mut Caller<'_>, option: i32) -> Outcome {
     // The bases of two segments, and which large registers the process may use. Others would undo the tracer's work.
-    require(matches!(option, 0x1001..=0x1004 | 0x1021..=0x1023), libc::EINVAL)?;
-    Err(Detour::Native)
+    require(matches!(option, 0x1001..=0x1004 | 0x1021..=0x1023), Errno::INVAL)?;
+    Err(SyscallError::Native)
 }

@@ -6,18 +6,19 @@ use super::process::find_process;
 use crate::abi::{Sigaction, Siginfo, SignalfdSiginfo, Timespec};
 use crate::fd::File;
 use crate::fd::table::Fd;
-use crate::outcome::{Detour, Outcome, Restart, fail, lose_control, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, lose_control, require};
 use crate::process::Pid;
 use crate::signal::delivery::MASK_IN_CONTEXT;
 use crate::signal::{Disposition, SignalSet};
 use crate::thread::Wait;
+use rustix::io::Errno;
 
 const SA_RESTORER: i32 = 0x0400_0000;
 /// The flags of an action that say how Linux is to build a frame.
 const FOR_FRAME: u64 = (libc::SA_SIGINFO | libc::SA_ONSTACK | SA_RESTORER) as u64;
 
 fn check_size(size: usize) -> Outcome<()> {
-    require(size == size_of::<SignalSet>(), libc::EINVAL)
+    require(size == size_of::<SignalSet>(), Errno::INVAL)
 }
 
 pub(super) fn rt_sigaction(
@@ -28,10 +29,10 @@ pub(super) fn rt_sigaction(
     size: usize,
 ) -> Outcome {
     check_size(size)?;
-    require(signal > 0, libc::EINVAL)?;
+    require(signal > 0, Errno::INVAL)?;
     let current = caller.process().actions.get(signal);
     if let Some(mut action) = caller.load_unless_null(new)? {
-        require(!SignalSet::UNBLOCKABLE.has(signal), libc::EINVAL)?;
+        require(!SignalSet::UNBLOCKABLE.has(signal), Errno::INVAL)?;
         action.mask &= !SignalSet::UNBLOCKABLE.0;
         if action.has_handler() {
             // The real handler blocks nothing, since the tracer's own signals must get through.
@@ -66,7 +67,7 @@ pub(super) fn rt_sigprocmask(
             libc::SIG_BLOCK => current | set,
             libc::SIG_UNBLOCK => current - set,
             libc::SIG_SETMASK => set,
-            _ => return fail(libc::EINVAL),
+            _ => return fail(Errno::INVAL),
         };
         caller.kernel.set_mask(caller.id, mask);
     }
@@ -82,11 +83,11 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
     caller.store(mask, SignalSet::EMPTY)?;
     caller.kernel.set_mask(caller.id, restored);
     if caller.kernel.list_deliverable(caller.id).is_empty() {
-        return Err(Detour::Native);
+        return Err(SyscallError::Native);
     }
     // The next handler must start before any of the interrupted code runs.
     caller.thread().tracee.finish_call().map_err(lose_control)?;
-    Err(Detour::Replaced)
+    Err(SyscallError::RegistersReplaced)
 }
 
 pub(super) fn rt_sigpending(caller: &mut Caller<'_>, result: Ptr<SignalSet>, size: usize) -> Outcome {
@@ -119,7 +120,7 @@ pub(super) fn rt_sigtimedwait(
         caller.store_unless_null(info, taken)?;
         return Ok(taken.signal.into());
     } else if caller.has_timed_out(timeout) {
-        return Err(Detour::Idle(-i64::from(libc::EAGAIN)));
+        return Err(SyscallError::Yielded(Err(Errno::AGAIN)));
     }
     caller.block(Wait::Signal(wanted), Restart::Never)
 }
@@ -137,8 +138,8 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
         _ => *pid == one,
     });
     let meant: Vec<Pid> = meant.map(|(pid, _)| pid).collect();
-    require(target != Pid::INIT, libc::EPERM)?;
-    require(!meant.is_empty(), libc::ESRCH)?;
+    require(target != Pid::INIT, Errno::PERM)?;
+    require(!meant.is_empty(), Errno::SRCH)?;
     // The signal 0 only asks whether there is such a process.
     for pid in meant.into_iter().filter(|_| signal != 0) {
         if pid == own && target.0 <= 0 {
@@ -152,7 +153,7 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
 }
 
 pub(super) fn tkill(caller: &mut Caller<'_>, tid: Pid, signal: Signal) -> Outcome {
-    require(tid.0 > 0, libc::EINVAL)?;
+    require(tid.0 > 0, Errno::INVAL)?;
     let pid = find_process(caller, tid)?;
     tgkill(caller, pid, tid, signal)
 }
@@ -163,12 +164,12 @@ pub(super) fn tgkill(caller: &mut Caller<'_>, pid: Pid, tid: Pid, Signal(signal)
 }
 
 fn send_to_thread(caller: &mut Caller<'_>, pid: Pid, tid: Pid, info: Siginfo) -> Outcome {
-    require(pid.0 > 0 && tid.0 > 0, libc::EINVAL)?;
+    require(pid.0 > 0 && tid.0 > 0, Errno::INVAL)?;
     let threads = &caller.kernel.threads;
     let Some(thread) = threads.find(tid).filter(|thread| threads[*thread].pid == pid) else {
-        return fail(libc::ESRCH);
+        return fail(Errno::SRCH);
     };
-    require(!threads[thread].pending.is_full(), libc::EAGAIN)?;
+    require(!threads[thread].pending.is_full(), Errno::AGAIN)?;
     if info.signal != 0 {
         caller.kernel.signal_thread(thread, info);
     }
@@ -185,9 +186,9 @@ pub(super) fn rt_sigqueueinfo(
         signal,
         ..caller.load(info)?
     };
-    require(pid.0 > 0, libc::ESRCH)?;
+    require(pid.0 > 0, Errno::SRCH)?;
     let pid = find_process(caller, pid)?;
-    require(!caller.kernel.processes[pid].pending.is_full(), libc::EAGAIN)?;
+    require(!caller.kernel.processes[pid].pending.is_full(), Errno::AGAIN)?;
     if signal != 0 {
         caller.kernel.signal_process(pid, info);
     }
@@ -226,7 +227,7 @@ pub(super) fn signalfd4(
     }
     match &mut *caller.file(fd)?.file.borrow_mut() {
         File::Signalfd(signals) => *signals = wanted,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     }
     Ok(fd.0.into())
 }
@@ -234,10 +235,10 @@ pub(super) fn signalfd4(
 /// Takes as many of these signals as there is room for.
 pub(super) fn read_signalfd(caller: &mut Caller<'_>, wanted: SignalSet, room: usize) -> Outcome<Vec<u8>> {
     let most = room / size_of::<SignalfdSiginfo>();
-    require(most > 0, libc::EINVAL)?;
+    require(most > 0, Errno::INVAL)?;
     let taken = std::iter::from_fn(|| caller.kernel.dequeue_signal(caller.id, wanted));
     let records: Vec<SignalfdSiginfo> = taken.take(most).map(to_record).collect();
-    require(!records.is_empty(), libc::EAGAIN)?;
+    require(!records.is_empty(), Errno::AGAIN)?;
     Ok(bytemuck::cast_slice(&records).to_vec())
 }
 

@@ -12,6 +12,7 @@ use crate::fd::table::Fd;
 use crate::kernel::USER;
 use crate::outcome::{Outcome, fail, require};
 use libc::SOL_SOCKET;
+use rustix::io::Errno;
 use std::net::Ipv4Addr;
 
 /// No option is longer.
@@ -25,7 +26,7 @@ const LISTENING: u8 = 10;
 pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32, value: Ptr<u8>, len: i32) -> Outcome {
     let open = find_socket(caller, fd)?;
     let socket = &mut *borrow_socket(&open);
-    require(len >= 0, libc::EINVAL)?;
+    require(len >= 0, Errno::INVAL)?;
     check_known((level, name), socket.family, socket.kind, true)?;
     let is_bound = match &socket.protocol {
         Protocol::Tcp(tcp) => tcp.is_bound(),
@@ -35,7 +36,7 @@ pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32,
     // This one decides which addresses a socket claims.
     require(
         !is_bound || (level, name) != (libc::IPPROTO_IPV6, libc::IPV6_V6ONLY),
-        libc::EINVAL,
+        Errno::INVAL,
     )?;
     let value = caller.load_bytes(value, (len as usize).min(VALUE_BYTES_MAX))?;
     let is_off = value.iter().all(|byte| *byte == 0);
@@ -60,11 +61,11 @@ pub(super) fn getsockopt(
     let open = find_socket(caller, fd)?;
     let socket = &*borrow_socket(&open);
     check_known((level, name), socket.family, socket.kind, false)?;
-    let room = usize::try_from(caller.load(len)?).or(fail(libc::EINVAL))?;
+    let room = usize::try_from(caller.load(len)?).or(fail(Errno::INVAL))?;
     let sockets = &mut caller.kernel.network.sockets;
     let number = |value: i32| value.to_ne_bytes().to_vec();
     let value = match ((level, name), &socket.protocol) {
-        ((SOL_SOCKET, libc::SO_ERROR), _) => number(socket.take_error(sockets)),
+        ((SOL_SOCKET, libc::SO_ERROR), _) => number(socket.take_error(sockets).map_or(0, Errno::raw_os_error)),
         ((SOL_SOCKET, libc::SO_TYPE), _) => number(socket.kind),
         ((SOL_SOCKET, libc::SO_DOMAIN), _) => number(socket.family),
         ((SOL_SOCKET, libc::SO_ACCEPTCONN), _) => number(socket.is_listening().into()),
@@ -109,7 +110,7 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, socket: &Socket, request: u64, argu
         (libc::SIOCGIFNAME..=libc::SIOCGIFINDEX, _) => {
             describe_interface(caller, &interfaces, request, argument.cast())
         }
-        _ => fail(libc::ENOTTY),
+        _ => fail(Errno::NOTTY),
     }
 }
 
@@ -144,7 +145,7 @@ fn describe_interface(caller: &Caller<'_>, interfaces: &[Interface], request: u6
         _ => it.name.as_bytes() == name,
     });
     let Some(interface) = found else {
-        return fail(libc::ENODEV);
+        return fail(Errno::NODEV);
     };
     let value = match request {
         libc::SIOCGIFNAME | libc::SIOCGIFINDEX => interface.index.to_ne_bytes().to_vec(),
@@ -156,7 +157,7 @@ fn describe_interface(caller: &Caller<'_>, interfaces: &[Interface], request: u6
         libc::SIOCGIFHWADDR => [&interface.hardware.to_ne_bytes()[..], &interface.mac].concat(),
         libc::SIOCGIFMETRIC => Vec::new(),
         // The others in that range change the interface.
-        _ => return fail(libc::EPERM),
+        _ => return fail(Errno::PERM),
     };
     caller.store(pointer, make_ifreq(interface, &value))
 }

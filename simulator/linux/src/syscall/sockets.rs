@@ -12,9 +12,10 @@ use crate::fd::socket::{Protocol, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::spelling;
-use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::Wait;
 use libc::{AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM};
+use rustix::io::Errno;
 use std::cell::RefMut;
 use std::rc::Rc;
 
@@ -26,7 +27,7 @@ type Kind = Flags<{ KIND_BITS | OPEN_FLAGS }>;
 
 pub(super) fn find_socket(caller: &mut Caller<'_>, fd: Fd) -> Outcome<Rc<OpenFile>> {
     let open = caller.file(fd)?;
-    require(matches!(*open.file.borrow(), File::Socket(_)), libc::ENOTSOCK)?;
+    require(matches!(*open.file.borrow(), File::Socket(_)), Errno::NOTSOCK)?;
     Ok(open)
 }
 
@@ -40,7 +41,7 @@ pub(super) fn borrow_socket(open: &OpenFile) -> RefMut<'_, Socket> {
 }
 
 pub(super) fn load_address(caller: &Caller<'_>, family: i32, address: Ptr<u8>, len: u32) -> Outcome<Address> {
-    require(len as usize <= size_of::<libc::sockaddr_storage>(), libc::EINVAL)?;
+    require(len as usize <= size_of::<libc::sockaddr_storage>(), Errno::INVAL)?;
     Address::decode(&caller.load_bytes(address, len as usize)?, family)
 }
 
@@ -50,8 +51,8 @@ fn check_family(caller: &Caller<'_>, family: i32, address: Ptr<u8>, len: u32) ->
         return Ok(());
     }
     // Linux looks at the length first.
-    require(len as usize >= V6_BYTES, libc::EINVAL)?;
-    fail(libc::EAFNOSUPPORT)
+    require(len as usize >= V6_BYTES, Errno::INVAL)?;
+    fail(Errno::AFNOSUPPORT)
 }
 
 /// Stores as much of an address as `len` has room for, and there its whole length, unless `buffer` is null.
@@ -67,7 +68,7 @@ pub(super) fn store_address(
     }
     let bytes = address.map_or_else(Vec::new, |address| address.encode(borrow_socket(open).family));
     let room = caller.load(len)?;
-    require(i32::try_from(room).is_ok(), libc::EINVAL)?;
+    require(i32::try_from(room).is_ok(), Errno::INVAL)?;
     caller.store_bytes(buffer, &bytes[..bytes.len().min(room as usize)])?;
     caller.store(len, bytes.len() as u32)
 }
@@ -82,16 +83,18 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
             Protocol::Netlink(Netlink::new(caller.pid.0 as u32))
         }
         (AF_INET | AF_INET6, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {
-            return lack(libc::EPERM, "there are no raw sockets. Use TCP or UDP");
+            return unsupported(Errno::PERM, "there are no raw sockets. Use TCP or UDP");
         }
         (AF_INET | AF_INET6, SOCK_STREAM | SOCK_SEQPACKET, libc::IPPROTO_SCTP)
         | (AF_INET | AF_INET6, SOCK_DGRAM, libc::IPPROTO_ICMP | libc::IPPROTO_ICMPV6 | libc::IPPROTO_UDPLITE)
-        | (AF_NETLINK, ..) => return lack(libc::EPROTONOSUPPORT, "that protocol is not simulated. Use TCP or UDP"),
-        (AF_INET | AF_INET6 | AF_UNIX, SOCK_STREAM | SOCK_DGRAM, _) => return fail(libc::EPROTONOSUPPORT),
-        (AF_INET | AF_INET6 | AF_UNIX, ..) => return fail(libc::ESOCKTNOSUPPORT),
+        | (AF_NETLINK, ..) => {
+            return unsupported(Errno::PROTONOSUPPORT, "that protocol is not simulated. Use TCP or UDP");
+        }
+        (AF_INET | AF_INET6 | AF_UNIX, SOCK_STREAM | SOCK_DGRAM, _) => return fail(Errno::PROTONOSUPPORT),
+        (AF_INET | AF_INET6 | AF_UNIX, ..) => return fail(Errno::SOCKTNOSUPPORT),
         _ => {
-            return lack(
-                libc::EAFNOSUPPORT,
+            return unsupported(
+                Errno::AFNOSUPPORT,
                 "there are only sockets of the Internet, of Unix and of netlink",
             );
         }
@@ -111,10 +114,10 @@ pub(super) fn socketpair(
     fds: Ptr<[i32; 2]>,
 ) -> Outcome {
     let kind = flags & KIND_BITS;
-    require(family == AF_UNIX, libc::EOPNOTSUPP)?;
+    require(family == AF_UNIX, Errno::OPNOTSUPP)?;
     require(
         matches!(kind, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET),
-        libc::ESOCKTNOSUPPORT,
+        Errno::SOCKTNOSUPPORT,
     )?;
     let ends = Unix::pair(kind, caller.pid).map(|end| {
         let socket = Socket::new(family, kind, Protocol::Unix(end));
@@ -137,7 +140,7 @@ pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) 
     let address = load_address(caller, family, address, len)?;
     if let Some(unix) = as_unix(&open) {
         let Address::Unix(name) = address else {
-            return fail(libc::EINVAL);
+            return fail(Errno::INVAL);
         };
         return bind_unix(caller, &unix, name, open.id);
     }
@@ -156,7 +159,7 @@ pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) 
 
 /// Unless the name is abstract, it becomes a file.
 fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -> Outcome {
-    require(unix.name().is_empty(), libc::EINVAL)?;
+    require(unix.name().is_empty(), Errno::INVAL)?;
     if name.is_empty() {
         name = format!("\0{:05x}", id & 0xf_ffff).into_bytes();
     }
@@ -166,7 +169,7 @@ fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -
         let place = caller.place_of(Fd::CWD, &spelling::to_text(&name))?;
         let mode = libc::S_IFSOCK | caller.apply_umask(0o777);
         match create_node(caller, &place, mode) {
-            Err(Detour::Error(libc::EEXIST)) => return fail(libc::EADDRINUSE),
+            Err(SyscallError::Failed(Errno::EXIST)) => return fail(Errno::ADDRINUSE),
             created => Key::Inode(caller.kernel.identify(&created?.node).inode),
         }
     };
@@ -177,12 +180,12 @@ fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -
 /// Returns the socket that has a name.
 pub(super) fn find_unix(caller: &mut Caller<'_>, name: &[u8]) -> Outcome<Unix> {
     let key = match name {
-        [] => return fail(libc::EINVAL),
+        [] => return fail(Errno::INVAL),
         [0, ..] => Key::Abstract(name.to_vec()),
         path => {
             let place = caller.place_of(Fd::CWD, &spelling::to_text(path))?;
             let node = caller.look_up(&place, true)?.node;
-            require(node.entry().is_some(), libc::ECONNREFUSED)?;
+            require(node.entry().is_some(), Errno::CONNREFUSED)?;
             Key::Inode(caller.kernel.identify(&node).inode)
         }
     };
@@ -191,7 +194,7 @@ pub(super) fn find_unix(caller: &mut Caller<'_>, name: &[u8]) -> Outcome<Unix> {
         .network
         .unix_names
         .find(&key)
-        .map_or(fail(libc::ECONNREFUSED), Ok)
+        .map_or(fail(Errno::CONNREFUSED), Ok)
 }
 
 pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
@@ -212,7 +215,7 @@ pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
                 caller.host.note_socket(job);
             }
         }
-        Protocol::Udp(_) | Protocol::Netlink(_) => return fail(libc::EOPNOTSUPP),
+        Protocol::Udp(_) | Protocol::Netlink(_) => return fail(Errno::OPNOTSUPP),
     }
     open.changes.note();
     Ok(0)
@@ -242,10 +245,10 @@ pub(super) fn accept4(
             let peer = Address::Unix(unix.peer().map(|peer| peer.name()).unwrap_or_default());
             (Protocol::Unix(unix), peer)
         }),
-        Protocol::Udp(_) | Protocol::Netlink(_) => fail(libc::EOPNOTSUPP),
+        Protocol::Udp(_) | Protocol::Netlink(_) => fail(Errno::OPNOTSUPP),
     };
     let (protocol, peer) = match accepted {
-        Err(Detour::Error(libc::EAGAIN)) if open.blocks() => {
+        Err(SyscallError::Failed(Errno::AGAIN)) if open.blocks() => {
             return caller.block_on(fd, &open, IN, listener.options.timeout(libc::SO_RCVTIMEO));
         }
         accepted => accepted?,
@@ -276,7 +279,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
             return unix.disconnect().map(|()| 0);
         };
         return match unix.connect(&find_unix(caller, &name)?, caller.pid) {
-            Err(Detour::Error(libc::EAGAIN)) if open.blocks() && !caller.has_timed_out(timeout) => {
+            Err(SyscallError::Failed(Errno::AGAIN)) if open.blocks() && !caller.has_timed_out(timeout) => {
                 caller.block(Wait::Peer, Restart::IfAsked)
             }
             connected => connected.inspect(|()| open.changes.note()).map(|()| 0),
@@ -294,9 +297,9 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
                 open.changes.note();
             }
             return match connected {
-                Err(Detour::Error(libc::EINPROGRESS | libc::EALREADY)) if open.blocks() => {
+                Err(SyscallError::Failed(Errno::INPROGRESS | Errno::ALREADY)) if open.blocks() => {
                     // After its timeout, the socket goes on connecting.
-                    require(!caller.has_timed_out(timeout), libc::EINPROGRESS)?;
+                    require(!caller.has_timed_out(timeout), Errno::INPROGRESS)?;
                     caller.block_on(fd, &open, OUT, timeout)
                 }
                 connected => connected.map(|()| 0),
@@ -315,7 +318,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
 
 pub(super) fn shutdown(caller: &mut Caller<'_>, fd: Fd, how: i32) -> Outcome {
     let open = find_socket(caller, fd)?;
-    require((libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how), libc::EINVAL)?;
+    require((libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how), Errno::INVAL)?;
     let reading = how != libc::SHUT_WR;
     let writing = how != libc::SHUT_RD;
     let network = &mut caller.kernel.network;
@@ -326,7 +329,7 @@ pub(super) fn shutdown(caller: &mut Caller<'_>, fd: Fd, how: i32) -> Outcome {
             udp.shut_down(reading, writing, &mut network.sockets)?;
         }
         Protocol::Unix(unix) => unix.shut_down(reading, writing),
-        Protocol::Netlink(_) => return fail(libc::EOPNOTSUPP),
+        Protocol::Netlink(_) => return fail(Errno::OPNOTSUPP),
     }
     open.changes.note();
     Ok(0)
@@ -355,6 +358,6 @@ pub(super) fn getpeername(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len:
         Protocol::Unix(unix) => unix.peer().map(|peer| Address::Unix(peer.name())),
         Protocol::Netlink(_) => Some(Address::Netlink(0)),
     };
-    require(address.is_some(), libc::ENOTCONN)?;
+    require(address.is_some(), Errno::NOTCONN)?;
     store_address(caller, &open, address.as_ref(), buffer, len)
 }

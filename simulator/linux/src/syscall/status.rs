@@ -11,6 +11,7 @@ use crate::fs::{Found, Node};
 use crate::outcome::{Outcome, require};
 use bytemuck::Zeroable;
 use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW};
+use rustix::io::Errno;
 use squall_fs::FileTime;
 
 const BLOCKS: u64 = DISK_BYTES / PAGE_BYTES;
@@ -33,7 +34,7 @@ pub(super) fn lstat(caller: &mut Caller<'_>, path: Text, result: Ptr<Stat>) -> O
 }
 
 pub(super) fn fstat(caller: &mut Caller<'_>, fd: Fd, result: Ptr<Stat>) -> Outcome {
-    require(fd != Fd::CWD, libc::EBADF)?;
+    require(fd != Fd::CWD, Errno::BADF)?;
     newfstatat(caller, fd, Text(0), result, Flags(AT_EMPTY_PATH))
 }
 
@@ -152,13 +153,16 @@ pub(super) fn faccessat2(
     access: Access,
     flags: Flags<{ AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | libc::AT_EACCESS }>,
 ) -> Outcome {
-    require(find_status(caller, base, path, flags.0)?.allows(access.0), libc::EACCES)?;
+    require(
+        find_status(caller, base, path, flags.0)?.allows(access.0),
+        Errno::ACCESS,
+    )?;
     Ok(0)
 }
 
 /// Also for the calls that list them. Tools ask this of every file, and expect that answer of some file systems.
 pub(super) fn getxattr(_: &mut Caller<'_>) -> Outcome {
-    crate::outcome::fail(libc::EOPNOTSUPP)
+    crate::outcome::fail(Errno::OPNOTSUPP)
 }
 
 pub(super) fn umask(caller: &mut Caller<'_>, mask: u32) -> Outcome {

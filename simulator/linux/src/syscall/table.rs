@@ -9,7 +9,7 @@ use super::{
 };
 use super::{process, signals, socket_options, sockets, status, time, timers, wait};
 use crate::outcome::Outcome;
-use libc::{ENOSYS, EOPNOTSUPP};
+use rustix::io::Errno;
 use squall_tracer::Unseen;
 
 pub(super) struct Entry {
@@ -31,7 +31,7 @@ pub(super) enum Support {
     Native,
     /// Real kernels lack it too, so programs know what to do.
     Absent {
-        errno: i32,
+        errno: Errno,
         why: &'static str,
     },
     /// No error would be true, or any would make a correct program fail.
@@ -50,9 +50,9 @@ macro_rules! support {
     (native()) => {
         Support::Native
     };
-    (absent($errno:expr, $why:expr)) => {
+    (absent($errno:ident, $why:expr)) => {
         Support::Absent {
-            errno: $errno,
+            errno: Errno::$errno,
             why: $why,
         }
     };
@@ -150,10 +150,10 @@ table! {
         SYS_pipe2 => simulated(descriptors::pipe2, "there is no `O_DIRECT`"),
         SYS_eventfd => simulated(descriptors::eventfd),
         SYS_eventfd2 => simulated(descriptors::eventfd2),
-        SYS_tee | SYS_vmsplice => absent(ENOSYS, "that call is not implemented. Use `read` and `write`"),
-        SYS_io_uring_setup | SYS_io_uring_enter | SYS_io_uring_register => absent(ENOSYS, NO_ASYNC),
-        SYS_io_setup | SYS_io_destroy | SYS_io_submit | SYS_io_cancel => absent(ENOSYS, NO_ASYNC),
-        SYS_io_getevents | SYS_io_pgetevents => absent(ENOSYS, NO_ASYNC),
+        SYS_tee | SYS_vmsplice => absent(NOSYS, "that call is not implemented. Use `read` and `write`"),
+        SYS_io_uring_setup | SYS_io_uring_enter | SYS_io_uring_register => absent(NOSYS, NO_ASYNC),
+        SYS_io_setup | SYS_io_destroy | SYS_io_submit | SYS_io_cancel => absent(NOSYS, NO_ASYNC),
+        SYS_io_getevents | SYS_io_pgetevents => absent(NOSYS, NO_ASYNC),
     }
     "Waiting for descriptors" {
         SYS_poll => simulated(poll::poll),
@@ -226,15 +226,15 @@ table! {
         SYS_flock => simulated(locks::flock),
         SYS_sync => simulated(contents::sync),
         SYS_syncfs => simulated(contents::syncfs),
-        SYS_openat2 => absent(ENOSYS, "paths cannot be kept below a directory. Use `openat`"),
-        SYS_name_to_handle_at | SYS_open_by_handle_at => absent(EOPNOTSUPP, "files have no handles"),
+        SYS_openat2 => absent(NOSYS, "paths cannot be kept below a directory. Use `openat`"),
+        SYS_name_to_handle_at | SYS_open_by_handle_at => absent(OPNOTSUPP, "files have no handles"),
         SYS_inotify_init => simulated(inotify::inotify_init),
         SYS_inotify_init1 => simulated(inotify::inotify_init1),
         SYS_inotify_add_watch => simulated(inotify::inotify_add_watch, OF_REMOVED),
         SYS_inotify_rm_watch => simulated(inotify::inotify_rm_watch),
-        SYS_fanotify_init | SYS_fanotify_mark => absent(ENOSYS, "only inotify watches files"),
-        SYS_setxattr | SYS_lsetxattr | SYS_fsetxattr => absent(EOPNOTSUPP, NO_ATTRIBUTES),
-        SYS_removexattr | SYS_lremovexattr | SYS_fremovexattr => absent(EOPNOTSUPP, NO_ATTRIBUTES),
+        SYS_fanotify_init | SYS_fanotify_mark => absent(NOSYS, "only inotify watches files"),
+        SYS_setxattr | SYS_lsetxattr | SYS_fsetxattr => absent(OPNOTSUPP, NO_ATTRIBUTES),
+        SYS_removexattr | SYS_lremovexattr | SYS_fremovexattr => absent(OPNOTSUPP, NO_ATTRIBUTES),
         SYS_getxattr | SYS_lgetxattr | SYS_fgetxattr => simulated(status::getxattr, NO_ATTRIBUTES),
         SYS_listxattr | SYS_llistxattr | SYS_flistxattr => simulated(status::getxattr, NO_ATTRIBUTES),
     }
@@ -281,12 +281,12 @@ table! {
         SYS_set_mempolicy_home_node => simulated(machine::decline, PLAIN),
         SYS_migrate_pages | SYS_move_pages => simulated(machine::decline, PLAIN),
         SYS_pkey_alloc | SYS_pkey_free | SYS_pkey_mprotect => simulated(machine::decline, PLAIN),
-        SYS_futex_waitv => absent(ENOSYS, "a thread waits on one futex at a time"),
-        SYS_userfaultfd | SYS_memfd_secret => absent(ENOSYS, "memory is of the ordinary kind"),
-        SYS_semget | SYS_semop | SYS_semtimedop | SYS_semctl => absent(ENOSYS, NO_QUEUES),
-        SYS_msgget | SYS_msgsnd | SYS_msgrcv | SYS_msgctl => absent(ENOSYS, NO_QUEUES),
-        SYS_mq_open | SYS_mq_unlink | SYS_mq_timedsend | SYS_mq_timedreceive => absent(ENOSYS, NO_QUEUES),
-        SYS_mq_notify | SYS_mq_getsetattr => absent(ENOSYS, NO_QUEUES),
+        SYS_futex_waitv => absent(NOSYS, "a thread waits on one futex at a time"),
+        SYS_userfaultfd | SYS_memfd_secret => absent(NOSYS, "memory is of the ordinary kind"),
+        SYS_semget | SYS_semop | SYS_semtimedop | SYS_semctl => absent(NOSYS, NO_QUEUES),
+        SYS_msgget | SYS_msgsnd | SYS_msgrcv | SYS_msgctl => absent(NOSYS, NO_QUEUES),
+        SYS_mq_open | SYS_mq_unlink | SYS_mq_timedsend | SYS_mq_timedreceive => absent(NOSYS, NO_QUEUES),
+        SYS_mq_notify | SYS_mq_getsetattr => absent(NOSYS, NO_QUEUES),
     }
     "Processes" {
         SYS_fork => simulated(clone::fork),
@@ -321,12 +321,12 @@ table! {
         SYS_prlimit64 => simulated(process::prlimit64, LIMITS),
         SYS_prctl => simulated(process::prctl, "it knows the options about names, parents and hints"),
         SYS_arch_prctl => private(process::arch_prctl),
-        SYS_pidfd_open | SYS_pidfd_getfd | SYS_pidfd_send_signal => absent(ENOSYS, NO_PIDFD),
-        SYS_process_madvise | SYS_process_mrelease => absent(ENOSYS, NO_PIDFD),
+        SYS_pidfd_open | SYS_pidfd_getfd | SYS_pidfd_send_signal => absent(NOSYS, NO_PIDFD),
+        SYS_process_madvise | SYS_process_mrelease => absent(NOSYS, NO_PIDFD),
         SYS_ptrace => refused(NO_TRACING),
-        SYS_process_vm_readv | SYS_process_vm_writev | SYS_kcmp => absent(ENOSYS, "a process cannot look into another"),
-        SYS_unshare | SYS_setns | SYS_seccomp | SYS_landlock_create_ruleset => absent(ENOSYS, NO_SANDBOX),
-        SYS_landlock_add_rule | SYS_landlock_restrict_self => absent(ENOSYS, NO_SANDBOX),
+        SYS_process_vm_readv | SYS_process_vm_writev | SYS_kcmp => absent(NOSYS, "a process cannot look into another"),
+        SYS_unshare | SYS_setns | SYS_seccomp | SYS_landlock_create_ruleset => absent(NOSYS, NO_SANDBOX),
+        SYS_landlock_add_rule | SYS_landlock_restrict_self => absent(NOSYS, NO_SANDBOX),
         SYS_chroot | SYS_pivot_root | SYS_mount | SYS_umount2 | SYS_mount_setattr => refused(NO_SANDBOX),
         SYS_open_tree | SYS_move_mount | SYS_fsopen | SYS_fsconfig | SYS_fsmount | SYS_fspick => refused(NO_SANDBOX),
     }
@@ -391,19 +391,19 @@ table! {
         SYS_getpriority => simulated(machine::getpriority),
         SYS_setpriority => simulated(machine::setpriority, READS_BACK),
         SYS_ioprio_get | SYS_ioprio_set => simulated(machine::succeed, HINT),
-        SYS_sched_getattr | SYS_sched_setattr => absent(ENOSYS, "use `sched_getscheduler` and `sched_setscheduler`"),
-        SYS_perf_event_open | SYS_bpf => absent(ENOSYS, "the kernel has no counters, and runs no programs"),
-        SYS_add_key | SYS_request_key | SYS_keyctl => absent(ENOSYS, "the kernel keeps no keys"),
+        SYS_sched_getattr | SYS_sched_setattr => absent(NOSYS, "use `sched_getscheduler` and `sched_setscheduler`"),
+        SYS_perf_event_open | SYS_bpf => absent(NOSYS, "the kernel has no counters, and runs no programs"),
+        SYS_add_key | SYS_request_key | SYS_keyctl => absent(NOSYS, "the kernel keeps no keys"),
         SYS_setgroups | SYS_sethostname | SYS_setdomainname | SYS_reboot => simulated(machine::forbid, PRIVILEGED),
         SYS_syslog | SYS_acct | SYS_swapon | SYS_swapoff | SYS_vhangup => simulated(machine::forbid, PRIVILEGED),
         SYS_iopl | SYS_ioperm | SYS_quotactl | SYS_quotactl_fd => simulated(machine::forbid, PRIVILEGED),
         SYS_init_module | SYS_finit_module | SYS_delete_module => simulated(machine::forbid, PRIVILEGED),
         SYS_kexec_load | SYS_kexec_file_load => simulated(machine::forbid, PRIVILEGED),
-        SYS_getdents | SYS_uselib | SYS_ustat | SYS_sysfs | SYS_modify_ldt | SYS__sysctl => absent(ENOSYS, OBSOLETE),
-        SYS_create_module | SYS_get_kernel_syms | SYS_query_module | SYS_nfsservctl => absent(ENOSYS, OBSOLETE),
-        SYS_getpmsg | SYS_putpmsg | SYS_afs_syscall | SYS_tuxcall | SYS_security => absent(ENOSYS, OBSOLETE),
-        SYS_set_thread_area | SYS_get_thread_area | SYS_lookup_dcookie | SYS_vserver => absent(ENOSYS, OBSOLETE),
-        SYS_epoll_ctl_old | SYS_epoll_wait_old | SYS_remap_file_pages | SYS_restart_syscall => absent(ENOSYS, OBSOLETE),
+        SYS_getdents | SYS_uselib | SYS_ustat | SYS_sysfs | SYS_modify_ldt | SYS__sysctl => absent(NOSYS, OBSOLETE),
+        SYS_create_module | SYS_get_kernel_syms | SYS_query_module | SYS_nfsservctl => absent(NOSYS, OBSOLETE),
+        SYS_getpmsg | SYS_putpmsg | SYS_afs_syscall | SYS_tuxcall | SYS_security => absent(NOSYS, OBSOLETE),
+        SYS_set_thread_area | SYS_get_thread_area | SYS_lookup_dcookie | SYS_vserver => absent(NOSYS, OBSOLETE),
+        SYS_epoll_ctl_old | SYS_epoll_wait_old | SYS_remap_file_pages | SYS_restart_syscall => absent(NOSYS, OBSOLETE),
     }
 }
 

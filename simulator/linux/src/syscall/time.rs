@@ -8,18 +8,23 @@ use super::caller::Caller;
 use super::process::{find_process, find_thread};
 use crate::abi::{Rusage, Timespec, Timeval, Tms};
 use crate::clock::Timeline;
-use crate::outcome::{Detour, Outcome, Restart, fail, refuse};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, refuse};
 use crate::process::Pid;
 use crate::thread::{ThreadId, Wait};
 use bytemuck::Zeroable;
+use rustix::io::Errno;
 use std::time::Duration;
 
 /// A thread that asks for CPU time this often without waiting is taken to spin until it has used enough.
 const CPU_READINGS_MAX: u32 = 64;
-/// What any other reading of that takes, in nanoseconds. Two never give the same.
-const CPU_READING_NS: u64 = 1_000;
+/// What any other reading of that takes. Two never give the same.
+const CPU_READING_TIME: Duration = Duration::from_micros(1);
 /// The unit of `times`.
-const TICK_NS: u64 = 10_000_000;
+const TICK: Duration = Duration::from_millis(10);
+
+fn to_ticks(time: Duration) -> u64 {
+    (time.as_nanos() / TICK.as_nanos()) as u64
+}
 
 pub(super) enum ClockId {
     Time(Timeline),
@@ -40,9 +45,9 @@ pub(super) fn find_clock(caller: &Caller<'_>, id: i32) -> Outcome<ClockId> {
         libc::CLOCK_PROCESS_CPUTIME_ID => ClockId::CpuOfProcess(caller.pid),
         libc::CLOCK_THREAD_CPUTIME_ID => ClockId::CpuOfThread(caller.id),
         // A negative number has an ID in its upper bits, inverted, and says in the third whether that is a thread's.
-        ..0 if id & 4 == 0 => ClockId::CpuOfProcess(find_process(caller, Pid(!(id >> 3))).or(fail(libc::EINVAL))?),
+        ..0 if id & 4 == 0 => ClockId::CpuOfProcess(find_process(caller, Pid(!(id >> 3))).or(fail(Errno::INVAL))?),
         ..0 => ClockId::CpuOfThread(find_by_low_bits(caller, !(id >> 3))?),
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     })
 }
 
@@ -51,7 +56,7 @@ fn find_by_low_bits(caller: &Caller<'_>, bits: i32) -> Outcome<ThreadId> {
     let mut threads = caller.kernel.threads.list_of(caller.pid);
     match threads.find(|(_, thread)| (thread.tid.0 ^ bits) & 0x0fff_ffff == 0) {
         Some((id, _)) => Ok(id),
-        None => find_thread(caller, Pid(bits)).or(fail(libc::EINVAL)),
+        None => find_thread(caller, Pid(bits)).or(fail(Errno::INVAL)),
     }
 }
 
@@ -68,14 +73,14 @@ fn prepare_cpu_reading(caller: &mut Caller<'_>) {
         spin(caller);
         caller.kernel.clock.publish(&caller.kernel.shared);
     } else {
-        caller.kernel.charge(caller.id, CPU_READING_NS);
+        caller.kernel.charge(caller.id, CPU_READING_TIME);
     }
 }
 
 /// Gives the call its result, but only once the host has caught up with what the node has seen.
 fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
     match caller.kernel.clock.find_excessive_lead() {
-        Some(until) => Err(Detour::Late(until, result)),
+        Some(until) => Err(SyscallError::Delayed { until, result }),
         None => Ok(result),
     }
 }
@@ -88,11 +93,11 @@ pub(super) fn clock_gettime(caller: &mut Caller<'_>, clock: i32, result: Ptr<Tim
         }
         ClockId::CpuOfProcess(pid) => {
             prepare_cpu_reading(caller);
-            Duration::from_nanos(caller.kernel.processes[pid].cpu_time)
+            caller.kernel.processes[pid].cpu_time
         }
         ClockId::CpuOfThread(thread) => {
             prepare_cpu_reading(caller);
-            Duration::from_nanos(caller.kernel.threads[thread].cpu_time)
+            caller.kernel.threads[thread].cpu_time
         }
     };
     caller.store(result, time.into())?;
@@ -127,16 +132,16 @@ pub(super) fn adjtimex(caller: &mut Caller<'_>, pointer: Ptr<[i64; 26]>) -> Outc
     const SINGLE_SHOT_READ: u32 = 0xa001;
     crate::outcome::require(
         [0, SINGLE_SHOT_READ].contains(&(caller.load(pointer)?[0] as u32)),
-        libc::EPERM,
+        Errno::PERM,
     )?;
     let now = Timeval::from(caller.kernel.clock.read(Timeline::Wall));
     let mut state = [0; 26];
-    state[9..12].copy_from_slice(&[now.seconds, now.microseconds, (TICK_NS / 1_000) as i64]);
+    state[9..12].copy_from_slice(&[now.seconds, now.microseconds, TICK.as_micros() as i64]);
     caller.store(pointer, state)
 }
 
 pub(super) fn clock_adjtime(caller: &mut Caller<'_>, clock: i32, pointer: Ptr<[i64; 26]>) -> Outcome {
-    crate::outcome::require(clock == libc::CLOCK_REALTIME, libc::EOPNOTSUPP)?;
+    crate::outcome::require(clock == libc::CLOCK_REALTIME, Errno::OPNOTSUPP)?;
     adjtimex(caller, pointer)
 }
 
@@ -153,7 +158,7 @@ pub(super) fn clock_nanosleep(
 ) -> Outcome {
     let timeline = match find_clock(caller, clock)? {
         ClockId::Time(timeline) => timeline,
-        ClockId::CpuOfThread(_) => return fail(libc::EINVAL),
+        ClockId::CpuOfThread(_) => return fail(Errno::INVAL),
         ClockId::CpuOfProcess(_) => return refuse("computing takes no time, so no thread can wait for it"),
     };
     let time = caller.load(time)?.to_duration()?;
@@ -164,21 +169,22 @@ pub(super) fn clock_nanosleep(
     } else {
         clock.after(time)
     };
-    let deadline = clock.add_slack(deadline, caller.kernel.rules.timer_slack);
+    let deadline = clock.add_slack(deadline, Duration::from_nanos(caller.kernel.rules.timer_slack));
     if caller.has_reached(Some(deadline)) {
-        return Err(Detour::Idle(0));
+        return Err(SyscallError::Yielded(Ok(0)));
     }
     let outcome = caller.block(Wait::Time, Restart::Never);
-    if let (Err(Detour::Interrupted(_)), Some(rest), false) = (&outcome, caller.measure_time_left(), is_absolute) {
+    if let (Err(SyscallError::Interrupted(_)), Some(rest), false) = (&outcome, caller.measure_time_left(), is_absolute)
+    {
         caller.store_unless_null(left, rest.min(time).into())?;
     }
     outcome
 }
 
 /// All CPU time counts as the user's.
-pub(super) fn to_rusage(cpu_time: u64) -> Rusage {
+pub(super) fn to_rusage(cpu_time: Duration) -> Rusage {
     Rusage {
-        user: Duration::from_nanos(cpu_time).into(),
+        user: cpu_time.into(),
         // In KiB. The true amount depends on the real machine.
         resident_max: 16 << 10,
         ..Rusage::zeroed()
@@ -191,7 +197,7 @@ pub(super) fn getrusage(caller: &mut Caller<'_>, who: i32, result: Ptr<Rusage>) 
         libc::RUSAGE_SELF => caller.process().cpu_time,
         libc::RUSAGE_CHILDREN => caller.process().children_cpu_time,
         libc::RUSAGE_THREAD => caller.thread().cpu_time,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     caller.store(result, to_rusage(cpu_time))?;
     conclude(caller, 0)
@@ -201,11 +207,11 @@ pub(super) fn times(caller: &mut Caller<'_>, result: Ptr<Tms>) -> Outcome {
     prepare_cpu_reading(caller);
     let process = caller.process();
     let times = Tms {
-        user: process.cpu_time / TICK_NS,
-        children_user: process.children_cpu_time / TICK_NS,
+        user: to_ticks(process.cpu_time),
+        children_user: to_ticks(process.children_cpu_time),
         ..Tms::zeroed()
     };
     caller.store_unless_null(result, times)?;
-    let uptime = caller.kernel.clock.read(Timeline::Monotonic).as_nanos() as u64;
-    conclude(caller, (uptime / TICK_NS) as i64)
+    let uptime = caller.kernel.clock.read(Timeline::Monotonic);
+    conclude(caller, to_ticks(uptime) as i64)
 }

@@ -13,6 +13,7 @@ use crate::signal::SIGNALS;
 use crate::timer::{SignalTimer, Timer, Timerfd, Timers};
 use bytemuck::Zeroable;
 use libc::ITIMER_REAL;
+use rustix::io::Errno;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -60,7 +61,7 @@ pub(super) fn setitimer(caller: &mut Caller<'_>, which: i32, new: Ptr<Itimerval>
     let new = caller.load_unless_null(new)?.unwrap_or(Itimerval::zeroed());
     let value = new.value.to_duration()?;
     let interval = new.interval.to_duration()?;
-    require((ITIMER_REAL..=libc::ITIMER_PROF).contains(&which), libc::EINVAL)?;
+    require((ITIMER_REAL..=libc::ITIMER_PROF).contains(&which), Errno::INVAL)?;
     if which != ITIMER_REAL && !value.is_zero() {
         caller.note_ignored(NO_CPU_TIME);
     }
@@ -69,7 +70,7 @@ pub(super) fn setitimer(caller: &mut Caller<'_>, which: i32, new: Ptr<Itimerval>
 }
 
 pub(super) fn getitimer(caller: &mut Caller<'_>, which: i32, result: Ptr<Itimerval>) -> Outcome {
-    require((ITIMER_REAL..=libc::ITIMER_PROF).contains(&which), libc::EINVAL)?;
+    require((ITIMER_REAL..=libc::ITIMER_PROF).contains(&which), Errno::INVAL)?;
     let itimer = caller
         .kernel
         .timers
@@ -105,10 +106,10 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
         {
             Some(id)
         }
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     let sends = event.notify != libc::SIGEV_NONE;
-    require(!sends || (1..=SIGNALS).contains(&event.signal), libc::EINVAL)?;
+    require(!sends || (1..=SIGNALS).contains(&event.signal), Errno::INVAL)?;
     let info = Siginfo {
         value: event.value,
         ..Siginfo::new(event.signal, libc::SI_TIMER, Pid(id))
@@ -126,7 +127,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
 
 fn find_timer(timers: &mut Timers, pid: Pid, id: i32) -> Outcome<&mut SignalTimer> {
     let found = timers.signalling.get_mut(&(pid, id)).filter(|_| id > Timers::ALARM);
-    found.map_or(fail(libc::EINVAL), Ok)
+    found.map_or(fail(Errno::INVAL), Ok)
 }
 
 fn describe(timer: &Timer, clock: &Clock) -> Itimerspec {
@@ -187,7 +188,7 @@ pub(super) fn timerfd_create(
     let timeline = match clock {
         libc::CLOCK_REALTIME => Timeline::Wall,
         libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => Timeline::Monotonic,
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     let timerfd = Timerfd {
         timer: Timer::new(timeline),
@@ -223,7 +224,7 @@ pub(super) fn timerfd_settime(
             timerfd.expirations = 0;
             before
         }
-        _ => return fail(libc::EINVAL),
+        _ => return fail(Errno::INVAL),
     };
     caller.kernel.expire_timers();
     caller.store_unless_null(old, before)
@@ -232,6 +233,6 @@ pub(super) fn timerfd_settime(
 pub(super) fn timerfd_gettime(caller: &mut Caller<'_>, fd: Fd, result: Ptr<Itimerspec>) -> Outcome {
     match &*caller.file(fd)?.file.borrow() {
         File::Timerfd(timerfd) => caller.store(result, describe(&timerfd.timer, &caller.kernel.clock)),
-        _ => fail(libc::EINVAL),
+        _ => fail(Errno::INVAL),
     }
 }

@@ -4,11 +4,13 @@ use super::arguments::{Flags, Ptr};
 use super::caller::Caller;
 use super::time::to_rusage;
 use crate::abi::{Rusage, Siginfo};
-use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
+use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::process::{Family, Pid};
 use crate::signal::CONTINUED;
 use crate::thread::Wait;
 use libc::{WCONTINUED, WEXITED, WNOHANG, WNOWAIT, WSTOPPED};
+use rustix::io::Errno;
+use std::time::Duration;
 
 const COMMON: i32 = WNOHANG | WSTOPPED | WCONTINUED | libc::__WALL | libc::__WCLONE | libc::__WNOTHREAD;
 
@@ -23,7 +25,7 @@ enum Children {
 struct Change {
     pid: Pid,
     status: i32,
-    cpu_time: u64,
+    cpu_time: Duration,
 }
 
 pub(super) fn wait4(
@@ -53,14 +55,14 @@ pub(super) fn waitid(
     options: Flags<{ COMMON | WEXITED | WNOWAIT }>,
     usage: Ptr<Rusage>,
 ) -> Outcome {
-    require(options.has(WEXITED | WSTOPPED | WCONTINUED), libc::EINVAL)?;
+    require(options.has(WEXITED | WSTOPPED | WCONTINUED), Errno::INVAL)?;
     let children = match kind {
         libc::P_ALL => Children::All,
         libc::P_PID if id.0 > 0 => Children::One(id),
         libc::P_PGID if id.0 == 0 => Children::OfGroup(caller.process().family.group),
         libc::P_PGID => Children::OfGroup(id),
-        libc::P_PIDFD => return lack(libc::EINVAL, super::table::NO_PIDFD),
-        _ => return fail(libc::EINVAL),
+        libc::P_PIDFD => return unsupported(Errno::INVAL, super::table::NO_PIDFD),
+        _ => return fail(Errno::INVAL),
     };
     // If nothing has happened, the program tells that by the zeros.
     caller.store_unless_null(info, bytemuck::Zeroable::zeroed())?;
@@ -113,9 +115,9 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
             });
         }
     }
-    require(has_child, libc::ECHILD)?;
+    require(has_child, Errno::CHILD)?;
     if has(WNOHANG) {
-        return Err(Detour::Idle(0));
+        return Err(SyscallError::Yielded(Ok(0)));
     }
     caller.block(Wait::Child, Restart::IfAsked)
 }

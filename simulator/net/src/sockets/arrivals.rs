@@ -1,10 +1,10 @@
 //! Hands each packet that arrives to its socket, or answers that there is none.
 //!
 //! The two ends of a connection share a `Link`, whose arrays have index 0 for the end that has connected and 1 for the
-//! one that accepts. A `Port` is no TCP port, but the way to the simulator's trace and random draws.
+//! one that accepts.
 
 use super::{Key, Sockets};
-use crate::Port;
+use crate::Environment;
 use crate::chance::{draw_accept_error, draw_cut};
 use crate::connection::Connection;
 use crate::packet::{Body, Link, Packet, Segment, Signal};
@@ -31,7 +31,7 @@ impl Sockets {
     }
 
     /// Hands a packet to its connection or UDP socket.
-    pub fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, port: &mut impl Port) {
+    pub fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, env: &mut impl Environment) {
         let (link, end, signal) = match packet.body {
             Body::Tcp { link, to, signal } => (link, to, signal),
             Body::Udp {
@@ -44,7 +44,7 @@ impl Sockets {
         // `link` is what the two ends of a connection share, and `end` says which of them the packet is for.
         let key = Key::of(&link, end);
         let Some(connection) = self.connections.get_mut(key).filter(|it| !it.has_failed) else {
-            return self.receive_stray(from, Stray { link, end, signal }, port);
+            return self.receive_stray(from, Stray { link, end, signal }, env);
         };
         let was_connecting = connection.is_connecting;
         connection.heard_at = now;
@@ -75,15 +75,15 @@ impl Sockets {
                 let was_holding = connection.held_until.is_some();
                 // A cut holds back the last bytes for a moment, so that a read gets only part. One byte has no parts.
                 let cut = (segment.bytes.len() > 1)
-                    .then(|| draw_cut(self.wiring.partial, port.stream()))
+                    .then(|| draw_cut(self.wiring.partial, env.stream()))
                     .flatten();
                 let is_in_order = connection.receive(segment, cut, now);
                 if !is_in_order {
-                    port.note("waits-for-earlier-bytes", json!({ "tcp": key.id() }));
+                    env.note("waits-for-earlier-bytes", json!({ "tcp": key.id() }));
                 } else if !was_holding && let Some(at) = connection.held_until {
                     // The cut has taken effect, and a timer must release the held bytes.
                     self.wiring.cuts_made.fetch_add(1, Relaxed);
-                    port.note(
+                    env.note(
                         "partial-read",
                         json!({ "tcp": key.id(), "bytes_late": connection.count_held() }),
                     );
@@ -100,7 +100,7 @@ impl Sockets {
 
     /// Answers a packet for a connection that this machine does not have, or no longer has.
     #[cold]
-    fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, port: &mut impl Port) {
+    fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, env: &mut impl Environment) {
         let intake = &link.intakes[end];
         let address = link.addresses[1];
         let answer = match signal {
@@ -116,16 +116,16 @@ impl Sockets {
                     let key = self.connections.insert(connection);
                     listener.queue.push_back((key, link.addresses[0]));
                     listener.waiting.wake();
-                    if draw_accept_error(self.wiring.accept_errors, port.stream()) {
+                    if draw_accept_error(self.wiring.accept_errors, env.stream()) {
                         listener.failures += 1;
-                        port.note("accept-fails", json!({ "tcp": link.id }));
+                        env.note("accept-fails", json!({ "tcp": link.id }));
                     }
                     Signal::Accept
                 }
                 None => {
                     // A hint for a server that has the right port at the wrong address, such as the loopback one.
                     if let Some(bound) = self.listeners.list(address.port()).next() {
-                        port.note("listens-only-at", json!({ "address": bound.to_string() }));
+                        env.note("listens-only-at", json!({ "address": bound.to_string() }));
                     }
                     Signal::Refuse
                 }

@@ -1,7 +1,7 @@
 //! TCP's keep-alive (RFC 1122, section 4.2.3.6): probes a connection that has been silent, and ends it if its peer is.
 
 use super::{Key, Sockets};
-use crate::Port;
+use crate::Environment;
 use crate::connection::{KeepAlive, Probing};
 use crate::packet::Signal;
 use serde_json::json;
@@ -36,7 +36,7 @@ impl Sockets {
 
     /// Handles that timer.
     #[cold]
-    pub(super) fn probe(&mut self, key: Key, now: u64, port: &mut impl Port) {
+    pub(super) fn probe(&mut self, key: Key, now: u64, env: &mut impl Environment) {
         let connection = self.get(key);
         let is_sending = !connection.is_settled();
         let silence = now - connection.heard_at;
@@ -58,7 +58,7 @@ impl Sockets {
             None => probing.unanswered >= probes_max,
         };
         if gives_up {
-            port.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
+            env.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
             connection.fail(ErrorKind::TimedOut);
             return self.signal(key, Signal::Reset);
         }

@@ -17,7 +17,7 @@ pub use copy::LinkCopies;
 pub use orphans::Orphan;
 pub use ports::Mailbox;
 
-use super::Port;
+use super::Environment;
 use super::addresses::{Directory, to_endpoint, to_ip};
 use super::connection::Connection;
 use super::packet::{Body, Describe, Link, Packet, Signal};
@@ -262,8 +262,8 @@ impl Sockets {
 
     /// Sends what the program has written. Returns whether the machine has sent anything to itself.
     #[inline]
-    pub fn flush(&mut self, now: u64, port: &mut impl Port) -> bool {
-        let has_delivered = self.has_output() && self.send_output(now, port);
+    pub fn flush(&mut self, now: u64, env: &mut impl Environment) -> bool {
+        let has_delivered = self.has_output() && self.send_output(now, env);
         self.prune();
         has_delivered
     }
@@ -296,16 +296,16 @@ impl Sockets {
         self.touched = touched;
     }
 
-    fn send_output(&mut self, now: u64, port: &mut impl Port) -> bool {
+    fn send_output(&mut self, now: u64, env: &mut impl Environment) -> bool {
         self.queue_written(now);
         let mut has_delivered = false;
         let describe = self.wiring.describe;
         while let Some((to, body)) = self.outbox.pop_front() {
             has_delivered |= to == self.wiring.me;
             if to == self.wiring.me {
-                self.receive(to, Packet { body, describe }, now, port);
+                self.receive(to, Packet { body, describe }, now, env);
             } else {
-                port.send(to, Packet { body, describe });
+                env.send(to, Packet { body, describe });
             }
         }
         has_delivered

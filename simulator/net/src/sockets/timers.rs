@@ -4,7 +4,7 @@
 //! branches for the *first edition* keep an older simulation, so that runs saved under it replay unchanged.
 
 use super::{Key, Sockets, Wiring};
-use crate::Port;
+use crate::Environment;
 use crate::chance::draw_break;
 use crate::connection::{Connection, Retry};
 use crate::packet::Signal;
@@ -71,7 +71,7 @@ impl Sockets {
 
     /// Handles the timers that are due: makes held bytes readable, and sends again what has not arrived.
     #[inline]
-    pub fn expire(&mut self, now: u64, port: &mut impl Port) {
+    pub fn expire(&mut self, now: u64, env: &mut impl Environment) {
         while self.is_due(now) {
             let Some(Reverse((at, key))) = self.timers.pop() else {
                 return;
@@ -81,10 +81,10 @@ impl Sockets {
                 connection.release();
             }
             if let Some(retry) = connection.retry.take_if(|retry| retry.at == at) {
-                self.retry(key, retry, now, port);
+                self.retry(key, retry, now, env);
             }
             if self.get(key).probes_at(at) {
-                self.probe(key, now, port);
+                self.probe(key, now, env);
             }
         }
     }
@@ -94,7 +94,7 @@ impl Sockets {
     /// No acknowledgements are simulated: the sender looks directly at how much has arrived. If something is still
     /// missing, it sends that again with an exponential back-off, or breaks the connection after too long a wait.
     #[cold]
-    fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
+    fn retry(&mut self, key: Key, mut retry: Retry, now: u64, env: &mut impl Environment) {
         let Wiring {
             retry: first_pause,
             retry_max,
@@ -124,8 +124,8 @@ impl Sockets {
         let is_due = now >= retry.resend_at;
         let gives_up = Duration::from_nanos(now - retry.since) > patience;
         // Beside the timeout, each resend may break the connection at random, as an injected fault.
-        if is_lost && (gives_up || is_due && draw_break(resets, port.stream())) {
-            port.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
+        if is_lost && (gives_up || is_due && draw_break(resets, env.stream())) {
+            env.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
             connection.fail(choose_error(connection, gives_up, is_first_edition));
             // If this is lost too, the connection stays half open.
             return self.signal(key, Signal::Reset);

@@ -11,7 +11,7 @@ use super::node::service::AnyService;
 use super::runtime::{Owner, Runtime};
 use super::script::Script;
 use crate::machine::packet::Packet;
-use crate::machine::{Machine, Port};
+use crate::machine::{Environment, Machine};
 use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
 use simulator::{ClientContext, ClientId, ClientOf, Endpoint, Topic};
@@ -299,7 +299,7 @@ struct ClientPort<'a, 'c, C: simulator::Client> {
     stalls: &'a mut Stalls,
 }
 
-impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
+impl<C: ClientOf<Node>> Environment for ClientPort<'_, '_, C> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         let stall = self.stalls.find_delay(&packet, self.ctx.now());
         self.ctx

@@ -1,6 +1,7 @@
 //! Translates between `sockaddr` and the addresses of each family.
 
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 const V4_BYTES: usize = size_of::<libc::sockaddr_in>();
@@ -24,32 +25,32 @@ impl Address {
     /// Reads an address that was given to a socket of this family.
     pub(crate) fn decode(bytes: &[u8], family: i32) -> Outcome<Self> {
         let Some((given, rest)) = bytes.split_first_chunk() else {
-            return fail(libc::EINVAL);
+            return fail(Errno::INVAL);
         };
         let port = rest.first_chunk().map_or(0, |port| u16::from_be_bytes(*port));
         match (family, u16::from_ne_bytes(*given).into()) {
             (_, libc::AF_UNSPEC) => Ok(Self::Unspecified),
             (libc::AF_INET | libc::AF_INET6, libc::AF_INET) => {
-                require(bytes.len() >= V4_BYTES, libc::EINVAL)?;
+                require(bytes.len() >= V4_BYTES, Errno::INVAL)?;
                 Ok(Self::Inet(
                     (Ipv4Addr::new(bytes[4], bytes[5], bytes[6], bytes[7]), port).into(),
                 ))
             }
             (libc::AF_INET6, libc::AF_INET6) => {
-                require(bytes.len() >= V6_BYTES, libc::EINVAL)?;
+                require(bytes.len() >= V6_BYTES, Errno::INVAL)?;
                 let ip = Ipv6Addr::from_octets(*bytes[8..].first_chunk().expect("its length was checked"));
                 Ok(Self::Inet((ip.to_canonical(), port).into()))
             }
             (libc::AF_UNIX, libc::AF_UNIX) => {
-                require(bytes.len() <= UNIX_BYTES, libc::EINVAL)?;
+                require(bytes.len() <= UNIX_BYTES, Errno::INVAL)?;
                 // Every byte of an abstract name counts, but a path ends at its first zero.
                 let is_abstract = rest.first() == Some(&0);
                 let len = rest.iter().position(|byte| *byte == 0 && !is_abstract);
                 Ok(Self::Unix(rest[..len.unwrap_or(rest.len())].to_vec()))
             }
             (libc::AF_NETLINK, libc::AF_NETLINK) => Ok(Self::Netlink(0)),
-            (libc::AF_UNIX | libc::AF_NETLINK, _) => fail(libc::EINVAL),
-            _ => fail(libc::EAFNOSUPPORT),
+            (libc::AF_UNIX | libc::AF_NETLINK, _) => fail(Errno::INVAL),
+            _ => fail(Errno::AFNOSUPPORT),
         }
     }
 
@@ -79,7 +80,7 @@ impl Address {
     pub(crate) fn into_inet(self) -> Outcome<SocketAddr> {
         match self {
             Self::Inet(address) => Ok(address),
-            _ => fail(libc::EAFNOSUPPORT),
+            _ => fail(Errno::AFNOSUPPORT),
         }
     }
 }
@@ -96,5 +97,5 @@ pub(crate) fn any_address(family: i32) -> SocketAddr {
 /// Fails if a socket cannot send to `to`. A machine's only address of IPv6 is that of its loopback.
 pub(crate) fn check_route(to: SocketAddr, is_only_v6: bool) -> Outcome<()> {
     let is_local = to.ip().is_loopback() || to.ip().is_unspecified();
-    require(if to.is_ipv4() { !is_only_v6 } else { is_local }, libc::ENETUNREACH)
+    require(if to.is_ipv4() { !is_only_v6 } else { is_local }, Errno::NETUNREACH)
 }

@@ -20,6 +20,7 @@ use address::Address;
 use netlink::Netlink;
 use options::Options;
 use ports::Ports;
+use rustix::io::Errno;
 use squall_net::chance::Cuts;
 use squall_net::sockets::LinkCopies;
 use squall_net::sockets::{Sockets, Wiring};
@@ -144,15 +145,15 @@ impl Socket {
         }
     }
 
-    /// Returns the error that the next call would get, or 0, and forgets it.
-    pub(crate) fn take_error(&self, sockets: &mut Sockets) -> i32 {
+    /// Returns the error that the next call would get, and forgets it.
+    pub(crate) fn take_error(&self, sockets: &mut Sockets) -> Option<Errno> {
         let error = match &self.protocol {
             Protocol::Tcp(tcp) => tcp.key().and_then(|key| sockets.get(key).take_error()),
             Protocol::Udp(udp) => udp.mailbox(sockets).and_then(squall_net::sockets::Mailbox::take_error),
             Protocol::Unix(unix) => return unix.take_error(),
             Protocol::Netlink(_) => None,
         };
-        error.as_ref().map_or(0, to_errno)
+        error.as_ref().map(to_errno)
     }
 
     pub(crate) fn is_listening(&self) -> bool {

@@ -4,7 +4,8 @@ use super::Received;
 use super::address::Address;
 use crate::abi::Nlmsghdr;
 use crate::fd::{IN, OUT, flag};
-use crate::outcome::{Outcome, fail, lack, require};
+use crate::outcome::{Outcome, fail, require, unsupported};
+use rustix::io::Errno;
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -141,7 +142,7 @@ impl Netlink {
 
     /// Takes a request, and queues the reply.
     pub(crate) fn send(&mut self, request: &[u8], own: IpAddr) -> Outcome<usize> {
-        require(request.len() > HEADER_BYTES, libc::EINVAL)?;
+        require(request.len() > HEADER_BYTES, Errno::INVAL)?;
         let header: Nlmsghdr = bytemuck::pod_read_unaligned(&request[..HEADER_BYTES]);
         let wants = |family: i32| [libc::AF_UNSPEC, family].contains(&request[HEADER_BYTES].into());
         let is_list = i32::from(header.flags) & libc::NLM_F_DUMP != 0;
@@ -165,7 +166,7 @@ impl Netlink {
                 bodies.extend(wants(libc::AF_INET).then(|| ethernet.encode_default_route()));
                 libc::RTM_NEWROUTE
             }
-            _ => return lack(libc::EOPNOTSUPP, "netlink only lists interfaces, addresses and routes"),
+            _ => return unsupported(Errno::OPNOTSUPP, "netlink only lists interfaces, addresses and routes"),
         };
         let messages = bodies
             .iter()
@@ -195,7 +196,7 @@ impl Netlink {
             self.replies.pop_front()
         };
         let Some(bytes) = first else {
-            return fail(libc::EAGAIN);
+            return fail(Errno::AGAIN);
         };
         Ok(Received {
             bytes,

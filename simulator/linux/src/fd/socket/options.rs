@@ -2,8 +2,9 @@
 
 use super::NO_GROUPS;
 use crate::abi::Timeval;
-use crate::outcome::{Outcome, fail, lack, refuse, require};
+use crate::outcome::{Outcome, fail, refuse, require, unsupported};
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_NETLINK, SOL_SOCKET};
+use rustix::io::Errno;
 use squall_net::connection::KeepAlive;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -60,17 +61,17 @@ pub(crate) fn check_known(name: Name, family: i32, kind: i32, is_for_setting: bo
     let is_inet = matches!(family, libc::AF_INET | libc::AF_INET6);
     let is_known = match name {
         (SOL_SOCKET, number) => (1..=75).contains(&number),
-        _ if family == libc::AF_UNIX => return fail(libc::EOPNOTSUPP),
+        _ if family == libc::AF_UNIX => return fail(Errno::OPNOTSUPP),
         (SOL_NETLINK, _) if family == libc::AF_NETLINK => true,
         (IPPROTO_IP, number) if is_inet => matches!(number, 1..=26 | 32..=50),
         (IPPROTO_IPV6, number) if family == libc::AF_INET6 => (1..=78).contains(&number),
         (IPPROTO_TCP, number) if is_inet && kind == libc::SOCK_STREAM => (1..=37).contains(&number),
         (IPPROTO_UDP, number) if is_inet && kind == libc::SOCK_DGRAM => matches!(number, 1 | 100..=104),
         // Linux has another error for reading at a level that IPv4 lacks.
-        _ if family == libc::AF_INET && !is_for_setting => return fail(libc::EOPNOTSUPP),
+        _ if family == libc::AF_INET && !is_for_setting => return fail(Errno::OPNOTSUPP),
         _ => false,
     };
-    require(is_known, libc::ENOPROTOOPT)
+    require(is_known, Errno::NOPROTOOPT)
 }
 
 /// Says what is missing if an option that a program could notice has no effect.
@@ -100,17 +101,17 @@ impl Options {
         if let (IPPROTO_IP, 1..4) = (name.0, value.len()) {
             value = i32::from(value[0]).to_ne_bytes().to_vec();
         }
-        require(value.len() >= measure(name), libc::EINVAL)?;
+        require(value.len() >= measure(name), Errno::INVAL)?;
         let number = value.first_chunk().map_or(0, |first| i32::from_ne_bytes(*first));
         let kept = match name {
             (IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::IP_ADD_SOURCE_MEMBERSHIP | libc::MCAST_JOIN_GROUP)
             | (IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::MCAST_JOIN_GROUP) => return refuse(NO_GROUPS),
             (IPPROTO_UDP, libc::UDP_SEGMENT | libc::UDP_GRO) => {
-                return lack(libc::ENOPROTOOPT, "datagrams are neither split nor joined");
+                return unsupported(Errno::NOPROTOOPT, "datagrams are neither split nor joined");
             }
             (SOL_SOCKET, libc::SO_ZEROCOPY) | (IPPROTO_TCP, libc::TCP_ULP) => {
-                return lack(
-                    libc::ENOPROTOOPT,
+                return unsupported(
+                    Errno::NOPROTOOPT,
                     "the kernel neither encrypts, nor sends without a copy",
                 );
             }
@@ -118,11 +119,11 @@ impl Options {
                 SOL_SOCKET,
                 libc::SO_TYPE | libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_DOMAIN | libc::SO_PROTOCOL,
             ) => {
-                return fail(libc::ENOPROTOOPT);
+                return fail(Errno::NOPROTOOPT);
             }
             (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => {
                 let time: Timeval = bytemuck::pod_read_unaligned(&value[..size_of::<Timeval>()]);
-                require((0..1_000_000).contains(&time.microseconds), libc::EDOM)?;
+                require((0..1_000_000).contains(&time.microseconds), Errno::DOM)?;
                 None
             }
             (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => Some(2 * number.clamp(2_304, BUFFER_BYTES_MAX)),
@@ -194,6 +195,6 @@ impl Options {
 }
 
 fn check_range(number: i32, least: i32, most: i32) -> Outcome<i32> {
-    require((least..=most).contains(&number), libc::EINVAL)?;
+    require((least..=most).contains(&number), Errno::INVAL)?;
     Ok(number)
 }

@@ -6,6 +6,7 @@
 use super::Network;
 use super::options::Options;
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use std::collections::BTreeMap;
 use std::net::{Ipv6Addr, SocketAddr};
 
@@ -56,7 +57,7 @@ impl Ports {
             let may_share = shares_address || wanted.reuses_port && other.reuses_port;
             require(
                 other.id == wanted.id || may_share || !wanted.overlaps(*other),
-                libc::EADDRINUSE,
+                Errno::ADDRINUSE,
             )?;
         }
         Ok(())
@@ -81,7 +82,7 @@ impl Network {
             reuses_address: options.is_on(libc::SOL_SOCKET, libc::SO_REUSEADDR),
             reuses_port: options.is_on(libc::SOL_SOCKET, libc::SO_REUSEPORT),
         };
-        require(!binding.is_only_v6 || wanted.is_ipv6(), libc::EINVAL)?;
+        require(!binding.is_only_v6 || wanted.is_ipv6(), Errno::INVAL)?;
         // Each try gets the next port, and only the sockets that exist can be in the way.
         for _ in 0..=self.ports.bindings.len() {
             binding.address = self.sockets.complete(wanted)?;
@@ -92,7 +93,7 @@ impl Network {
                 break;
             }
         }
-        fail(libc::EADDRINUSE)
+        fail(Errno::ADDRINUSE)
     }
 
     /// Has packets to a claimed address delivered from now on.

@@ -7,6 +7,7 @@ use super::ports::Binding;
 use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
 use crate::host::Host;
 use crate::outcome::{Outcome, fail, require};
+use rustix::io::Errno;
 use serde_json::json;
 use squall_net::packet::Signal;
 use squall_net::readiness::Readiness;
@@ -132,13 +133,13 @@ impl Tcp {
     }
 
     pub(crate) fn bind(&mut self, address: SocketAddr, options: &Options, network: &mut Network) -> Outcome<()> {
-        require(self.binding.is_none() && self.key().is_none(), libc::EINVAL)?;
+        require(self.binding.is_none() && self.key().is_none(), Errno::INVAL)?;
         self.binding = Some(network.bind(address, true, options)?);
         Ok(())
     }
 
     pub(crate) fn listen(&mut self, family: i32, room: usize, options: &Options, network: &mut Network) -> Outcome<()> {
-        require(self.key().is_none(), libc::EINVAL)?;
+        require(self.key().is_none(), Errno::INVAL)?;
         let binding = match self.binding {
             Some(binding) => binding,
             None => *self.binding.insert(network.bind(any_address(family), true, options)?),
@@ -159,10 +160,10 @@ impl Tcp {
         sockets: &mut Sockets,
     ) -> Outcome<(Self, SocketAddr)> {
         let State::Listening(address) = self.state else {
-            return fail(libc::EINVAL);
+            return fail(Errno::INVAL);
         };
         let Poll::Ready(accepted) = sockets.backlog(address).poll_accept(waker) else {
-            return fail(libc::EAGAIN);
+            return fail(Errno::AGAIN);
         };
         let (key, peer) = accepted?;
         let accepted = Self {
@@ -182,14 +183,14 @@ impl Tcp {
         sockets: &mut Sockets,
     ) -> Outcome<()> {
         let key = match self.state {
-            State::Listening(_) | State::Connected(_) => return fail(libc::EISCONN),
+            State::Listening(_) | State::Connected(_) => return fail(Errno::ISCONN),
             State::Connecting(key) => key,
             State::Closed => {
                 check_route(to, options.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY))?;
                 let port = self.binding.map_or(0, |binding| binding.address.port());
                 self.state = State::Connecting(sockets.connect(port, to)?);
                 self.apply(options, sockets);
-                return fail(libc::EINPROGRESS);
+                return fail(Errno::INPROGRESS);
             }
         };
         let connection = sockets.get(key);
@@ -200,8 +201,8 @@ impl Tcp {
             }
             Poll::Ready(Err(error)) => Err(error.into()),
             // The program has already fetched the reason with `SO_ERROR`.
-            Poll::Pending if connection.has_failed => fail(libc::ECONNABORTED),
-            Poll::Pending => return fail(libc::EALREADY),
+            Poll::Pending if connection.has_failed => fail(Errno::CONNABORTED),
+            Poll::Pending => return fail(Errno::ALREADY),
         };
         // The next call tries again.
         self.disconnect(sockets);
@@ -236,12 +237,12 @@ impl Tcp {
         host: &mut dyn Host,
     ) -> Outcome<usize> {
         let Some(key) = self.key() else {
-            return fail(libc::EPIPE);
+            return fail(Errno::PIPE);
         };
         let connection = network.sockets.touch(key);
         if !connection.has_failed && (connection.is_connecting || !connection.is_writable()) {
             connection.wait_for_room(&open.waker);
-            return fail(libc::EAGAIN);
+            return fail(Errno::AGAIN);
         }
         // Linux cuts a write short only if it may not wait.
         let kept = if blocks {
@@ -266,7 +267,7 @@ impl Tcp {
 
     pub(crate) fn receive(&self, most: usize, peeks: bool, sockets: &mut Sockets) -> Outcome<Vec<u8>> {
         let Some(key) = self.key() else {
-            return fail(libc::ENOTCONN);
+            return fail(Errno::NOTCONN);
         };
         let connection = sockets.get(key);
         let mut bytes = Vec::new();
@@ -291,10 +292,10 @@ impl Tcp {
             return Ok(());
         }
         let Some(key) = self.key() else {
-            return fail(libc::ENOTCONN);
+            return fail(Errno::NOTCONN);
         };
         let connection = network.sockets.touch(key);
-        require(!connection.is_closed(), libc::ENOTCONN)?;
+        require(!connection.is_closed(), Errno::NOTCONN)?;
         if writing {
             connection.shut();
         }

@@ -7,6 +7,7 @@ use super::{NO_GROUPS, Network, Received, dns};
 use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, flag};
 use crate::host::{Host, disturb};
 use crate::outcome::{Outcome, fail, refuse, require};
+use rustix::io::Errno;
 use squall_net::readiness::Readiness;
 use squall_net::sockets::{Mailbox, Sockets};
 use std::io::ErrorKind;
@@ -42,7 +43,7 @@ impl Udp {
     }
 
     pub(crate) fn bind(&mut self, address: SocketAddr, options: &Options, network: &mut Network) -> Outcome<()> {
-        require(self.binding.is_none(), libc::EINVAL)?;
+        require(self.binding.is_none(), Errno::INVAL)?;
         let binding = network.bind(address, false, options)?;
         network
             .begin_receiving(binding)
@@ -99,10 +100,10 @@ impl Udp {
         }
         let binding = self.bind_if_needed(family, options, network)?;
         if let Some(to) = to {
-            require(to.port() != 0, libc::EINVAL)?;
+            require(to.port() != 0, Errno::INVAL)?;
             check_route(to, binding.is_only_v6)?;
         }
-        require(!self.is_shut, libc::EPIPE)?;
+        require(!self.is_shut, Errno::PIPE)?;
         let from = binding.route();
         let sockets = &mut network.sockets;
         if to.or(sockets.mailbox(from).peer) != Some(dns::SERVER) {
@@ -131,7 +132,7 @@ impl Udp {
         let mailbox = self.mailbox(sockets);
         let Some(mailbox) = mailbox.filter(|it| it.measure_first().is_some() || it.has_error()) else {
             // Only a call that would have waited is told of a shutdown.
-            require(self.is_deaf && blocks, libc::EAGAIN)?;
+            require(self.is_deaf && blocks, Errno::AGAIN)?;
             return Ok(Received::default());
         };
         // These flags are for the simulated Tokio. The real one has its own.
@@ -152,7 +153,7 @@ impl Udp {
         self.is_shut |= writing;
         match self.peer_address(sockets) {
             Some(_) => Ok(()),
-            None => fail(libc::ENOTCONN),
+            None => fail(Errno::NOTCONN),
         }
     }
 

@@ -6,6 +6,7 @@ use crate::copy::Copier;
 use crate::fd::{Changes, ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
 use crate::outcome::{Outcome, fail, require};
 use crate::process::Pid;
+use rustix::io::Errno;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
@@ -58,7 +59,7 @@ struct State {
     has_input_ended: bool,
     has_output_ended: bool,
     is_closed: bool,
-    error: i32,
+    error: Option<Errno>,
     changes: Arc<Changes>,
 }
 
@@ -115,8 +116,8 @@ impl Unix {
         self.0.borrow().backlog.is_some()
     }
 
-    pub(super) fn take_error(&self) -> i32 {
-        std::mem::take(&mut self.0.borrow_mut().error)
+    pub(super) fn take_error(&self) -> Option<Errno> {
+        self.0.borrow_mut().error.take()
     }
 
     pub(super) fn measure_input(&self) -> usize {
@@ -139,11 +140,11 @@ impl Unix {
                 is_unconnected || state.has_input_ended && state.has_output_ended,
                 HUNG_UP,
             )
-            | flag(state.error != 0, ERROR)
+            | flag(state.error.is_some(), ERROR)
     }
 
     pub(crate) fn bind(&self, name: Vec<u8>, key: Key, names: &mut Names) -> Outcome<()> {
-        require(names.find(&key).is_none(), libc::EADDRINUSE)?;
+        require(names.find(&key).is_none(), Errno::ADDRINUSE)?;
         self.0.borrow_mut().name = name;
         names.0.retain(|_, socket| socket.strong_count() > 0);
         names.0.insert(key, Rc::downgrade(&self.0));
@@ -152,8 +153,8 @@ impl Unix {
 
     pub(crate) fn listen(&self, room: usize, owner: Pid) -> Outcome<()> {
         let state = &mut *self.0.borrow_mut();
-        require(state.kind != libc::SOCK_DGRAM, libc::EOPNOTSUPP)?;
-        require(!state.name.is_empty() && state.peer.is_none(), libc::EINVAL)?;
+        require(state.kind != libc::SOCK_DGRAM, Errno::OPNOTSUPP)?;
+        require(!state.name.is_empty() && state.peer.is_none(), Errno::INVAL)?;
         state.backlog.get_or_insert_default().0 = room;
         state.owner = Some(owner);
         Ok(())
@@ -161,18 +162,18 @@ impl Unix {
 
     /// Fails with `EAGAIN` while the listener has no room.
     pub(crate) fn connect(&self, to: &Self, owner: Pid) -> Outcome<()> {
-        require(self.kind() == to.kind(), libc::EPROTOTYPE)?;
+        require(self.kind() == to.kind(), Errno::PROTOTYPE)?;
         if self.kind() == libc::SOCK_DGRAM {
             self.join(to, None);
             return Ok(());
         }
-        require(self.peer().is_none(), libc::EISCONN)?;
-        require(!self.is_listening(), libc::EINVAL)?;
+        require(self.peer().is_none(), Errno::ISCONN)?;
+        require(!self.is_listening(), Errno::INVAL)?;
         let listener = &mut *to.0.borrow_mut();
         let Some((room, waiting)) = listener.backlog.as_mut().filter(|_| !listener.has_input_ended) else {
-            return fail(libc::ECONNREFUSED);
+            return fail(Errno::CONNREFUSED);
         };
-        require(waiting.len() < *room, libc::EAGAIN)?;
+        require(waiting.len() < *room, Errno::AGAIN)?;
         let accepted = Self::new(listener.kind);
         accepted.0.borrow_mut().name.clone_from(&listener.name);
         accepted.join(self, Some(owner));
@@ -183,21 +184,21 @@ impl Unix {
     }
 
     pub(crate) fn disconnect(&self) -> Outcome<()> {
-        require(self.kind() == libc::SOCK_DGRAM, libc::EINVAL)?;
+        require(self.kind() == libc::SOCK_DGRAM, Errno::INVAL)?;
         self.0.borrow_mut().peer = None;
         Ok(())
     }
 
     pub(crate) fn accept(&self) -> Outcome<Self> {
         let state = &mut *self.0.borrow_mut();
-        require(state.kind != libc::SOCK_DGRAM, libc::EOPNOTSUPP)?;
+        require(state.kind != libc::SOCK_DGRAM, Errno::OPNOTSUPP)?;
         let Some((_, waiting)) = &mut state.backlog else {
-            return fail(libc::EINVAL);
+            return fail(Errno::INVAL);
         };
         let error = if state.has_input_ended {
-            libc::EINVAL
+            Errno::INVAL
         } else {
-            libc::EAGAIN
+            Errno::AGAIN
         };
         waiting.pop_front().map_or(fail(error), Ok)
     }
@@ -206,25 +207,25 @@ impl Unix {
     pub(crate) fn send(&self, bytes: &[u8], rights: &[Rc<OpenFile>], to: Option<Self>, sender: Pid) -> Outcome<usize> {
         let kind = self.kind();
         let Some(peer) = to.or_else(|| self.peer()) else {
-            return fail(libc::ENOTCONN);
+            return fail(Errno::NOTCONN);
         };
-        require(peer.kind() == kind, libc::EPROTOTYPE)?;
-        require(!self.0.borrow().has_output_ended, libc::EPIPE)?;
-        require(kind == libc::SOCK_STREAM || bytes.len() <= CAPACITY, libc::EMSGSIZE)?;
+        require(peer.kind() == kind, Errno::PROTOTYPE)?;
+        require(!self.0.borrow().has_output_ended, Errno::PIPE)?;
+        require(kind == libc::SOCK_STREAM || bytes.len() <= CAPACITY, Errno::MSGSIZE)?;
         if peer.0.borrow().is_closed {
             // Only a socket for datagrams gets here. It is told once, and has no peer from then on.
             self.0.borrow_mut().peer = None;
-            return fail(libc::ECONNREFUSED);
+            return fail(Errno::CONNREFUSED);
         }
         let from = self.name();
         let peer = &mut *peer.0.borrow_mut();
-        require(!peer.has_input_ended, libc::EPIPE)?;
+        require(!peer.has_input_ended, Errno::PIPE)?;
         let is_admitted = peer.peer.as_ref().is_none_or(|its| Rc::ptr_eq(&its.0, &self.0));
-        require(is_admitted, libc::EPERM)?;
+        require(is_admitted, Errno::PERM)?;
         if kind == libc::SOCK_STREAM && bytes.is_empty() {
             return Ok(0);
         }
-        require(peer.queued < CAPACITY, libc::EAGAIN)?;
+        require(peer.queued < CAPACITY, Errno::AGAIN)?;
         let len = match kind {
             libc::SOCK_STREAM => bytes.len().min(CAPACITY - peer.queued),
             _ => bytes.len(),
@@ -244,14 +245,16 @@ impl Unix {
         let state = &mut *self.0.borrow_mut();
         let is_connected = state.peer.is_some() || state.kind == libc::SOCK_DGRAM;
         let error = if state.kind == libc::SOCK_STREAM {
-            libc::EINVAL
+            Errno::INVAL
         } else {
-            libc::ENOTCONN
+            Errno::NOTCONN
         };
         require(is_connected, error)?;
         let Some(first) = state.queue.front() else {
-            require(state.error == 0, std::mem::take(&mut state.error))?;
-            require(state.has_input_ended, libc::EAGAIN)?;
+            if let Some(errno) = state.error.take() {
+                return fail(errno);
+            }
+            require(state.has_input_ended, Errno::AGAIN)?;
             return Ok(Received::default());
         };
         let mut received = Received {
@@ -320,11 +323,11 @@ impl Unix {
         };
         // The peer must learn that some of its bytes were never read, or that it was never accepted.
         if let Some(peer) = peer.filter(|_| !unread.is_empty() && self.kind() != libc::SOCK_DGRAM) {
-            peer.0.borrow_mut().error = libc::ECONNRESET;
+            peer.0.borrow_mut().error = Some(Errno::CONNRESET);
         }
         for unaccepted in backlog.into_iter().flat_map(|(_, waiting)| waiting) {
             if let Some(peer) = unaccepted.peer() {
-                peer.0.borrow_mut().error = libc::ECONNRESET;
+                peer.0.borrow_mut().error = Some(Errno::CONNRESET);
             }
             unaccepted.close();
         }

@@ -25,9 +25,10 @@ use super::regular::Content;
 use super::{Folder, Found, Node};
 use crate::job::Channel;
 use crate::kernel::Kernel;
-use crate::outcome::{Outcome, fail, lack};
+use crate::outcome::{Outcome, fail, unsupported};
 use crate::process::Pid;
 use crate::thread::ThreadId;
+use rustix::io::Errno;
 use squall_fs::normalize;
 
 /// The text of a file.
@@ -70,8 +71,8 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
         ["dev", "stdout"] => return process::find(kernel, thread, own, &["fd", "1"], follows),
         ["dev", "stderr"] => return process::find(kernel, thread, own, &["fd", "2"], follows),
         // That is the answer for a process without a terminal.
-        ["dev", "tty"] => return Some(fail(libc::ENXIO)),
-        ["dev", "ptmx"] => return Some(lack(libc::ENOENT, "there are no terminals. Use a pipe")),
+        ["dev", "tty"] => return Some(fail(Errno::NXIO)),
+        ["dev", "ptmx"] => return Some(unsupported(Errno::NOENT, "there are no terminals. Use a pipe")),
         ["dev", name] if let Some((_, device)) = Device::NAMES.iter().find(|(known, _)| *known == name) => {
             Node::Device(*device)
         }
@@ -89,7 +90,7 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
             return process::find(kernel, thread, pid, rest, follows);
         }
         // Without these, the time zone is UTC and the resolver has its defaults.
-        ["etc", "localtime" | "timezone" | "host.conf" | "gai.conf"] => return Some(fail(libc::ENOENT)),
+        ["etc", "localtime" | "timezone" | "host.conf" | "gai.conf"] => return Some(fail(Errno::NOENT)),
         ["etc", name] => make_text(etc::describe(kernel, name)?),
         ["proc" | "sys" | "dev", ..] => return Some(find_of_machine(kernel, path)),
         _ => return None,
@@ -134,7 +135,7 @@ fn report_missing(kernel: &mut Kernel, path: &str) -> Outcome<Found> {
     if missing::is_on_linux(kernel, path) {
         kernel.gaps.note_missing(path);
     }
-    fail(libc::ENOENT)
+    fail(Errno::NOENT)
 }
 
 fn make_folder(path: &str) -> Node {

@@ -130,7 +130,7 @@ fn describe(kernel: &Kernel, thread: &Thread, file: &str) -> Option<String> {
         "mountinfo" => MOUNT_INFO.to_owned(),
         "mounts" => MOUNTS.to_owned(),
         "oom_adj" | "oom_score" | "oom_score_adj" => "0\n".to_owned(),
-        "schedstat" => format!("{} 0 0\n", thread.cpu_time),
+        "schedstat" => format!("{} 0 0\n", thread.cpu_time.as_nanos()),
         "smaps_rollup" => {
             let usage = format_usage(RESIDENT_KIBIBYTES);
             format!("00400000-7ffffffff000 ---p 00000000 00:00 0 [rollup]\n{usage}")
@@ -249,7 +249,7 @@ fn format_stat(kernel: &Kernel, process: &Process, thread: &Thread) -> String {
     let family = process.family;
     let ids = [family.parent, family.group, family.session].map(|id| id.0.to_string());
     let state = if process.is_stopped { 'T' } else { 'S' };
-    let ticks = process.cpu_time / 10_000_000;
+    let ticks = process.cpu_time.as_millis() / 10;
     let threads = kernel.threads.list_of(process.pid).count();
     let started = process.started_at.as_millis() / 10;
     let priority = format!("{} {}", 20 + process.nice, process.nice);

@@ -5,7 +5,7 @@ use super::run::Run;
 use super::{Ctx, Reported, Stop};
 use crate::machine::disk::Disk;
 use crate::machine::packet::Packet;
-use crate::machine::{Machine, Port};
+use crate::machine::{Environment, Machine};
 use crate::sim::error::format_error;
 use crate::sim::runtime::{Owner, Runtime};
 use serde_json::Value;
@@ -158,7 +158,7 @@ struct NodePort<'a, 'c> {
     reported: &'a mut Reported,
 }
 
-impl Port for NodePort<'_, '_> {
+impl Environment for NodePort<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         network::send(to, packet, self.ctx);
     }

@@ -24,7 +24,7 @@ use crate::machine::packet::Packet;
 use crate::machine::sockets::{Sockets, Wiring};
 use crate::machine::task_name::TaskName;
 use crate::machine::task_panics::TaskPanic;
-use crate::machine::{Machine, Port, State};
+use crate::machine::{Environment, Machine, State};
 use paused::PausedDriver;
 use serde_json::{Value, json};
 use simulator::delays::{Delays, Drawn};
@@ -44,7 +44,7 @@ use turn::Turn;
 const NEVER: u64 = u64::MAX;
 
 /// What a runtime needs of its node or client, beside the network.
-pub(crate) trait Owner: Port {
+pub(crate) trait Owner: Environment {
     /// What the tasks tell it.
     type Report: 'static;
 
