@@ -98,22 +98,16 @@ impl Kernel {
             processes: self.processes.copy(copier),
             threads: self.threads.copy(tracees, copier),
             files: self.files.copy(copier),
-            jobs: self.jobs.iter().map(|(id, job)| (*id, job.copy(copier))).collect(),
+            jobs: self.jobs.copy(copier),
             // The sockets wake files, so they come after all that has one.
             network: self.network.copy(links, copier),
             open_files: std::mem::take(&mut copier.open_files),
             random: self.random.clone(),
-            disk_errors: self.disk_errors.clone(),
             gaps: self.gaps.clone(),
-            delays: self.delays,
             rules: self.rules,
             shared: Arc::clone(&self.shared),
             traces_calls: self.traces_calls,
-            busy_until: self.busy_until,
-            has_started: self.has_started,
-            is_event_over: self.is_event_over,
-            has_printed: self.has_printed,
-            computing_max: self.computing_max,
+            events: self.events,
         })
     }
 

@@ -73,7 +73,7 @@ impl Kernel {
     fn list_notes(&self, process: &Process, mappings: &[Mapping]) -> io::Result<Vec<u8>> {
         let mut notes = Vec::new();
         for (_, thread) in self.threads.list_of(process.pid) {
-            if !matches!(thread.state, State::Zombie) {
+            if !matches!(thread.schedule.state(), State::Zombie) {
                 let mut status = [0; STATUS_BYTES];
                 put(&mut status[STATUS_TID_AT..], &thread.tid.0.to_le_bytes());
                 let registers = thread.tracee.list_registers();

@@ -21,14 +21,14 @@ impl Kernel {
         let is_alone = self
             .threads
             .list_of(pid)
-            .all(|(other, thread)| other == id || matches!(thread.state, State::Zombie));
+            .all(|(other, thread)| other == id || matches!(thread.schedule.state(), State::Zombie));
         if is_alone {
             return self.exit_process(pid, Exit::Code(code), host);
         }
         self.examine_abandoned_handler(id, host);
         self.release_futexes(id);
         if id == self.processes[pid].leader {
-            self.threads.get(id).state = State::Zombie;
+            self.threads.make_zombie(id);
         } else {
             self.threads.remove(id).tracee.end_thread().map_err(lose_control)?;
         }

@@ -38,14 +38,15 @@ impl Kernel {
     }
 
     /// Returns the threads that wait on a futex for one of these bits, in the order in which they came.
-    pub(crate) fn list_waiters(&self, futex: FutexKey, wanted: u32) -> Vec<ThreadId> {
+    fn list_waiters(&self, futex: FutexKey, wanted: u32) -> Vec<ThreadId> {
         let mut waiters = Vec::new();
         for (id, thread) in self.threads.list() {
-            if matches!(thread.state, State::Waiting(Wait::Futex { key, bits }) if key == futex && bits & wanted != 0) {
+            if matches!(*thread.schedule.state(), State::Waiting(Wait::Futex { key, bits }) if key == futex && bits & wanted != 0)
+            {
                 waiters.push(id);
             }
         }
-        waiters.sort_unstable_by_key(|id| self.threads[*id].ticket);
+        waiters.sort_unstable_by_key(|id| self.threads[*id].schedule.ticket());
         waiters
     }
 
@@ -55,6 +56,18 @@ impl Kernel {
         waiters.truncate(most);
         for id in &waiters {
             self.threads.make_ready(*id, Resumption::Answer(Ok(0)));
+        }
+        waiters.len()
+    }
+
+    /// Makes up to `most` waiters of one futex wait on another, and returns how many there were.
+    pub(crate) fn requeue_futex(&mut self, from: FutexKey, to: FutexKey, most: usize) -> usize {
+        let mut waiters = self.list_waiters(from, u32::MAX);
+        waiters.truncate(most);
+        for id in &waiters {
+            if let State::Waiting(Wait::Futex { bits, .. }) = *self.threads[*id].schedule.state() {
+                self.threads.make_wait(*id, Wait::Futex { key: to, bits });
+            }
         }
         waiters.len()
     }

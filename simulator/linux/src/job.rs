@@ -3,6 +3,7 @@
 //! A job is a command with all processes that descend from it. They share its output, so the host knows whose each line
 //! is. When its first process ends, the others are killed, and the node goes on.
 
+use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::exit::Exit;
 use crate::fd::File;
@@ -14,6 +15,7 @@ use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::process::Pid;
 use squall_tracer::exchange;
+use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::time::Duration;
@@ -56,8 +58,37 @@ pub(crate) struct Job {
     input: Option<PipeEnd>,
 }
 
-impl Job {
+/// The jobs of a node. Other modules can look at a job, but only this one can change it.
+#[derive(Default)]
+pub(crate) struct Jobs {
+    running: BTreeMap<JobId, Job>,
+    /// When each job has last got an error of the disk. The entry outlives its job.
+    disk_errors: BTreeMap<JobId, KernelTime>,
+}
+
+impl Jobs {
     pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self {
+            running: self.running.iter().map(|(id, job)| (*id, job.copy(copier))).collect(),
+            disk_errors: self.disk_errors.clone(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.running.is_empty()
+    }
+}
+
+impl std::ops::Index<&JobId> for Jobs {
+    type Output = Job;
+
+    fn index(&self, id: &JobId) -> &Job {
+        &self.running[id]
+    }
+}
+
+impl Job {
+    fn copy(&self, copier: &mut Copier<'_>) -> Self {
         Self {
             leader: self.leader,
             command: self.command.clone(),
@@ -93,7 +124,7 @@ impl Kernel {
     /// # Errors
     /// Fails if the system refuses another process.
     pub fn start_job(&mut self, id: JobId, command: Command, launcher: &Launcher) -> io::Result<()> {
-        assert!(!self.jobs.contains_key(&id), "the job {id} runs already");
+        assert!(!self.jobs.running.contains_key(&id), "the job {id} runs already");
         let leader = self.copy_template(launcher)?;
         let mut files = vec![
             (Fd(1), File::Device(Device::OfJob(id, Channel::Output)), libc::O_WRONLY),
@@ -118,13 +149,13 @@ impl Kernel {
             command: Some(command),
             input,
         };
-        self.jobs.insert(id, job);
+        self.jobs.running.insert(id, job);
         Ok(())
     }
 
     /// Writes to the standard input of a job. Returns how many bytes now wait there.
     pub fn feed_job(&mut self, id: JobId, bytes: &[u8]) -> usize {
-        let Some(input) = self.jobs.get(&id).and_then(|job| job.input.as_ref()) else {
+        let Some(input) = self.jobs.running.get(&id).and_then(|job| job.input.as_ref()) else {
             return 0;
         };
         let mut pipe = input.pipe.borrow_mut();
@@ -138,25 +169,26 @@ impl Kernel {
         for pid in self.list_processes_of(id) {
             self.remove_process(pid, Exit::Signal(libc::SIGKILL), host);
         }
-        self.jobs.remove(&id);
+        self.jobs.running.remove(&id);
     }
 
     /// Returns whether a process of a job has got an error of the disk within so many nanoseconds.
     pub fn has_met_disk_error(&self, id: JobId, within: u64) -> bool {
-        self.disk_errors
+        self.jobs
+            .disk_errors
             .get(&id)
             .is_some_and(|at| self.clock.now() <= *at + Duration::from_nanos(within))
     }
 
     pub(crate) fn note_disk_error(&mut self, pid: Pid) {
         if let Some(job) = self.processes.find(pid).and_then(|process| process.job) {
-            self.disk_errors.insert(job, self.clock.now());
+            self.jobs.disk_errors.insert(job, self.clock.now());
         }
     }
 
     /// Returns whether a job runs.
     pub fn has_job(&self, id: JobId) -> bool {
-        self.jobs.contains_key(&id)
+        self.jobs.running.contains_key(&id)
     }
 
     fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
@@ -166,7 +198,7 @@ impl Kernel {
 
     /// Answers the hypercalls of [`become_program`].
     pub(crate) fn answer_hypercall_of_job(&mut self, id: JobId, message: &[u8]) -> HypercallReply {
-        let job = self.jobs.get_mut(&id).expect("a job outlives its processes");
+        let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
         let has_executed = self.processes[job.leader].has_executed;
         match job.command.take() {
             Some(command) => HypercallReply::Bytes(
@@ -178,6 +210,7 @@ impl Kernel {
         }
     }
 
+    /// Takes one write to a channel of a job. Returns whether the bytes belong to the job's log.
     pub(crate) fn write_for_job(
         &mut self,
         id: JobId,
@@ -185,17 +218,22 @@ impl Kernel {
         bytes: &[u8],
         writer: Pid,
         host: &mut dyn Host,
-    ) {
+    ) -> bool {
         // Another job may have been sent the descriptor, and outlive this one.
-        let Some(job) = self.jobs.get(&id) else { return };
+        let Some(job) = self.jobs.running.get(&id) else {
+            return false;
+        };
         // The standard output of a job that is fed has its replies, and is no log.
         let is_log = channel == Channel::Errors || channel == Channel::Output && job.input.is_none();
-        self.has_printed |= is_log;
+
         let destination = Destination::Job {
             job: id,
             channel,
             is_log,
         };
-        self.is_event_over |= host.take_output(self.describe_process(writer), destination, bytes);
+        if host.take_output(self.describe_process(writer), destination, bytes) {
+            self.events.cut_short();
+        }
+        is_log
     }
 }

@@ -7,7 +7,7 @@ use crate::fd::{ClosedFile, File, OpenFiles};
 use crate::fs::FileSystem;
 use crate::gaps::Gaps;
 use crate::host::{End, Host, disturb};
-use crate::job::{Job, JobId};
+use crate::job::Jobs;
 use crate::launcher::Launcher;
 use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
@@ -21,7 +21,7 @@ use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};
 use squall_tracer::Memory;
-use std::collections::BTreeMap;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -98,23 +98,33 @@ pub struct Kernel {
     pub(crate) files: FileSystem,
     pub(crate) random: Stream,
     pub(crate) gaps: Gaps,
-    pub(crate) delays: Delays,
     pub(crate) rules: Rules,
     /// The memory that its processes share with us: the page of the clocks, and the files that they map.
     pub(crate) shared: Arc<std::fs::File>,
     pub(crate) traces_calls: bool,
-    /// No thread runs before this.
-    pub(crate) busy_until: Option<KernelTime>,
-    pub(crate) has_started: bool,
-    pub(crate) jobs: BTreeMap<JobId, Job>,
-    /// When each job has last got an error of the disk. That outlives the job.
-    pub(crate) disk_errors: BTreeMap<JobId, KernelTime>,
-    /// Whether the host wants no more code to run in this event.
-    pub(crate) is_event_over: bool,
-    /// Whether the current call has written to a log on standard output or error.
-    pub(crate) has_printed: bool,
-    /// The real CPU time for which a thread may compute without a call.
-    pub(crate) computing_max: Option<Duration>,
+    pub(crate) jobs: Jobs,
+    pub(crate) events: Events,
+}
+
+/// Whether the threads may run in the current event.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Events {
+    /// Whether the kernel has had its first event.
+    has_started: bool,
+    /// No thread runs before this time, as on a machine that is overloaded.
+    busy_until: Option<KernelTime>,
+    is_cut_short: bool,
+}
+
+impl Events {
+    /// Lets no more code run in this event. The threads that are ready go on in the next.
+    pub(crate) fn cut_short(&mut self) {
+        self.is_cut_short = true;
+    }
+
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.is_cut_short
+    }
 }
 
 impl Kernel {
@@ -130,24 +140,18 @@ impl Kernel {
             clock: Clock::new(&boot.identity, boot.reading),
             timers: Timers::default(),
             processes: Processes::new(first),
-            threads: Threads::new(first),
+            threads: Threads::new(first, boot.delays),
             open_files: OpenFiles::default(),
             network: Network::new(boot.wiring),
             files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
             identity: boot.identity,
             random: boot.random,
             gaps: Gaps::default(),
-            delays: boot.delays,
             rules: boot.rules,
             shared,
             traces_calls: launcher.traces_calls,
-            busy_until: None,
-            has_started: false,
-            jobs: BTreeMap::new(),
-            disk_errors: BTreeMap::new(),
-            is_event_over: false,
-            has_printed: false,
-            computing_max: None,
+            jobs: Jobs::default(),
+            events: Events::default(),
         };
         for path in &boot.declared {
             kernel.files.real.declare(path);
@@ -179,14 +183,14 @@ impl Kernel {
 
     /// Ends the node as [stuck](End::Stuck) if a thread uses this much real CPU time without a call.
     pub fn limit_computing(&mut self, most: Duration) {
-        self.computing_max = Some(most);
+        self.threads.limit_computing(most);
     }
 
     /// Changes how often the sockets and the threads of a running node are disturbed.
     pub fn rewire(&mut self, wiring: Wiring, delays: Delays) {
         self.network.cuts = Cuts::new(&wiring);
         self.network.sockets.wiring = wiring;
-        self.delays = delays;
+        self.threads.set_delays(delays);
     }
 
     /// Changes the source of the bytes that its programs take for random from now on.
@@ -207,7 +211,7 @@ impl Kernel {
     /// Returns when the node next has something to do, on its own clock.
     pub fn deadline(&self) -> Option<LocalTime> {
         let of_programs = [self.threads.deadline(), self.timers.deadline()];
-        let of_programs = self.busy_until.or(of_programs.into_iter().flatten().min());
+        let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());
         let of_sockets = self.sockets().deadline().map(KernelTime::from_nanos);
         let next = [of_programs, of_sockets].into_iter().flatten().min()?;
         Some(self.clock.to_local(next))
@@ -248,7 +252,7 @@ impl Kernel {
         }
         let now = self.clock.now().as_nanos();
         self.network.cuts.refill(host.stream());
-        if std::mem::replace(&mut self.has_started, true) {
+        if std::mem::replace(&mut self.events.has_started, true) {
             self.draw_delay(packet.is_some(), host);
         } else {
             // Let a server begin to listen, without delays, before its first packet is delivered.
@@ -265,7 +269,7 @@ impl Kernel {
             }
             sockets.receive(from, packet, now, &mut host);
         }
-        if self.busy_until.is_some() {
+        if self.events.busy_until.is_some() {
             // The operating system answers packets, although no thread runs.
             self.flush_sockets(host);
             return Ok(());
@@ -275,16 +279,16 @@ impl Kernel {
 
     fn draw_delay(&mut self, is_packet: bool, host: &mut dyn Host) {
         let now = self.clock.now();
-        if self.busy_until.take_if(|until| *until <= now).is_some() {
+        if self.events.busy_until.take_if(|until| *until <= now).is_some() {
             disturb(host, "busy-ends", None, &|| "runs its tasks again".to_owned());
         }
-        if self.busy_until.is_some() {
+        if self.events.busy_until.is_some() {
             return;
         }
         let first = self.processes.find(self.processes.first);
-        match self.delays.draw_for_event(is_packet, host.stream()) {
+        match self.threads.delays().draw_for_event(is_packet, host.stream()) {
             Some(Drawn::Busy(length)) => {
-                self.busy_until = Some(now + Duration::from_nanos(length));
+                self.events.busy_until = Some(now + Duration::from_nanos(length));
                 disturb(host, "busy", Some(length), &|| {
                     format!("is busy, and runs no task for {}", span(length.into()))
                 });
@@ -298,7 +302,7 @@ impl Kernel {
                             hand_over(delay, memory);
                         }
                     }
-                    _ => self.threads.next_delay = Some(delay),
+                    _ => self.threads.set_next_delay(Some(delay)),
                 }
             }
             None => {}
@@ -308,23 +312,22 @@ impl Kernel {
     /// Gives turns to the threads until none can go on.
     pub(crate) fn run_threads(&mut self, host: &mut dyn Host) -> Result<(), End> {
         let mut has_run = false;
-        self.threads.calls = 0;
-        self.threads.private_calls = 0;
-        self.is_event_over = false;
+        self.threads.begin_event();
+        self.events.is_cut_short = false;
         loop {
             self.finish_disk_work(host);
             // A disk operation may have cut the power. No code may run after that: it could see its writes vanish.
             if host.has_lost_power() {
                 return Ok(());
             }
-            if self.is_event_over {
+            if self.events.is_cut_short {
                 // The threads that are ready go on in another event of this instant.
                 self.flush_sockets(host);
                 return Ok(());
             }
             self.expire_timers();
             self.wake_threads();
-            if let Some(thread) = self.threads.pick(self.clock.now(), self.delays, host) {
+            if let Some(thread) = self.threads.pick(self.clock.now(), host) {
                 if !std::mem::replace(&mut has_run, true) {
                     self.clock.publish(&self.shared);
                 }

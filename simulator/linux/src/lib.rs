@@ -54,7 +54,6 @@ mod signal;
 mod syscall;
 mod thread;
 mod timer;
-mod turn;
 
 pub use clock::Reading;
 pub use crash::{Death, ProcessInfo};

@@ -1,4 +1,4 @@
-//! The ways in which a system call can end.
+//! The ways in which a system call can end, and what it means for the schedule.
 
 use crate::clock::KernelTime;
 use crate::host::End;
@@ -47,6 +47,26 @@ pub(crate) enum SyscallError {
     Exited,
     /// The node cannot go on.
     End(End),
+}
+
+/// What a call means for the schedule. The table gives each call one, and what the call then touches can only raise it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Effect {
+    /// The call counts towards the budget of its event, and no more.
+    Counted,
+    /// The call concerns only its caller, and how many such calls there are may depend on the real machine. So it takes
+    /// no time and uses up no decision.
+    Private,
+    /// Another thread could notice the call, so it matters who runs next.
+    SeenByOthers,
+    /// The call writes to a log. That counts as private: a debug log must not change the run that it is to explain.
+    Printing,
+}
+
+impl Effect {
+    pub(crate) fn raise_to(&mut self, other: Self) {
+        *self = other.max(*self);
+    }
 }
 
 /// Whether an interrupted call is made again after the handler of the signal: see signal(7).

@@ -45,7 +45,7 @@ impl Kernel {
     pub fn list_waiting_threads(&self) -> Vec<WaitingThread> {
         let mut waiting = Vec::new();
         for (id, thread) in self.threads.list() {
-            let words = match &thread.state {
+            let words = match thread.schedule.state() {
                 State::Waiting(wait) => self.describe_wait(thread, wait),
                 State::Stopped(_) => "is stopped by a signal".to_owned(),
                 _ => continue,
@@ -126,10 +126,10 @@ impl Kernel {
         let found: Option<ThreadId> = threads.find(|(_, thread)| thread.name == name).map(|(id, _)| id);
         drop(threads);
         let Some(id) = found else { return };
-        if matches!(self.threads[id].state, State::Waiting(Wait::Futex { .. })) {
+        if matches!(self.threads[id].schedule.state(), State::Waiting(Wait::Futex { .. })) {
             self.threads.make_ready(id, Resumption::Answer(Err(Errno::TIMEDOUT)));
         }
-        self.threads.next_delay = None;
+        self.threads.set_next_delay(None);
         // If the process ends now, what it has said is still worth showing.
         _ = self.run_threads(host);
     }

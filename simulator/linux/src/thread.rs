@@ -9,6 +9,7 @@ use crate::fs::locks::Lock;
 use crate::futex::FutexKey;
 use crate::outcome::Answer;
 use crate::process::Pid;
+use crate::scheduler::Schedule;
 use crate::signal::{Pending, SignalSet};
 use squall_tracer::{Call, Tracee};
 use std::rc::Rc;
@@ -97,7 +98,7 @@ pub(crate) struct Thread {
     pub tid: Pid,
     pub pid: Pid,
     pub name: String,
-    pub state: State,
+    pub schedule: Schedule,
     /// The call at which it has last stopped.
     pub call: Option<Call>,
     pub progress: Progress,
@@ -119,29 +120,16 @@ pub(crate) struct Thread {
     pub robust_list: u64,
     pub cpu_time: Duration,
     pub scheduling: Scheduling,
-
-    /// How often it has asked for CPU time since it last waited.
-    pub cpu_readings: u32,
-    /// How many calls that others could notice it has made since it last waited.
-    pub busy_calls: u32,
-    /// How many of its calls in a row have only looked whether something has changed.
-    pub idle_calls: u32,
-    /// How often it was made to pause for too many calls, since it last waited.
-    pub overruns: u32,
-    /// How it was spinning at the end of its last turn, if it was.
-    pub spin: Option<u64>,
-    /// Threads that wait on one futex are woken in the order of this.
-    pub ticket: u64,
 }
 
 impl Thread {
-    pub(crate) fn new(tracee: Tracee, tid: Pid, pid: Pid, name: String) -> Self {
+    pub(crate) fn new(tracee: Tracee, tid: Pid, pid: Pid, name: String, schedule: Schedule) -> Self {
         Self {
             tracee,
             tid,
             pid,
             name,
-            state: State::Ready(Resumption::Plain),
+            schedule,
             call: None,
             progress: Progress::default(),
             mask: SignalSet::EMPTY,
@@ -153,28 +141,16 @@ impl Thread {
             robust_list: 0,
             cpu_time: Duration::ZERO,
             scheduling: Scheduling::default(),
-            cpu_readings: 0,
-            busy_calls: 0,
-            idle_calls: 0,
-            overruns: 0,
-            spin: None,
-            ticket: 0,
         }
     }
 
     /// `tracee` is the copy of the real one.
     pub(crate) fn copy(&self, tracee: Tracee, copier: &mut Copier<'_>) -> Self {
-        let mut state = self.state.clone();
-        if let State::Waiting(Wait::Events(wanted)) = &mut state {
-            for (file, _) in wanted {
-                *file = OpenFile::copy(file, copier);
-            }
-        }
         let file = self.progress.file.as_ref();
         Self {
             tracee,
             name: self.name.clone(),
-            state,
+            schedule: self.schedule.copy(copier),
             progress: Progress {
                 file: file.map(|(fd, file)| (*fd, OpenFile::copy(file, copier))),
                 ..self.progress

@@ -184,7 +184,7 @@ impl Kernel {
                 _ => thread.find_handler()?,
             };
             // Another thread may be held up in a handler that would return. But any may take a signal raised again.
-            let is_cause = matches!(thread.state, State::Running) || *end == End::Killed(mistake.signal);
+            let is_cause = matches!(thread.schedule.state(), State::Running) || *end == End::Killed(mistake.signal);
             is_cause.then_some((id, mistake))
         })
     }
@@ -210,7 +210,7 @@ impl Kernel {
     /// Returns whether the last call of the running thread was on a socket.
     fn has_written_to_socket(&self, pid: Pid) -> bool {
         let mut threads = self.threads.list_of(pid);
-        let running = threads.find(|(_, thread)| matches!(thread.state, State::Running));
+        let running = threads.find(|(_, thread)| matches!(thread.schedule.state(), State::Running));
         let Some(call) = running.and_then(|(_, thread)| thread.call) else {
             return false;
         };

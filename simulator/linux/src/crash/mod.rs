@@ -116,6 +116,6 @@ impl Kernel {
     /// Returns whether every thread waits for something. One that is only held up may be in the middle of a report.
     pub fn is_quiet(&self) -> bool {
         let mut threads = self.threads.list();
-        !threads.any(|(_, thread)| matches!(thread.state, State::Ready(_) | State::Late(..)))
+        !threads.any(|(_, thread)| matches!(thread.schedule.state(), State::Ready(_) | State::Late(..)))
     }
 }

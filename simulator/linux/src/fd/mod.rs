@@ -62,6 +62,15 @@ pub(crate) enum File {
 }
 
 impl File {
+    /// Returns whether `epoll` can watch the file. A regular file or a directory is always ready, so it cannot.
+    pub(crate) fn is_pollable(&self) -> bool {
+        match self {
+            Self::Regular(_) | Self::Directory(_) => false,
+            Self::Device(device) => device.is_pollable(),
+            _ => true,
+        }
+    }
+
     fn copy(&self, copier: &mut Copier<'_>) -> Self {
         match self {
             Self::Regular(regular) => Self::Regular(Regular {

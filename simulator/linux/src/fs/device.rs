@@ -1,10 +1,11 @@
 //! The devices in `/dev`, and a node's own output.
 
-use crate::host::{Destination, Host};
+use super::{Vfs, sdk_file};
+use crate::host::Destination;
 use crate::job::{Channel, JobId};
-use crate::kernel::Kernel;
-use crate::outcome::{Outcome, require};
+use crate::outcome::{Effect, Outcome, require};
 use rustix::io::Errno;
+use squall_tracer::Tracee;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Device {
@@ -59,6 +60,24 @@ impl Device {
         matches!(self, Self::OfJob(_, Channel::Assertions))
     }
 
+    /// Returns whether programs take the device for a regular file, which they can sync and truncate. Antithesis's SDKs
+    /// report nothing if they cannot empty theirs.
+    pub(crate) fn stands_for_file(self) -> bool {
+        matches!(self, Self::OfJob(_, Channel::Assertions))
+    }
+
+    /// Returns whether `epoll` can watch the device. Linux allows that only where a driver has a way to wait.
+    pub(crate) fn is_pollable(self) -> bool {
+        self.seems_pipe() || self == Self::Random
+    }
+
+    /// Does what the device needs of a thread that opens it.
+    pub(crate) fn prepare_opener(self, opener: &Tracee) {
+        if self.seems_terminal() {
+            sdk_file::unbuffer_stream(opener);
+        }
+    }
+
     pub(super) fn inode(self) -> u64 {
         let number = match self {
             Self::Output | Self::OfJob(_, Channel::Output) => 0,
@@ -73,29 +92,28 @@ impl Device {
     }
 }
 
-impl Kernel {
+impl Vfs<'_> {
     pub(crate) fn read_device(&mut self, device: Device, len: usize) -> Vec<u8> {
         match device {
             Device::Null | Device::Output | Device::OfJob(..) => Vec::new(),
             Device::Zero | Device::Full => vec![0; len],
-            Device::Random => self.draw_bytes(len),
+            Device::Random => self.kernel.draw_bytes(len),
         }
     }
 
-    /// Takes one write of the process `writer`.
-    pub(crate) fn write_device(
-        &mut self,
-        device: Device,
-        bytes: &[u8],
-        writer: crate::process::Pid,
-        host: &mut dyn Host,
-    ) -> Outcome<()> {
+    pub(crate) fn write_device(&mut self, device: Device, bytes: &[u8]) -> Outcome<()> {
+        let writer = self.kernel.threads[self.thread].pid;
         match device {
             Device::Output => {
-                host.take_output(self.describe_process(writer), Destination::Console, bytes);
-                self.has_printed = true;
+                self.host
+                    .take_output(self.kernel.describe_process(writer), Destination::Console, bytes);
+                self.effect.raise_to(Effect::Printing);
             }
-            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, host),
+            Device::OfJob(job, channel) => {
+                if self.kernel.write_for_job(job, channel, bytes, writer, self.host) {
+                    self.effect.raise_to(Effect::Printing);
+                }
+            }
             _ => return require(device != Device::Full, Errno::NOSPC),
         }
         Ok(())

@@ -1,8 +1,8 @@
 //! Lists a directory: what the simulated disk has there, and then what the node sees beside that.
 
+use super::Vfs;
 use super::status::show_inode;
 use super::{Folder, proc};
-use crate::kernel::Kernel;
 use squall_fs::Listed;
 
 /// The entries that are not on the simulated disk are numbered from here on.
@@ -36,10 +36,10 @@ pub(crate) struct DirectoryEntry {
     pub kind: u8,
 }
 
-impl Kernel {
+impl Vfs<'_> {
     /// Returns the entries of a directory from its position on. Of those on the disk, it has at most `most`.
     pub(crate) fn list_directory(&mut self, open: &mut OpenDirectory, most: usize) -> Vec<DirectoryEntry> {
-        let files = self.view_files();
+        let files = self.kernel.view_files();
         let on_disk = open.folder.on_disk;
         let find = |name: &str| files.find(on_disk?, name, false).ok();
         if open.position == 0 {
@@ -71,8 +71,10 @@ impl Kernel {
     }
 
     fn list_beyond_disk(&mut self, folder: &str) -> Vec<DirectoryEntry> {
-        let made_up = proc::list(self, folder).into_iter().map(|(name, kind)| (name, 1, kind));
-        let all = made_up.chain(self.files.real.list(folder));
+        let made_up = proc::list(self.kernel, folder)
+            .into_iter()
+            .map(|(name, kind)| (name, 1, kind));
+        let all = made_up.chain(self.kernel.files.real.list(folder));
         (FIRST_OTHER..)
             .zip(all)
             .map(|(number, (name, inode, kind))| DirectoryEntry {

@@ -2,7 +2,7 @@
 //!
 //! All are over at once, except that a sync blocks its thread for a simulated time.
 
-use super::FileSystem;
+use super::{FileSystem, Vfs};
 use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, SyscallError};
@@ -67,18 +67,14 @@ impl FileSystem {
 
 impl Kernel {
     /// Returns a view of the files for one operation.
-    pub(crate) fn view_files(&self) -> Files {
+    pub(super) fn view_files(&self) -> Files {
         Files::new(&self.files.volume).at(self.clock.local())
     }
 
-    /// Prepares for a call that changes the disk. The power may be cut at this very operation. A reply that was written
-    /// before it has left by then, or acknowledging too early would go unnoticed.
-    pub(crate) fn begin_changing(&mut self, host: &mut dyn Host) {
-        self.flush_sockets(host);
-    }
-
     /// Carries out an operation that is no sync. If the disk is gone, as after a cut of the power, it fails.
-    pub(crate) fn on_disk<T>(
+    ///
+    /// A change that a call asks for goes through [`Vfs::change_disk`] instead.
+    pub(super) fn on_disk<T>(
         &mut self,
         host: &mut dyn Host,
         work: impl AsyncFnOnce(&Files) -> Result<T, FileError>,
@@ -86,30 +82,6 @@ impl Kernel {
         let files = self.view_files();
         let result = self.files.advance(pin!(work(&files)), &files.device, host);
         Ok(result.unwrap_or(Err(FileError::Io))?)
-    }
-
-    /// Blocks the thread until `extent` is durable, and then gives its call `result`.
-    pub(crate) fn sync(&mut self, thread: ThreadId, extent: Extent, result: i64, host: &mut dyn Host) -> Outcome {
-        self.write_back_mappings(host);
-        let files = self.view_files();
-        let mut sync = PendingSync {
-            thread,
-            result,
-            ignores_errors: false,
-            device: files.device.clone(),
-            future: Box::pin(async move { files.sync(extent).await }),
-        };
-        let ended = self.files.advance(sync.future.as_mut(), &sync.device, host);
-        assert!(ended.is_none(), "a sync ends in a later event");
-        self.files.syncs.push(sync);
-        Err(SyscallError::Blocked(Wait::Disk))
-    }
-
-    /// Syncs all files, and tells the thread of no error.
-    pub(crate) fn sync_blindly(&mut self, thread: ThreadId, host: &mut dyn Host) -> Outcome {
-        let waits = self.sync(thread, Extent::All, 0, host);
-        self.files.syncs.last_mut().expect("it has just begun").ignores_errors = true;
-        waits
     }
 
     /// Wakes the threads whose syncs have ended.
@@ -131,6 +103,52 @@ impl Kernel {
                 self.threads.make_ready(sync.thread, Resumption::Answer(answer));
             }
         }
+    }
+}
+
+impl Vfs<'_> {
+    /// Sends the node's pending packets, once in a call. Each method that changes or syncs the disk begins with this.
+    ///
+    /// The power may be cut at that very operation. A reply that was written before it must have left by then, or a
+    /// server that acknowledges too early would go unnoticed.
+    pub(crate) fn begin_changing(&mut self) {
+        if !std::mem::replace(self.has_flushed, true) {
+            self.kernel.flush_sockets(self.host);
+        }
+    }
+
+    /// Carries out an operation that changes the disk.
+    pub(crate) fn change_disk<T>(&mut self, work: impl AsyncFnOnce(&Files) -> Result<T, FileError>) -> Outcome<T> {
+        self.begin_changing();
+        self.kernel.on_disk(self.host, work)
+    }
+
+    /// Blocks the thread until `extent` is durable, and then gives its call `result`.
+    pub(crate) fn sync(&mut self, extent: Extent, result: i64) -> Outcome {
+        self.begin_sync(extent, result, false)
+    }
+
+    /// Syncs all files, and tells the thread of no error: sync(2) is always successful.
+    pub(crate) fn sync_blindly(&mut self) -> Outcome {
+        self.begin_sync(Extent::All, 0, true)
+    }
+
+    fn begin_sync(&mut self, extent: Extent, result: i64, ignores_errors: bool) -> Outcome {
+        self.begin_changing();
+        // A sync covers the stores to shared mappings too, since those are in the same page cache.
+        self.kernel.write_back_mappings(self.host);
+        let files = self.kernel.view_files();
+        let mut sync = PendingSync {
+            thread: self.thread,
+            result,
+            ignores_errors,
+            device: files.device.clone(),
+            future: Box::pin(async move { files.sync(extent).await }),
+        };
+        let ended = self.kernel.files.advance(sync.future.as_mut(), &sync.device, self.host);
+        assert!(ended.is_none(), "a sync ends in a later event");
+        self.kernel.files.syncs.push(sync);
+        Err(SyscallError::Blocked(Wait::Disk))
     }
 }
 

@@ -83,7 +83,7 @@ impl Locks {
     }
 
     /// Returns whether waiting for a classic lock would close a circle, given what other processes wait for.
-    pub(crate) fn would_deadlock(&self, wanted: &Lock, awaited: &BTreeMap<Pid, &Lock>) -> bool {
+    pub(crate) fn would_deadlock(&self, wanted: &Lock, awaited: &BTreeMap<Pid, Lock>) -> bool {
         let find_holder = |lock: &Lock| match self.find_obstacle(lock)?.owner {
             Owner::Process(holder) => Some(holder),
             Owner::Description(_) => None,

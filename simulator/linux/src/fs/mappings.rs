@@ -5,14 +5,16 @@
 //! the copy is compared with what it was, before each sync and at the end of each event. The pages that differ are then
 //! written to the simulated disk, where a crash may lose them like any other write.
 
+use super::Vfs;
 use super::address_space::{Mapping, list_mappings};
 use crate::copy::Copier;
 use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::limits;
-use crate::outcome::{Outcome, refuse};
+use crate::outcome::{Outcome, refuse, require};
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
-use squall_fs::Handle;
+use rustix::io::Errno;
+use squall_fs::{Extent, Handle};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::Range;
@@ -173,7 +175,7 @@ impl Kernel {
     }
 
     /// Puts the stores to the mappings of a file into its page cache, where a `read` sees them.
-    pub(crate) fn write_back(&mut self, file: &Handle, host: &mut dyn Host) {
+    pub(super) fn write_back(&mut self, file: &Handle, host: &mut dyn Host) {
         if !self
             .files
             .mappings
@@ -202,7 +204,7 @@ impl Kernel {
     }
 
     /// Makes a part of a file zeros in its mappings.
-    pub(crate) fn clear_mapping(&mut self, file: &Handle, range: Range<u64>, host: &mut dyn Host) {
+    pub(super) fn clear_mapping(&mut self, file: &Handle, range: Range<u64>, host: &mut dyn Host) {
         self.write_back(file, host);
         let range = range.start..range.end.min(SLOT_BYTES);
         let slot = self.files.mappings.slots.get_mut(&file.inode());
@@ -215,42 +217,6 @@ impl Kernel {
             end - start < PAGE_BYTES as u64
         });
         clear(&self.shared, slot.start + range.start..slot.start + range.end);
-    }
-
-    /// Returns the slot of a file, and fills it first if it is new.
-    pub(crate) fn make_slot(&mut self, file: &Handle, host: &mut dyn Host) -> Outcome<&mut Slot> {
-        if self.view_files().measure(file) > SLOT_BYTES {
-            return refuse("a file that is mapped can be at most 256 GiB long. Have the program make it shorter");
-        }
-        if !self.is_mapped(file) {
-            self.free_unmapped_slots(host);
-            let mut slot = Slot {
-                file: file.clone(),
-                start: self.files.mappings.allocate()?,
-                known: BTreeMap::new(),
-                is_writable: false,
-            };
-            let mut filled = Ok(());
-            self.view_files().visit_pages(file, |offset, page| {
-                if filled.is_ok() {
-                    filled = slot.put(&self.shared, offset, page);
-                }
-            });
-            filled?;
-            self.files.mappings.slots.insert(file.inode(), slot);
-        }
-        Ok(self
-            .files
-            .mappings
-            .slots
-            .get_mut(&file.inode())
-            .expect("it was just added"))
-    }
-
-    /// Returns the slot of the file that a mapping shows, if that is on the simulated disk.
-    pub(crate) fn find_slot(&mut self, mapping: &Mapping) -> Option<&mut Slot> {
-        let mut slots = self.files.mappings.slots.values_mut();
-        slots.find(|slot| maps_slot(mapping, slot.start))
     }
 
     /// Frees the slots that no process needs any more. Each would take memory, and be compared after every event.
@@ -281,5 +247,76 @@ impl Kernel {
         for (_, slot) in unmapped.collect::<Vec<_>>() {
             clear(&self.shared, slot.start..slot.start + SLOT_BYTES);
         }
+    }
+}
+
+impl<'a> Vfs<'a> {
+    /// Returns the slot of a file, and fills it first if it is new.
+    pub(crate) fn make_slot(self, file: &Handle) -> Outcome<&'a mut Slot> {
+        if self.kernel.view_files().measure(file) > SLOT_BYTES {
+            return refuse("a file that is mapped can be at most 256 GiB long. Have the program make it shorter");
+        }
+        if !self.kernel.is_mapped(file) {
+            self.kernel.free_unmapped_slots(self.host);
+            let mut slot = Slot {
+                file: file.clone(),
+                start: self.kernel.files.mappings.allocate()?,
+                known: BTreeMap::new(),
+                is_writable: false,
+            };
+            let mut filled = Ok(());
+            self.kernel.view_files().visit_pages(file, |offset, page| {
+                if filled.is_ok() {
+                    filled = slot.put(&self.kernel.shared, offset, page);
+                }
+            });
+            filled?;
+            self.kernel.files.mappings.slots.insert(file.inode(), slot);
+        }
+        Ok(self
+            .kernel
+            .files
+            .mappings
+            .slots
+            .get_mut(&file.inode())
+            .expect("it was just added"))
+    }
+
+    /// Returns the slot of the file that a mapping shows, if that is on the simulated disk.
+    pub(crate) fn find_slot(self, mapping: &Mapping) -> Option<&'a mut Slot> {
+        let mut slots = self.kernel.files.mappings.slots.values_mut();
+        slots.find(|slot| maps_slot(mapping, slot.start))
+    }
+
+    /// Blocks the thread until the simulated files that are mapped at `addresses` are durable there.
+    pub(crate) fn sync_mappings(&mut self, mappings: &[Mapping], addresses: Range<u64>) -> Outcome {
+        self.begin_changing();
+        // msync(2): the memory must be mapped.
+        let is_mapped = mappings
+            .first()
+            .is_some_and(|it| it.addresses.contains(&addresses.start));
+        require(is_mapped, Errno::NOMEM)?;
+        let mut parts: Vec<(Handle, Range<u64>)> = Vec::new();
+        // The stores to a private mapping never reach its file.
+        for mapping in mappings.iter().filter(|mapping| mapping.is_shared()) {
+            let mut slots = self.kernel.files.mappings.slots.values();
+            let Some(slot) = slots.find(|slot| maps_slot(mapping, slot.start)) else {
+                continue;
+            };
+            let Range { start, end } = mapping.addresses;
+            let to_offset = |address: u64| mapping.offset - slot.start + (address.clamp(start, end) - start);
+            parts.push((slot.file.clone(), to_offset(addresses.start)..to_offset(addresses.end)));
+        }
+        let Some((file, mut range)) = parts.pop() else {
+            return Ok(0);
+        };
+        // A thread waits for one sync, so a sync of several parts covers what lies between them too.
+        for (other, part) in parts {
+            if other.inode() != file.inode() {
+                return self.sync(Extent::All, 0);
+            }
+            range = range.start.min(part.start)..range.end.max(part.end);
+        }
+        self.sync(Extent::Part(file, range), 0)
     }
 }

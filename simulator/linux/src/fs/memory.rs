@@ -2,10 +2,9 @@
 //!
 //! Each has a slot of the memory that the processes share with us, so Linux can map it as it is.
 
+use super::Vfs;
 use super::mappings::{SLOT_BYTES, clear};
 use crate::copy::Copier;
-use crate::host::Host;
-use crate::kernel::Kernel;
 use crate::limits;
 use crate::outcome::{Outcome, refuse, require};
 use crate::process::Pid;
@@ -42,7 +41,7 @@ impl MemoryFile {
         require(self.seals.get() & seals == 0, Errno::PERM)
     }
 
-    pub(crate) fn resize(&self, shared: &File, len: u64) -> Outcome<()> {
+    pub(super) fn resize(&self, shared: &File, len: u64) -> Outcome<()> {
         if len != self.len.get() {
             self.check_seals(if len < self.len.get() {
                 libc::F_SEAL_SHRINK
@@ -115,31 +114,52 @@ impl MemoryFiles {
     }
 }
 
-impl Kernel {
-    pub(crate) fn create_memory_file(&mut self, mode: u32, host: &mut dyn Host) -> Outcome<Rc<MemoryFile>> {
-        self.free_unmapped_slots(host);
+impl Vfs<'_> {
+    pub(crate) fn create_memory_file(&mut self, mode: u32) -> Outcome<Rc<MemoryFile>> {
+        self.kernel.free_unmapped_slots(self.host);
         let file = Rc::new(MemoryFile {
-            inode: self.open_files.make_id(),
-            start: self.files.mappings.allocate()?,
+            inode: self.kernel.open_files.make_id(),
+            start: self.kernel.files.mappings.allocate()?,
             len: Cell::new(0),
             mode: Cell::new(mode & 0o7777),
             seals: Cell::new(libc::F_SEAL_SEAL),
         });
-        self.files.memory.all.push(Rc::clone(&file));
+        self.kernel.files.memory.all.push(Rc::clone(&file));
         Ok(file)
+    }
+
+    /// Creates a segment of System V, and returns its ID.
+    pub(crate) fn create_segment(&mut self, key: i32, mode: u32, size: u64) -> Outcome<i32> {
+        let file = self.create_memory_file(mode)?;
+        file.resize(&self.kernel.shared, size)?;
+        let id = file.inode as i32;
+        let segment = Segment {
+            key,
+            file,
+            creator: self.kernel.threads[self.thread].pid,
+            last_user: Pid(0),
+            is_removed: false,
+        };
+        self.kernel.files.memory.segments.insert(id, segment);
+        Ok(id)
     }
 
     /// Returns how many processes have a segment attached, each as often as it has.
     pub(crate) fn count_attachments(&self, segment: i32) -> usize {
         // A child of `vfork` has the very attachments of its parent.
-        let spaces: BTreeMap<u64, _> = self.processes.list().map(|it| (it.space.id, &it.space)).collect();
+        let spaces: BTreeMap<u64, _> = self
+            .kernel
+            .processes
+            .list()
+            .map(|it| (it.space.id, &it.space))
+            .collect();
         spaces.values().map(|space| space.count_attachments(segment)).sum()
     }
 
     /// Forgets the segments that have been removed, and that nobody has attached any more.
     pub(crate) fn prune_segments(&mut self) {
-        let mut segments = std::mem::take(&mut self.files.memory.segments);
+        let mut segments = std::mem::take(&mut self.kernel.files.memory.segments);
         segments.retain(|id, segment| !segment.is_removed || self.count_attachments(*id) > 0);
-        self.files.memory.segments = segments;
+        self.kernel.files.memory.segments = segments;
     }
 }

@@ -4,6 +4,7 @@
 //! | module | what it owns |
 //! |---|---|
 //! | `path`, `spelling` | finding what a path means, and names that are not UTF-8 |
+//! | `open` | finding or creating a file that is to be written |
 //! | `disk` | carrying operations to the simulated disk, and waiting for its syncs |
 //! | `real`, `proc`, `device`, `memory` | the other places at which a file may be |
 //! | `regular`, `directory`, `status` | the content of a file, a listing, and the facts of `stat`, wherever they are |
@@ -18,11 +19,12 @@ pub(crate) mod disk;
 pub(crate) mod locks;
 pub(crate) mod mappings;
 pub(crate) mod memory;
+pub(crate) mod open;
 pub(crate) mod path;
 mod proc;
 pub(crate) mod real;
 pub(crate) mod regular;
-pub(crate) mod sdk_file;
+mod sdk_file;
 pub(crate) mod spelling;
 pub(crate) mod status;
 
@@ -30,6 +32,10 @@ use crate::copy::Copier;
 use crate::fd::inotify::Watchers;
 use crate::fd::pipe::Pipe;
 use crate::fd::{File, OpenFile};
+use crate::host::Host;
+use crate::kernel::Kernel;
+use crate::outcome::{Effect, Outcome, fail};
+use crate::thread::ThreadId;
 use device::Device;
 use disk::PendingSync;
 use locks::Locks;
@@ -37,11 +43,41 @@ use mappings::Mappings;
 use memory::MemoryFiles;
 use real::RealFiles;
 use regular::Content;
-use squall_fs::{Controller, Directory, Volume};
+use rustix::io::Errno;
+use squall_fs::{Controller, Directory, Extent, Volume};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
+
+/// The files of a node, as one system call sees them. It is a handler's only way to the simulated disk.
+pub(crate) struct Vfs<'a> {
+    kernel: &'a mut Kernel,
+    host: &'a mut dyn Host,
+    thread: ThreadId,
+    /// A file of the simulated disk makes the call a scheduling point, and a real file makes it private.
+    effect: &'a mut Effect,
+    /// Whether the call has sent the node's pending packets, as it must before it changes the disk.
+    has_flushed: &'a mut bool,
+}
+
+impl<'a> Vfs<'a> {
+    pub(crate) fn new(
+        kernel: &'a mut Kernel,
+        host: &'a mut dyn Host,
+        thread: ThreadId,
+        effect: &'a mut Effect,
+        has_flushed: &'a mut bool,
+    ) -> Self {
+        Self {
+            kernel,
+            host,
+            thread,
+            effect,
+            has_flushed,
+        }
+    }
+}
 
 pub(crate) struct FileSystem {
     volume: Volume,
@@ -55,10 +91,6 @@ pub(crate) struct FileSystem {
     pub watchers: Watchers,
     /// The pipes of the FIFOs that are open, by their inode.
     pub fifos: BTreeMap<u64, Weak<RefCell<Pipe>>>,
-    /// Whether the current call has opened or read a file on the simulated disk, which another thread could change.
-    pub has_used_disk: bool,
-    /// Whether it has used a real file. How many such calls a program makes depends on the real machine.
-    pub has_used_real: bool,
 }
 
 impl FileSystem {
@@ -96,8 +128,6 @@ impl FileSystem {
             locks: Locks::default(),
             watchers: Watchers::default(),
             fifos: BTreeMap::new(),
-            has_used_disk: false,
-            has_used_real: false,
         }
     }
 }
@@ -172,6 +202,16 @@ impl Found {
             File::Blank => anonymous(libc::S_IFCHR, Device::Null.path().to_owned()),
         };
         Self { node, path }
+    }
+
+    /// Returns what `fsync` must make durable, or `None` if the file has nothing on the simulated disk.
+    pub(crate) fn sync_extent(&self) -> Outcome<Option<Extent>> {
+        match &self.node {
+            Node::File(_) | Node::Directory(_) => Ok(self.node.entry().map(Extent::Whole)),
+            Node::Device(device) if device.stands_for_file() => Ok(None),
+            // fsync(2): pipes, sockets and other special files do not support synchronization.
+            _ => fail(Errno::INVAL),
+        }
     }
 
     /// Returns what inotify adds to an event of this file.

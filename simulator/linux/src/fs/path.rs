@@ -2,11 +2,8 @@
 
 use super::real::Visibility;
 use super::regular::Content;
-use super::{Folder, Found, Node, proc};
-use crate::host::Host;
-use crate::kernel::Kernel;
-use crate::outcome::{Outcome, SyscallError, fail, require};
-use crate::thread::ThreadId;
+use super::{Folder, Found, Node, Vfs, proc};
+use crate::outcome::{Effect, Outcome, SyscallError, fail, require};
 use rustix::io::Errno;
 use squall_fs::{Directory, Entry, FileError, Files, normalize};
 use std::path::Path;
@@ -63,6 +60,11 @@ pub(crate) fn strip_folder<'a>(path: &'a str, folder: &str) -> Option<&'a str> {
     (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
+/// Returns whether a path ends like that of a list of a process's mappings.
+pub(crate) fn shows_mappings(path: &str) -> bool {
+    path.ends_with("/maps") || path.ends_with("/smaps")
+}
+
 impl Found {
     pub(crate) fn on_disk(entry: Entry, place: &Place) -> Self {
         let path = place.absolute.clone();
@@ -77,11 +79,11 @@ impl Found {
     }
 }
 
-impl Kernel {
+impl Vfs<'_> {
     /// Replaces the symbolic links of the simulated disk in a path, since they may lead to other places of files. The
     /// last name stays unless it `follows` links.
     pub(crate) fn expand(&self, place: Place, follows: bool) -> Outcome<Place> {
-        match self.view_files().expand(place.base, &place.path, follows)? {
+        match self.kernel.view_files().expand(place.base, &place.path, follows)? {
             Some(path) => Place::new(&Folder::root(), &path),
             None => Ok(place),
         }
@@ -89,20 +91,20 @@ impl Kernel {
 
     /// Opens an entry of the simulated disk, which may be a link. Returns `None` if there is none.
     pub(crate) fn find_on_disk(&self, place: &Place) -> Outcome<Option<Found>> {
-        match self.view_files().find(place.base, &place.path, false) {
+        match self.kernel.view_files().find(place.base, &place.path, false) {
             Err(FileError::NotFound) => Ok(None),
             entry => Ok(Some(Found::on_disk(entry?, place))),
         }
     }
 
     /// Finds what a thread sees at a place. Unless it `follows` links, the last name may be one.
-    pub(crate) fn look_up(&mut self, thread: ThreadId, place: &Place, follows: bool) -> Outcome<Found> {
+    pub(crate) fn look_up(&mut self, place: &Place, follows: bool) -> Outcome<Found> {
         let place = &self.expand(place.clone(), follows || place.spelled.ends_with('/'))?;
         if let Some(found) = self.find_on_disk(place).transpose() {
-            self.files.has_used_disk = true;
+            self.effect.raise_to(Effect::SeenByOthers);
             return found;
         }
-        let found = self.look_beyond_disk(thread, place, follows)?;
+        let found = self.look_beyond_disk(place, follows)?;
         require(
             !place.spelled.ends_with('/') || matches!(found.node, Node::Directory(_)),
             Errno::NOTDIR,
@@ -111,50 +113,65 @@ impl Kernel {
     }
 
     /// The same, for a place at which the simulated disk has nothing.
-    pub(crate) fn look_beyond_disk(&mut self, thread: ThreadId, place: &Place, follows: bool) -> Outcome<Found> {
-        if let Some(found) = proc::find(self, thread, &place.absolute, follows) {
+    pub(crate) fn look_beyond_disk(&mut self, place: &Place, follows: bool) -> Outcome<Found> {
+        if let Some(found) = proc::find(self.kernel, self.thread, &place.absolute, follows) {
+            // The C library finds the main thread's stack there. How many mappings there are depends on the machine.
+            if found.is_ok() && proc::is_kernels(&place.absolute) && shows_mappings(&place.absolute) {
+                self.effect.raise_to(Effect::Private);
+            }
             return found;
         }
-        let visibility = self.files.real.classify(&place.absolute);
+        let visibility = self.kernel.files.real.classify(&place.absolute);
         if visibility == Visibility::Undeclared {
             // A relative path means the node's own files. A folder stays its own even if a crash has undone it.
-            let is_own = matches!(place.parent(), "/" | "/tmp") || self.files.volume.knows(place.parent());
+            let is_own = matches!(place.parent(), "/" | "/tmp") || self.kernel.files.volume.knows(place.parent());
             // People put a program's libraries into `/tmp`, too.
             if place.is_given_absolute && place.parent() == "/tmp" && Path::new(&place.absolute).is_dir() {
-                self.gaps.note_hidden(&place.absolute);
+                self.kernel.gaps.note_hidden(&place.absolute);
             }
             require(place.is_given_absolute && !is_own, Errno::NOENT)?;
         }
-        let Some(node) = self.files.real.find(place, visibility, follows)? else {
-            self.gaps.note_hidden(&place.absolute);
+        let Some(node) = self.kernel.files.real.find(place, visibility, follows)? else {
+            self.kernel.gaps.note_hidden(&place.absolute);
             return fail(Errno::NOENT);
         };
-        self.files.has_used_real = true;
+        // How many real files a program looks at depends on the real machine.
+        self.effect.raise_to(Effect::Private);
         Ok(Found {
             node,
             path: place.absolute.clone(),
         })
     }
 
+    /// Returns the target of a symbolic link on the simulated disk.
+    pub(crate) fn read_link(&self, entry: &Entry) -> Option<String> {
+        self.kernel.view_files().read_link(entry).ok()
+    }
+
+    /// Gives the disk a folder as if it had always had one there. No crash can undo that.
+    pub(crate) fn adopt_folder(&mut self, place: Place) -> Outcome<()> {
+        let path = self.expand(place, true)?.absolute;
+        self.kernel
+            .on_disk(self.host, async |files| files.adopt_directories(&path).await)
+    }
+
     /// Carries out an operation that makes something new at a place. If the node sees its folder, but the simulated
     /// disk lacks that, the disk first gets one of that name.
     pub(crate) fn create_on_disk<T>(
         &mut self,
-        thread: ThreadId,
         place: &Place,
-        host: &mut dyn Host,
         work: impl AsyncFn(&Files) -> Result<T, FileError>,
     ) -> Outcome<T> {
-        match self.on_disk(host, &work) {
+        match self.change_disk(&work) {
             Err(SyscallError::Failed(Errno::NOENT)) => {}
             result => return result,
         }
         let parent = Place::new(&Folder::root(), place.parent())?;
         require(self.find_on_disk(&parent)?.is_none(), Errno::NOENT)?;
-        let found = self.look_beyond_disk(thread, &parent, true)?;
+        let found = self.look_beyond_disk(&parent, true)?;
         require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
         require(!proc::is_kernels(&parent.absolute), Errno::ACCESS)?;
-        self.on_disk(host, async |files| files.adopt_directories(&parent.absolute).await)?;
-        self.on_disk(host, work)
+        self.change_disk(async |files| files.adopt_directories(&parent.absolute).await)?;
+        self.change_disk(work)
     }
 }

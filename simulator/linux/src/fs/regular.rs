@@ -1,13 +1,14 @@
 //! Reads, writes and resizes a regular file, wherever its content is.
 
+use super::Vfs;
 use super::memory::MemoryFile;
 use super::real::RealFile;
+use crate::abi::Siginfo;
 use crate::copy::Copier;
-use crate::host::Host;
-use crate::kernel::Kernel;
-use crate::outcome::{Outcome, fail};
+use crate::outcome::{Effect, Outcome, fail, require, unsupported};
 use rustix::io::Errno;
 use squall_fs::Handle;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 
@@ -37,10 +38,10 @@ impl Regular {
     }
 }
 
-impl Kernel {
+impl Vfs<'_> {
     pub(crate) fn measure(&self, content: &Content) -> u64 {
         match content {
-            Content::Disk(handle) => self.view_files().measure(handle),
+            Content::Disk(handle) => self.kernel.view_files().measure(handle),
             Content::Real(real) => real.metadata.len(),
             Content::Memory(file) => file.len.get(),
             Content::Text(text) => text.len() as u64,
@@ -48,74 +49,151 @@ impl Kernel {
     }
 
     /// Unlike that of a socket, a read of a file is never cut short: Linux does not do that, and engines rely on it.
-    pub(crate) fn read_content(
-        &mut self,
-        content: &Content,
-        start: u64,
-        most: usize,
-        host: &mut dyn Host,
-    ) -> Outcome<Vec<u8>> {
+    pub(crate) fn read_content(&mut self, content: &Content, start: u64, most: usize) -> Outcome<Vec<u8>> {
         let len = (most as u64).min(self.measure(content).saturating_sub(start));
         if let Content::Disk(handle) = content {
-            self.files.has_used_disk = true;
-            self.write_back(handle, host);
+            // Another thread could change the file, so it matters who runs next.
+            self.effect.raise_to(Effect::SeenByOthers);
+            self.kernel.write_back(handle, self.host);
         }
         if len == 0 {
             return Ok(Vec::new());
         }
         let (file, offset) = match content {
-            Content::Disk(handle) => return self.on_disk(host, async |files| files.read(handle, start, len).await),
+            Content::Disk(handle) => {
+                return self
+                    .kernel
+                    .on_disk(self.host, async |files| files.read(handle, start, len).await);
+            }
             Content::Text(text) => return Ok(text[start as usize..][..len as usize].to_vec()),
-            Content::Real(real) => (self.files.real.open(real, host)?, start),
-            Content::Memory(file) => (&*self.shared, file.start + start),
+            Content::Real(real) => (self.kernel.files.real.open(real, self.host)?, start),
+            Content::Memory(file) => (&*self.kernel.shared, file.start + start),
         };
         let mut bytes = vec![0; len as usize];
         file.read_exact_at(&mut bytes, offset).or(fail(Errno::IO))?;
         Ok(bytes)
     }
 
-    /// Returns how many bytes were written, which are fewer if the disk is full. For a file of the simulated disk, the
-    /// caller must have called [`begin_changing`](Self::begin_changing).
-    pub(crate) fn write_content(
-        &mut self,
-        content: &Content,
-        start: u64,
-        bytes: Vec<u8>,
-        host: &mut dyn Host,
-    ) -> Outcome<u64> {
+    /// Returns how many bytes were written, which are fewer if the disk is full or the file has reached its limit.
+    pub(crate) fn write_content(&mut self, content: &Content, start: u64, mut bytes: Vec<u8>) -> Outcome<u64> {
+        self.begin_changing();
+        // write(2): a write that crosses `RLIMIT_FSIZE` is cut short. Only one that begins at the limit fails.
+        if !bytes.is_empty() {
+            let limit = self.check_size_limit(start + 1)?;
+            bytes.truncate((limit - start) as usize);
+        }
         match content {
             Content::Disk(handle) => {
-                let for_mapping = self.is_mapped(handle).then(|| bytes.clone());
-                let written = self.on_disk(host, async |files| files.write(handle, Some(start), bytes).await)?;
+                let for_mapping = self.kernel.is_mapped(handle).then(|| bytes.clone());
+                let written = self.change_disk(async |files| files.write(handle, Some(start), bytes).await)?;
                 let len = written.end - written.start;
                 if let Some(bytes) = for_mapping {
-                    self.update_mapping(handle, start, &bytes[..len as usize])?;
+                    self.kernel.update_mapping(handle, start, &bytes[..len as usize])?;
                 }
                 Ok(len)
             }
-            Content::Memory(file) => file.write(&self.shared, start, &bytes).map(|()| bytes.len() as u64),
+            Content::Memory(file) => file
+                .write(&self.kernel.shared, start, &bytes)
+                .map(|()| bytes.len() as u64),
             Content::Real(_) | Content::Text(_) => fail(Errno::BADF),
         }
     }
 
-    pub(crate) fn resize(&mut self, content: &Content, len: u64, host: &mut dyn Host) -> Outcome<()> {
+    /// Fails unless the process may make a file this long, and otherwise returns its limit.
+    fn check_size_limit(&mut self, len: u64) -> Outcome<u64> {
+        let pid = self.kernel.threads[self.thread].pid;
+        let limit = self.kernel.processes[pid].limit(libc::RLIMIT_FSIZE);
+        if len > limit {
+            // getrlimit(2): the process gets `SIGXFSZ`, and sees the error only if it survives that.
+            self.kernel
+                .signal_thread(self.thread, Siginfo::new(libc::SIGXFSZ, libc::SI_USER, pid));
+            return fail(Errno::FBIG);
+        }
+        Ok(limit)
+    }
+
+    /// Gives a file another length, as `truncate` does.
+    pub(crate) fn truncate(&mut self, content: &Content, path: &str, len: u64) -> Outcome<()> {
+        self.begin_changing();
+        // A file that is already longer than the limit may still shrink.
+        if len > self.measure(content) {
+            self.check_size_limit(len)?;
+        }
+        self.kernel.files.watchers.announce(path, libc::IN_MODIFY);
+        self.resize(content, len)
+    }
+
+    /// Empties a file for `O_TRUNC`.
+    pub(crate) fn truncate_opened(&mut self, content: &Content, path: &str, is_new: bool) -> Outcome<()> {
+        if is_new {
+            // The file is empty already, so inotify has no change to report.
+            return self.resize(content, 0);
+        }
+        self.truncate(content, path, 0)
+    }
+
+    /// Reserves, zeroes or frees a range. `mode` is that of fallocate(2).
+    pub(crate) fn allocate(&mut self, content: &Content, path: &str, mode: i32, range: Range<u64>) -> Outcome<()> {
+        self.begin_changing();
+        let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
+        let grows = !keeps_length && range.end > self.measure(content);
+        let action = mode & !libc::FALLOC_FL_KEEP_SIZE;
+        // fallocate(2): `FALLOC_FL_PUNCH_HOLE` must come with `FALLOC_FL_KEEP_SIZE`.
+        require(action != libc::FALLOC_FL_PUNCH_HOLE || keeps_length, Errno::OPNOTSUPP)?;
+        let file = match (content, action) {
+            (Content::Disk(file), 0 | libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) => file,
+            // A file in memory has no blocks to reserve, so only its length can change.
+            (_, 0) if grows => return self.truncate(content, path, range.end),
+            (_, 0) => return Ok(()),
+            _ => {
+                return unsupported(
+                    Errno::OPNOTSUPP,
+                    "only the simulated disk punches holes, and it does not move a file's data",
+                );
+            }
+        };
+        if grows {
+            self.check_size_limit(range.end)?;
+        }
+        // To zero a range is to punch a hole there, and then to allocate it again.
+        if action != 0 {
+            self.kernel.clear_mapping(file, range.clone(), self.host);
+            self.change_disk(async |files| files.punch(file, range.clone()).await)?;
+        }
+        if action != libc::FALLOC_FL_PUNCH_HOLE {
+            self.change_disk(async |files| files.allocate(file, range, keeps_length).await)?;
+        }
+        self.kernel.files.watchers.announce(path, libc::IN_MODIFY);
+        Ok(())
+    }
+
+    /// Returns the next part of a file, from `offset` on, that is no hole.
+    pub(crate) fn find_data(&mut self, file: &Handle, offset: u64) -> Option<Range<u64>> {
+        // A store to a mapping may have filled a hole.
+        self.kernel.write_back(file, self.host);
+        self.kernel.view_files().find_data(file, offset)
+    }
+
+    fn resize(&mut self, content: &Content, len: u64) -> Outcome<()> {
         match content {
             Content::Disk(handle) => {
-                self.clear_mapping(handle, len..u64::MAX, host);
-                self.on_disk(host, async |files| files.resize(handle, len).await)
+                self.kernel.clear_mapping(handle, len..u64::MAX, self.host);
+                self.kernel
+                    .on_disk(self.host, async |files| files.resize(handle, len).await)
             }
-            Content::Memory(file) => file.resize(&self.shared, len),
+            Content::Memory(file) => file.resize(&self.kernel.shared, len),
             Content::Real(_) | Content::Text(_) => fail(Errno::ACCESS),
         }
     }
 
     /// Forgets the writes to a file that are readable although their sync has failed. That is how a careful program
     /// learns what is really on its disk. Linux keeps the pages that are mapped.
-    pub(crate) fn drop_cache(&mut self, file: &Handle, host: &mut dyn Host) -> Outcome<()> {
-        if self.is_mapped(file) {
+    pub(crate) fn drop_cache(&mut self, file: &Handle) -> Outcome<()> {
+        if self.kernel.is_mapped(file) {
             return Ok(());
         }
-        self.on_disk(host, async |files| files.drop_cache(file).await)
+        self.kernel
+            .on_disk(self.host, async |files| files.drop_cache(file).await)
     }
 }
 

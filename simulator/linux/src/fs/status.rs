@@ -1,9 +1,10 @@
 //! The facts that `stat` gives of each kind of node. None depends on where or when the real machine has put a file.
 
 use super::regular::Content;
-use super::{Node, proc};
+use super::{Node, Vfs, proc};
 use crate::abi::PAGE_BYTES;
-use crate::kernel::{Kernel, USER};
+use crate::kernel::USER;
+use crate::outcome::Outcome;
 use simulator::LocalTime;
 use squall_fs::{Entry, FileTime};
 use std::fs::Metadata;
@@ -87,11 +88,11 @@ impl Node {
     }
 }
 
-impl Kernel {
+impl Vfs<'_> {
     pub(crate) fn identify(&mut self, node: &Node) -> FileKey {
         let (device, inode) = match (node, node.entry()) {
             (_, Some(entry)) => (DISK, show_inode(entry.inode())),
-            (Node::File(Content::Real(real)), _) => (REAL, self.files.real.number(&real.metadata)),
+            (Node::File(Content::Real(real)), _) => (REAL, self.kernel.files.real.number(&real.metadata)),
             (Node::File(Content::Memory(file)), _) => (MEMORY, file.inode),
             (Node::Pipe(pipe), _) => (KERNEL, pipe.borrow().inode),
             (Node::Anonymous { inode, .. }, _) => (KERNEL, *inode),
@@ -104,7 +105,7 @@ impl Kernel {
     }
 
     pub(crate) fn find_status(&mut self, node: &Node) -> Status {
-        let started = self.identity.epoch;
+        let started = self.kernel.identity.epoch;
         let mut status = Status {
             key: self.identify(node),
             mode: 0,
@@ -132,7 +133,7 @@ impl Kernel {
             }
             Node::Directory(folder) => {
                 status.mode = libc::S_IFDIR | 0o755;
-                if let Some(metadata) = self.files.real.find_folder(&folder.path) {
+                if let Some(metadata) = self.kernel.files.real.find_folder(&folder.path) {
                     self.describe_real(&metadata, &mut status);
                 }
             }
@@ -150,13 +151,23 @@ impl Kernel {
         status
     }
 
+    /// Sets the times that are given. Linux writes those out lazily, so this is no operation of the disk.
+    pub(crate) fn set_times(&mut self, entry: &Entry, accessed: Option<FileTime>, modified: Option<FileTime>) {
+        self.kernel.view_files().set_times(entry, accessed, modified);
+    }
+
+    /// Returns how many bytes are free, if a fault limits that.
+    pub(crate) fn find_room(&mut self) -> Outcome<Option<u64>> {
+        self.kernel.on_disk(self.host, async |files| files.find_room().await)
+    }
+
     fn describe_entry(&self, entry: &Entry, status: &mut Status) {
-        let facts = self.view_files().status(entry);
+        let facts = self.kernel.view_files().status(entry);
         let to_wall = |time: FileTime| match time {
             FileTime::Set(time) => time,
             // That of a directory which the disk has had from the start.
-            FileTime::Local(LocalTime::ZERO) => self.identity.epoch,
-            FileTime::Local(time) => self.clock.to_wall(time),
+            FileTime::Local(LocalTime::ZERO) => self.kernel.identity.epoch,
+            FileTime::Local(time) => self.kernel.clock.to_wall(time),
         };
         status.mode = facts.mode;
         status.links = facts.links;
@@ -170,7 +181,7 @@ impl Kernel {
     fn describe_real(&mut self, metadata: &Metadata, status: &mut Status) {
         status.key = FileKey {
             device: REAL,
-            inode: self.files.real.number(metadata),
+            inode: self.kernel.files.real.number(metadata),
         };
         status.mode = metadata.mode();
         status.user = 0;

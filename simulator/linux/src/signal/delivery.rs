@@ -7,8 +7,8 @@ use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
 use crate::process::Pid;
+use crate::scheduler::Next;
 use crate::thread::{Resumption, State, ThreadId, Wait};
-use crate::turn::Next;
 use bytemuck::Zeroable;
 
 /// Where a `ucontext_t` has the mask that is restored when the handler returns.
@@ -82,7 +82,7 @@ impl Kernel {
             let mut willing = self
                 .threads
                 .list_of(pid)
-                .filter(|(_, it)| !it.mask.has(signal) && !matches!(it.state, State::Zombie));
+                .filter(|(_, it)| !it.mask.has(signal) && !matches!(it.schedule.state(), State::Zombie));
             // As on Linux, the first thread is preferred.
             if let Some((id, first)) = willing.next()
                 && !first.is_signalled
@@ -155,7 +155,7 @@ impl Kernel {
         loop {
             let process = &self.processes[pid];
             if process.is_stopped {
-                self.threads.get(id).state = State::Stopped(later);
+                self.threads.stop(id, later);
                 return Ok(Next::GivesWay);
             }
             // Once this is sent, no thread of the process runs another instruction.
@@ -245,7 +245,7 @@ impl Kernel {
     fn continue_process(&mut self, pid: Pid) -> bool {
         let mut stopped = Vec::new();
         for (id, thread) in self.threads.list_of(pid) {
-            if let State::Stopped(resumption) = thread.state {
+            if let State::Stopped(resumption) = *thread.schedule.state() {
                 stopped.push((id, resumption));
             }
         }

@@ -78,7 +78,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
         return refuse(super::table::NO_TRACING);
     } else if ![SHARING, CLONE_VM, 0].contains(&(flags & SHARING)) || flags & libc::CLONE_PARENT != 0 {
         return refuse("only threads, and children as `fork` and `vfork` make them, are simulated");
-    } else if caller.kernel.threads.count() >= THREADS_MAX {
+    } else if caller.threads().count() >= THREADS_MAX {
         return unsupported(Errno::AGAIN, "a node can have 4,096 threads and processes");
     }
     // All real processes are children of the run's, which waits for them. Their family is only in our books, and so
@@ -99,27 +99,27 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
             return Err(limits::exceed(limits::explain(&error).unwrap_or(limits::PROCESSES)).into());
         }
     };
-    let name = caller.thread().name.clone();
-    let id = caller.kernel.threads.add(tracee, is_thread.then_some(caller.pid), name);
+    let id = caller.add_thread(tracee, is_thread);
     let tid = set_up_thread(caller, id, request);
     if is_thread {
         return Ok(tid.0.into());
     }
-    let now = caller.kernel.clock.read(Timeline::Monotonic);
-    let processes = &mut caller.kernel.processes;
+    let now = caller.clock().read(Timeline::Monotonic);
+    let parent = caller.pid;
+    let parent_thread = caller.id;
+    let processes = caller.processes_mut();
     let space = if flags & CLONE_VM == 0 {
-        processes.make_address_space(Some(caller.pid))
+        processes.make_address_space(Some(parent))
     } else {
-        Rc::clone(&processes[caller.pid].space)
+        Rc::clone(&processes[parent].space)
     };
-    let mut child = processes[caller.pid].fork(tid, id, request.exit_signal as i32, space, now);
+    let mut child = processes[parent].fork(tid, id, request.exit_signal as i32, space, now);
     if request.flags & CLONE_CLEAR_SIGHAND != 0 {
         child.actions.reset();
     }
-    child.vfork_parent = (flags & CLONE_VFORK != 0).then_some(caller.id);
+    child.vfork_parent = (flags & CLONE_VFORK != 0).then_some(parent_thread);
     let waits = child.vfork_parent.is_some();
-    processes.insert(child);
-    caller.has_started_process = true;
+    caller.add_process(child);
     if waits {
         Err(SyscallError::Blocked(Wait::Vfork))
     } else {
@@ -132,7 +132,7 @@ fn set_up_thread(caller: &mut Caller<'_>, id: ThreadId, request: &CloneArgs) -> 
     let flags = request.flags as i32;
     let mask = caller.thread().mask;
     let scheduling = caller.thread().scheduling.clone();
-    let thread = caller.kernel.threads.get(id);
+    let thread = caller.thread_by_id(id);
     let tid = thread.tid;
     thread.mask = mask;
     thread.scheduling = scheduling;

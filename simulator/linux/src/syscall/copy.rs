@@ -46,16 +46,14 @@ impl Side {
     /// Returns the next bytes, which stay until the side is [advanced](Self::advance).
     fn peek(&self, caller: &mut Caller<'_>, most: usize) -> Outcome<Vec<u8>> {
         match &mut *self.open.file.borrow_mut() {
-            File::Regular(it) => {
-                caller
-                    .kernel
-                    .read_content(&it.content, self.offset.unwrap_or(it.position), most, caller.host)
-            }
+            File::Regular(it) => caller
+                .vfs()
+                .read_content(&it.content, self.offset.unwrap_or(it.position), most),
             File::Pipe(end) => end.pipe.borrow().peek(most),
             File::Socket(socket) if socket.kind == libc::SOCK_STREAM => {
                 messages::take(caller, socket, most, libc::MSG_PEEK).map(|received| received.bytes)
             }
-            File::Device(device) => Ok(caller.kernel.read_device(*device, most)),
+            File::Device(device) => Ok(caller.vfs().read_device(*device, most)),
             _ => fail(Errno::INVAL),
         }
     }

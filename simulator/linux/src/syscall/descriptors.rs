@@ -34,7 +34,7 @@ pub(super) fn pipe2(
     if flags.has(libc::O_DIRECT) {
         return unsupported(Errno::INVAL, "a pipe cannot keep packets apart. Use a pair of sockets");
     }
-    let pipe = Pipe::new(caller.kernel.open_files.make_id());
+    let pipe = Pipe::new(caller.make_inode());
     let ends =
         [libc::O_RDONLY, libc::O_WRONLY].map(|access| (File::Pipe(PipeEnd::new(&pipe, access)), access | flags.0));
     caller.install_pair(ends, fds)
@@ -72,7 +72,7 @@ pub(super) fn close_range(
     flags: Flags<{ CLOSE_RANGE_CLOEXEC | CLOSE_RANGE_UNSHARE }>,
 ) -> Outcome {
     require(first <= last, Errno::INVAL)?;
-    if flags.has(CLOSE_RANGE_UNSHARE) && caller.kernel.threads.list_of(caller.pid).count() > 1 {
+    if flags.has(CLOSE_RANGE_UNSHARE) && caller.threads().list_of(caller.pid).count() > 1 {
         return unsupported(Errno::INVAL, "all threads of a process have the same descriptors");
     }
     let open = caller.process().descriptors.list().map(|(fd, _)| fd);
@@ -194,11 +194,11 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, fd: Fd, request: u32, argument: Ptr
             let waiting = match &*open.file.borrow() {
                 File::Socket(socket) => {
                     require(!socket.is_listening(), Errno::INVAL)?;
-                    socket.measure_input(&mut caller.kernel.network.sockets) as u64
+                    socket.measure_input(&mut caller.network().sockets) as u64
                 }
                 File::Pipe(end) => end.pipe.borrow().measure_input() as u64,
                 File::Inotify(inotify) => inotify.measure_input() as u64,
-                File::Regular(it) => caller.kernel.measure(&it.content).saturating_sub(it.position),
+                File::Regular(it) => caller.vfs().measure(&it.content).saturating_sub(it.position),
                 _ => return fail(Errno::NOTTY),
             };
             caller.store(argument, waiting as i32)

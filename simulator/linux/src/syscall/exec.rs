@@ -5,14 +5,14 @@ use super::caller::{BYTES_MAX, Caller};
 use crate::abi::PAGE_BYTES;
 use crate::fd::table::Fd;
 use crate::fs::address_space::list_mappings;
-use crate::fs::real::Visibility;
+
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require};
 use crate::process::Program;
-use crate::thread::{Resumption, ThreadId};
+
 use crate::timer::Timers;
 use rustix::io::Errno;
 use squall_tracer::Call;
@@ -55,12 +55,11 @@ pub(super) fn execveat(
     };
     let program = find_executable(caller, found, name.clone(), program)?;
     let (real_path, _copy) = locate(caller, &program)?;
-    caller.kernel.examine_abandoned_handler(caller.id, caller.host);
 
     // Linux gives a new program the first thread of its process, so that one makes the real call.
     let leader = caller.process().leader;
     let own = caller.id;
-    let had_others = end_other_threads(caller)?;
+    let had_others = caller.end_other_threads()?;
     let real = caller.put_in_scratch(format!("{real_path}\0").as_bytes())?;
     // With the program's own words, Linux makes the stack large enough for them.
     let call = Call::new(libc::SYS_execve, &[real, arguments.0, environment.0]);
@@ -82,8 +81,7 @@ pub(super) fn execveat(
     if own == leader {
         return Err(SyscallError::RegistersReplaced);
     }
-    caller.kernel.threads.make_ready(leader, Resumption::Plain);
-    Err(SyscallError::Exited)
+    caller.go_on_as_leader()
 }
 
 fn load_words(caller: &Caller<'_>, list: Ptr<u64>) -> Outcome<Words> {
@@ -111,13 +109,13 @@ fn find_executable(
         program.arguments.push(Vec::new());
     }
     for _ in 0..=SCRIPTS_MAX {
-        let status = caller.kernel.find_status(&found.node);
+        let status = caller.vfs().find_status(&found.node);
         let content = match found.node {
             Node::File(content) if status.is(libc::S_IFREG) && status.allows(libc::X_OK) => content,
             Node::Link(_) => return fail(Errno::LOOP),
             _ => return fail(Errno::ACCESS),
         };
-        let header = caller.kernel.read_content(&content, 0, HEADER_BYTES, caller.host)?;
+        let header = caller.vfs().read_content(&content, 0, HEADER_BYTES)?;
         let Some(line) = header.strip_prefix(b"#!") else {
             check_elf(&header)?;
             program.path = match &content {
@@ -161,33 +159,13 @@ fn locate(caller: &mut Caller<'_>, program: &Program) -> Outcome<(String, Option
     if let Content::Real(real) = content {
         return Ok((real.path.clone(), None));
     }
-    let bytes = caller.kernel.read_content(content, 0, BYTES_MAX, caller.host)?;
+    let bytes = caller.vfs().read_content(content, 0, BYTES_MAX)?;
     let copy = rustix::fs::memfd_create("program", rustix::fs::MemfdFlags::CLOEXEC);
     let mut copy = std::fs::File::from(copy.map_err(|errno| limits::pass_on(errno.into()))?);
     limits::allow_file_size(bytes.len() as u64).map_err(limits::pass_on)?;
     copy.write_all(&bytes).map_err(limits::pass_on)?;
     let own = std::fs::read_link("/proc/self")?;
     Ok((format!("/proc/{}/fd/{}", own.display(), copy.as_raw_fd()), Some(copy)))
-}
-
-/// Ends all threads of the process but the first, which takes the caller's place. Returns whether there were any.
-fn end_other_threads(caller: &mut Caller<'_>) -> Outcome<bool> {
-    let leader = caller.process().leader;
-    let kernel = &mut *caller.kernel;
-    let others: Vec<ThreadId> = kernel.threads.list_of(caller.pid).map(|(id, _)| id).skip(1).collect();
-    if caller.id != leader {
-        kernel.files.abandon_syncs(leader);
-        for child in kernel.processes.list_mut() {
-            child.vfork_parent.take_if(|parent| *parent == leader);
-        }
-        kernel.threads.replace_leader(leader, caller.id);
-        caller.id = leader;
-    }
-    for id in &others {
-        kernel.release_futexes(*id);
-        kernel.threads.remove(*id).tracee.end_thread().map_err(lose_control)?;
-    }
-    Ok(!others.is_empty())
 }
 
 /// Writes the new program's stack again: see the System V ABI for x86-64, "Initial Stack and Register State".
@@ -203,7 +181,7 @@ fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path
         .map_or(0, |[_, value]| *value);
     let top = (path_at + real_path_len as u64).next_multiple_of(PAGE_BYTES);
 
-    let mut strings = caller.kernel.draw_bytes(16);
+    let mut strings = caller.draw_bytes(16);
     let platform_at = strings.len();
     strings.extend(b"x86_64\0");
     let mut offsets = Vec::new();
@@ -249,7 +227,7 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
         caller.close(fd);
     }
     let pid = caller.pid;
-    let space = caller.kernel.processes.make_address_space(None);
+    let space = caller.processes_mut().make_address_space(None);
     let process = caller.process();
     process.space = space;
     process.program = Rc::new(program);
@@ -264,15 +242,10 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
     // Linux has read the dynamic loader by itself.
     for mapping in list_mappings(&thread.tracee) {
         if mapping.path.starts_with('/') && !mapping.path.starts_with("/memfd:") {
-            let real = &mut caller.kernel.files.real;
-            real.note(
-                &mapping.path,
-                real.classify(&mapping.path) == Visibility::Declared,
-                caller.host,
-            );
+            caller.vfs().note_real_file(&mapping.path);
         }
     }
-    let timers = &mut caller.kernel.timers.signalling;
+    let timers = &mut caller.timers().signalling;
     timers.retain(|(owner, id), _| *owner != pid || *id <= Timers::ALARM);
-    caller.kernel.release_vfork_parent(pid);
+    caller.release_vfork_parent();
 }

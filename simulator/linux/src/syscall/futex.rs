@@ -4,9 +4,9 @@ use super::arguments::Ptr;
 use super::caller::Caller;
 use crate::abi::{RobustListHead, Timespec};
 use crate::clock::{Deadline, Timeline};
-use crate::futex::FutexKey;
+
 use crate::outcome::{Outcome, Restart, SyscallError, fail, refuse, require};
-use crate::thread::{State, Wait};
+use crate::thread::Wait;
 use rustix::io::Errno;
 
 const ANY: u32 = u32::MAX;
@@ -23,16 +23,14 @@ pub(super) fn futex(
 ) -> Outcome {
     require(word.0.is_multiple_of(4), Errno::INVAL)?;
     let may_be_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
-    let key = caller.kernel.find_futex(caller.id, word.0, may_be_shared);
+    let key = caller.find_futex(word.0, may_be_shared);
     let second_count = timeout.0 as u32 as usize;
     match operation & libc::FUTEX_CMD_MASK {
-        libc::FUTEX_WAKE => Ok(caller.kernel.wake_futex(key, ANY, value.max(1) as usize) as i64),
+        libc::FUTEX_WAKE => Ok(caller.wake_futex(key, ANY, value.max(1) as usize) as i64),
         libc::FUTEX_WAKE_BITSET | libc::FUTEX_WAIT_BITSET if third == 0 => fail(Errno::INVAL),
-        libc::FUTEX_WAKE_BITSET => Ok(caller.kernel.wake_futex(key, third, value.max(1) as usize) as i64),
+        libc::FUTEX_WAKE_BITSET => Ok(caller.wake_futex(key, third, value.max(1) as usize) as i64),
         libc::FUTEX_WAIT => {
-            let deadline = caller
-                .load_timeout(timeout)?
-                .map(|length| caller.kernel.clock.after(length));
+            let deadline = caller.load_timeout(timeout)?.map(|length| caller.clock().after(length));
             wait(caller, word, value, Wait::Futex { key, bits: ANY }, deadline)
         }
         libc::FUTEX_WAIT_BITSET => {
@@ -40,7 +38,7 @@ pub(super) fn futex(
             let timeline = if is_wall { Timeline::Wall } else { Timeline::Monotonic };
             let deadline = caller
                 .load_timeout(timeout)?
-                .map(|reading| caller.kernel.clock.when(timeline, reading));
+                .map(|reading| caller.clock().when(timeline, reading));
             wait(caller, word, value, Wait::Futex { key, bits: third }, deadline)
         }
         command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
@@ -48,16 +46,16 @@ pub(super) fn futex(
                 command == libc::FUTEX_REQUEUE || caller.load(word)? == third,
                 Errno::AGAIN,
             )?;
-            let target = caller.kernel.find_futex(caller.id, other.0, may_be_shared);
-            let woken = caller.kernel.wake_futex(key, ANY, value as usize);
-            Ok((woken + requeue(caller, key, target, second_count)) as i64)
+            let target = caller.find_futex(other.0, may_be_shared);
+            let woken = caller.wake_futex(key, ANY, value as usize);
+            Ok((woken + caller.requeue_futex(key, target, second_count)) as i64)
         }
         libc::FUTEX_WAKE_OP => {
             let wakes_other = operate(caller, other, third)?;
-            let mut woken = caller.kernel.wake_futex(key, ANY, value.max(1) as usize);
+            let mut woken = caller.wake_futex(key, ANY, value.max(1) as usize);
             if wakes_other {
-                let other = caller.kernel.find_futex(caller.id, other.0, may_be_shared);
-                woken += caller.kernel.wake_futex(other, ANY, second_count.max(1));
+                let other = caller.find_futex(other.0, may_be_shared);
+                woken += caller.wake_futex(other, ANY, second_count.max(1));
             }
             Ok(woken as i64)
         }
@@ -81,18 +79,6 @@ fn wait(caller: &mut Caller<'_>, word: Ptr<u32>, expected: u32, wait: Wait, dead
             Restart::IfAsked
         },
     )
-}
-
-/// Makes up to `most` waiters of one futex wait on another, and returns how many there were.
-fn requeue(caller: &mut Caller<'_>, from: FutexKey, to: FutexKey, most: usize) -> usize {
-    let mut waiters = caller.kernel.list_waiters(from, ANY);
-    waiters.truncate(most);
-    for id in &waiters {
-        if let State::Waiting(Wait::Futex { bits, .. }) = caller.kernel.threads[*id].state {
-            caller.kernel.threads.make_wait(*id, Wait::Futex { key: to, bits });
-        }
-    }
-    waiters.len()
 }
 
 /// Changes a word as an operation of `FUTEX_WAKE_OP` says, and returns whether its old value meets the comparison.
@@ -145,6 +131,6 @@ pub(super) fn get_robust_list(
     len: Ptr<usize>,
 ) -> Outcome {
     let thread = super::process::find_thread(caller, tid)?;
-    caller.store(head, caller.kernel.threads[thread].robust_list)?;
+    caller.store(head, caller.threads()[thread].robust_list)?;
     caller.store(len, size_of::<RobustListHead>())
 }

@@ -21,8 +21,8 @@ pub(super) fn inotify_init(caller: &mut Caller<'_>) -> Outcome {
 
 pub(super) fn inotify_init1(caller: &mut Caller<'_>, flags: Flags<{ O_CLOEXEC | O_NONBLOCK }>) -> Outcome {
     let instance = File::Inotify(Inotify::default());
-    let open = caller.kernel.open_files.open(instance, flags.0);
-    caller.kernel.files.watchers.add(&open);
+    let open = caller.open(instance, flags.0);
+    caller.files().watchers.add(&open);
     caller.install_from(0, open, flags.has(O_CLOEXEC))
 }
 

@@ -4,7 +4,7 @@ use super::arguments::{Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller, measure, to_iovecs};
 use super::messages::{self, Envelope};
 use super::signals;
-use crate::abi::{Iovec, Siginfo};
+use crate::abi::Iovec;
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::regular::{Content, Regular};
@@ -129,10 +129,10 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
         File::Regular(regular) => {
             let start = offset.unwrap_or(regular.position);
             check_alignment(&open, regular, iovecs, start)?;
-            let bytes = caller.kernel.read_content(&regular.content, start, room, caller.host)?;
+            let bytes = caller.vfs().read_content(&regular.content, start, room)?;
             let len = caller.scatter(iovecs, &bytes)?;
             if len > 0 {
-                caller.kernel.files.watchers.announce(&regular.path, libc::IN_ACCESS);
+                caller.files().watchers.announce(&regular.path, libc::IN_ACCESS);
             }
             if offset.is_none() {
                 regular.position += len as u64;
@@ -150,7 +150,7 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
             let pipe = &mut *end.pipe.borrow_mut();
             pipe.peek(room).inspect(|bytes| pipe.consume(bytes.len()))
         }
-        File::Device(device) => Ok(caller.kernel.read_device(*device, room)),
+        File::Device(device) => Ok(caller.vfs().read_device(*device, room)),
         File::Directory(_) => fail(Errno::ISDIR),
         File::Eventfd(_) | File::Timerfd(_) if room < size_of::<u64>() => fail(Errno::INVAL),
         File::Eventfd(eventfd) => {
@@ -176,10 +176,7 @@ fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<
     let written = write_to_file(caller, fd, iovecs, offset, flags)?;
     if is_watched {
         let bytes = caller.gather(iovecs, written as usize)?;
-        let writer = caller.kernel.describe_process(caller.pid);
-        caller
-            .host
-            .take_output(writer, crate::host::Destination::Redirected, &bytes);
+        caller.announce_redirected_output(&bytes);
     }
     Ok(written)
 }
@@ -235,7 +232,7 @@ fn write_to_file(
         }
         File::Device(device) => {
             let bytes = caller.gather(iovecs, BYTES_MAX)?;
-            caller.kernel.write_device(*device, &bytes, caller.pid, caller.host)?;
+            caller.vfs().write_device(*device, &bytes)?;
             Ok(bytes.len() as i64)
         }
         File::Eventfd(eventfd) => {
@@ -265,41 +262,24 @@ pub(super) fn write_regular(
     caller: &mut Caller<'_>,
     regular: &mut Regular,
     mode: i32,
-    mut bytes: Vec<u8>,
+    bytes: Vec<u8>,
     offset: Option<u64>,
 ) -> Outcome<Range<u64>> {
-    caller.kernel.begin_changing(caller.host);
     // Linux appends even if the call has an offset.
     let start = if mode & libc::O_APPEND == 0 {
         offset.unwrap_or(regular.position)
     } else {
-        caller.kernel.measure(&regular.content)
+        caller.vfs().measure(&regular.content)
     };
-    if !bytes.is_empty() {
-        let limit = check_size_limit(caller, start + 1)?;
-        bytes.truncate((limit - start).min(BYTES_MAX as u64) as usize);
-    }
-    let len = caller
-        .kernel
-        .write_content(&regular.content, start, bytes, caller.host)?;
+
+    let len = caller.vfs().write_content(&regular.content, start, bytes)?;
     if len > 0 {
-        caller.kernel.files.watchers.announce(&regular.path, libc::IN_MODIFY);
+        caller.files().watchers.announce(&regular.path, libc::IN_MODIFY);
     }
     if offset.is_none() {
         regular.position = start + len;
     }
     Ok(start..start + len)
-}
-
-/// Fails unless the process may make a file this long, and otherwise returns its limit.
-pub(super) fn check_size_limit(caller: &mut Caller<'_>, len: u64) -> Outcome<u64> {
-    let limit = caller.process().limit(libc::RLIMIT_FSIZE);
-    if len > limit {
-        let info = Siginfo::new(libc::SIGXFSZ, libc::SI_USER, caller.pid);
-        caller.kernel.signal_thread(caller.id, info);
-        return fail(Errno::FBIG);
-    }
-    Ok(limit)
 }
 
 /// Ends a write, and returns its length. `O_DSYNC` covers only what this call has written.
@@ -308,9 +288,7 @@ pub(super) fn sync_if_asked(caller: &mut Caller<'_>, regular: &Regular, mode: i3
     match &regular.content {
         // `O_SYNC` includes this flag.
         Content::Disk(file) if mode & libc::O_DSYNC != 0 && len > 0 => {
-            caller
-                .kernel
-                .sync(caller.id, Extent::Part(file.clone(), written), len, caller.host)
+            caller.vfs().sync(Extent::Part(file.clone(), written), len)
         }
         _ => Ok(len),
     }
@@ -324,14 +302,11 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
         File::Regular(Regular {
             content: Content::Disk(file),
             ..
-        }) if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) => {
-            caller.kernel.write_back(file, caller.host);
-            caller.kernel.view_files().find_data(file, offset as u64)
-        }
+        }) if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) => caller.vfs().find_data(file, offset as u64),
         _ => Some(offset as u64..u64::MAX),
     };
     let (position, len) = match &mut *file {
-        File::Regular(it) => (&mut it.position, caller.kernel.measure(&it.content)),
+        File::Regular(it) => (&mut it.position, caller.vfs().measure(&it.content)),
         File::Directory(it) => (&mut it.position, 0),
         File::Socket(_) | File::Pipe(_) => return fail(Errno::SPIPE),
         File::Device(device) if device.seems_pipe() => return fail(Errno::SPIPE),

@@ -25,14 +25,14 @@ pub(super) fn flock(
     )?;
     let open = caller.file(fd)?;
     let lock = Lock {
-        file: caller.kernel.identify(&Found::of(&open).node),
+        file: caller.vfs().identify(&Found::of(&open).node),
         owner: Owner::Description(open.id),
         bytes: None,
         is_exclusive: operation.has(LOCK_EX),
     };
     // A lock is converted by giving it up first, so it is gone even if the new one cannot be had.
-    if caller.kernel.files.locks.unlock(&lock) {
-        caller.kernel.threads.wake_for_files();
+    if caller.files().locks.unlock(&lock) {
+        caller.wake_for_files();
     }
     if operation.has(LOCK_UN) {
         return Ok(0);
@@ -50,7 +50,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
         Errno::INVAL,
     )?;
     let lock = Lock {
-        file: caller.kernel.identify(&Found::of(open).node),
+        file: caller.vfs().identify(&Found::of(open).node),
         owner: if is_classic {
             Owner::Process(caller.pid)
         } else {
@@ -64,11 +64,11 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
             kind: libc::F_UNLCK as i16,
             ..request
         };
-        let obstacle = caller.kernel.files.locks.find_obstacle(&lock);
-        return caller.store(pointer, obstacle.map_or(unlocked, describe));
+        let answer = caller.files().locks.find_obstacle(&lock).map_or(unlocked, describe);
+        return caller.store(pointer, answer);
     } else if kind == libc::F_UNLCK {
-        caller.kernel.files.locks.unlock(&lock);
-        caller.kernel.threads.wake_for_files();
+        caller.files().locks.unlock(&lock);
+        caller.wake_for_files();
         return Ok(0);
     }
     require(
@@ -85,7 +85,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
 fn find_range(caller: &mut Caller<'_>, open: &OpenFile, request: &Flock) -> Outcome<Range<u64>> {
     let origin = match (request.whence.into(), &*open.file.borrow()) {
         (libc::SEEK_CUR, File::Regular(regular)) => regular.position,
-        (libc::SEEK_END, File::Regular(regular)) => caller.kernel.measure(&regular.content),
+        (libc::SEEK_END, File::Regular(regular)) => caller.vfs().measure(&regular.content),
         (libc::SEEK_SET | libc::SEEK_CUR | libc::SEEK_END, _) => 0,
         _ => return fail(Errno::INVAL),
     };
@@ -123,22 +123,23 @@ fn describe(lock: &Lock) -> Flock {
 }
 
 fn take(caller: &mut Caller<'_>, lock: Lock, waits: bool) -> Outcome {
-    let kernel = &mut *caller.kernel;
-    if kernel.files.locks.find_obstacle(&lock).is_none() {
-        // It may have given up a stronger lock for this one.
-        kernel.files.locks.lock(lock);
-        kernel.threads.wake_for_files();
+    let locks = &mut caller.files().locks;
+    if locks.find_obstacle(&lock).is_none() {
+        locks.lock(lock);
+        // The new lock may have replaced a stronger one, for which others wait.
+        caller.wake_for_files();
         return Ok(0);
     }
     require(waits, Errno::AGAIN)?;
     let mut awaited = BTreeMap::new();
-    for (_, thread) in kernel.threads.list() {
-        if let State::Waiting(Wait::Lock(lock)) = &thread.state
+    for (_, thread) in caller.threads().list() {
+        if let State::Waiting(Wait::Lock(lock)) = thread.schedule.state()
             && let Owner::Process(pid) = lock.owner
         {
-            awaited.insert(pid, lock);
+            awaited.insert(pid, lock.clone());
         }
     }
-    require(!kernel.files.locks.would_deadlock(&lock, &awaited), Errno::DEADLK)?;
+    // fcntl(2): Linux detects deadlocks only among classic locks.
+    require(!caller.files().locks.would_deadlock(&lock, &awaited), Errno::DEADLK)?;
     caller.block(Wait::Lock(lock), Restart::IfAsked)
 }

@@ -32,7 +32,7 @@ pub(super) fn getrandom(
     len: usize,
     _: Flags<{ (libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE) as i32 }>,
 ) -> Outcome {
-    let bytes = caller.kernel.draw_bytes(len.min(BYTES_MAX));
+    let bytes = caller.draw_bytes(len.min(BYTES_MAX));
     caller.store_bytes(buffer, &bytes)
 }
 
@@ -41,7 +41,7 @@ const FIELD_BYTES: usize = 65;
 pub(super) fn uname(caller: &mut Caller<'_>, result: Ptr<[[u8; FIELD_BYTES]; 6]>) -> Outcome {
     let texts = [
         "Linux",
-        &caller.kernel.identity.host_name,
+        &caller.identity().host_name,
         RELEASE,
         VERSION,
         "x86_64",
@@ -56,12 +56,11 @@ pub(super) fn uname(caller: &mut Caller<'_>, result: Ptr<[[u8; FIELD_BYTES]; 6]>
 }
 
 pub(super) fn sysinfo(caller: &mut Caller<'_>, result: Ptr<Sysinfo>) -> Outcome {
-    let kernel = &caller.kernel;
     let info = Sysinfo {
-        uptime: kernel.clock.read(Timeline::Monotonic).as_secs(),
-        total_memory: kernel.identity.memory_bytes,
-        free_memory: kernel.identity.memory_bytes / 2,
-        processes: kernel.processes.list().count() as u16,
+        uptime: caller.clock().read(Timeline::Monotonic).as_secs(),
+        total_memory: caller.identity().memory_bytes,
+        free_memory: caller.identity().memory_bytes / 2,
+        processes: caller.processes().list().count() as u16,
         unit: 1,
         ..bytemuck::Zeroable::zeroed()
     };
@@ -90,7 +89,7 @@ pub(super) fn sched_yield(_: &mut Caller<'_>) -> Outcome {
 
 /// Returns the set of all cores.
 fn list_cores(caller: &Caller<'_>) -> Vec<u8> {
-    let cores = usize::from(caller.kernel.identity.cores);
+    let cores = usize::from(caller.identity().cores);
     let mut bits = vec![0; cores.next_multiple_of(64) / 8];
     for core in 0..cores {
         bits[core / 8] |= 1 << (core % 8);
@@ -100,7 +99,7 @@ fn list_cores(caller: &Caller<'_>) -> Vec<u8> {
 
 pub(super) fn sched_getaffinity(caller: &mut Caller<'_>, tid: Pid, room: u32, set: Ptr<u8>) -> Outcome {
     let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
-    let chosen = caller.kernel.threads[thread].scheduling.cores.clone();
+    let chosen = caller.threads()[thread].scheduling.cores.clone();
     let bits = chosen.unwrap_or_else(|| list_cores(caller));
     require(room as usize >= bits.len() && room.is_multiple_of(8), Errno::INVAL)?;
     caller.store_bytes(set, &bits)
@@ -116,16 +115,13 @@ pub(super) fn sched_setaffinity(caller: &mut Caller<'_>, tid: Pid, len: u32, set
     }
     // A configuration may name only cores of a larger machine. That is no fault of the program, so the thread stays.
     if bits.iter().any(|byte| *byte != 0) {
-        caller.kernel.threads.get(thread).scheduling.cores = Some(bits);
+        caller.thread_by_id(thread).scheduling.cores = Some(bits);
     }
     Ok(0)
 }
 
 pub(super) fn sched_getscheduler(caller: &mut Caller<'_>, tid: Pid) -> Outcome {
-    Ok(caller.kernel.threads[find_thread(caller, tid)?]
-        .scheduling
-        .policy
-        .into())
+    Ok(caller.threads()[find_thread(caller, tid)?].scheduling.policy.into())
 }
 
 pub(super) fn sched_setscheduler(caller: &mut Caller<'_>, tid: Pid, policy: i32, priority: Ptr<i32>) -> Outcome {
@@ -135,15 +131,15 @@ pub(super) fn sched_setscheduler(caller: &mut Caller<'_>, tid: Pid, policy: i32,
     require(!priority.is_null(), Errno::INVAL)?;
     let priority = caller.load(priority)?;
     require(range.contains(&priority.into()), Errno::INVAL)?;
-    caller.kernel.threads.get(thread).scheduling.policy = policy;
-    caller.kernel.threads.get(thread).scheduling.priority = priority;
+    caller.thread_by_id(thread).scheduling.policy = policy;
+    caller.thread_by_id(thread).scheduling.priority = priority;
     Ok(0)
 }
 
 pub(super) fn sched_getparam(caller: &mut Caller<'_>, tid: Pid, priority: Ptr<i32>) -> Outcome {
     caller.store(
         priority,
-        caller.kernel.threads[find_thread(caller, tid)?].scheduling.priority,
+        caller.threads()[find_thread(caller, tid)?].scheduling.priority,
     )
 }
 
@@ -180,11 +176,11 @@ fn find_target(caller: &Caller<'_>, which: u32, who: Pid) -> Outcome<Pid> {
 
 pub(super) fn getpriority(caller: &mut Caller<'_>, which: u32, who: Pid) -> Outcome {
     // The result must not be negative, so the C library gets it turned round.
-    Ok((20 - caller.kernel.processes[find_target(caller, which, who)?].nice).into())
+    Ok((20 - caller.processes()[find_target(caller, which, who)?].nice).into())
 }
 
 pub(super) fn setpriority(caller: &mut Caller<'_>, which: u32, who: Pid, nice: i32) -> Outcome {
     let pid = find_target(caller, which, who)?;
-    caller.kernel.processes.get(pid).nice = nice.clamp(-20, 19);
+    caller.processes_mut().get(pid).nice = nice.clamp(-20, 19);
     Ok(0)
 }

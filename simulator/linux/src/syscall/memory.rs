@@ -15,10 +15,7 @@ use crate::limits;
 use crate::outcome::{Outcome, SyscallError, encode_answer, fail, require, unsupported};
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use rustix::io::Errno;
-use squall_fs::{Extent, Handle};
 use squall_tracer::{Call, SHARED_FILE, SHARED_FILE_READ_ONLY};
-
-use std::ops::Range;
 
 /// The bit of a segment's mode that says that it has been removed.
 const SHM_DEST: u32 = 0o1000;
@@ -58,7 +55,7 @@ pub(super) fn mmap(
         require(!is_shared || flags & libc::MAP_HUGETLB == 0, Errno::NOMEM)?;
         // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
         if is_shared && caller.process().job.is_some() && len <= SLOT_BYTES {
-            let start = caller.kernel.create_memory_file(0, caller.host)?.start;
+            let start = caller.vfs().create_memory_file(0)?.start;
             return map(caller, flags & !MAP_ANONYMOUS, SHARED_FILE.into(), start);
         }
         return pass_on_allocation(caller, len);
@@ -88,7 +85,7 @@ pub(super) fn mmap(
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.start)?,
         Content::Memory(file) => file.start,
         Content::Disk(handle) => {
-            let slot = caller.kernel.make_slot(handle, caller.host)?;
+            let slot = caller.vfs().make_slot(handle)?;
             slot.is_writable |= is_writable;
             let start = slot.start;
             if is_shared && !is_writable && open.is_writable() {
@@ -149,7 +146,7 @@ pub(super) fn brk(caller: &mut Caller<'_>, wanted: Ptr<u8>) -> Outcome {
     if let Some(advice) = find_cap(wanted.0) {
         let end = caller.inject(libc::SYS_brk, &[wanted.0])?;
         if (end as u64) < wanted.0 {
-            super::note_gap(caller, advice, true);
+            caller.note_failed_for_gap(advice);
         }
         caller.thread().tracee.answer(end);
     }
@@ -169,7 +166,7 @@ pub(super) fn mprotect(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, acce
             .iter()
             .filter(|it| it.is_shared())
         {
-            if let Some(slot) = caller.kernel.find_slot(mapping) {
+            if let Some(slot) = caller.vfs().find_slot(mapping) {
                 slot.is_writable = true;
             }
         }
@@ -199,42 +196,15 @@ pub(super) fn msync(
         // This does nothing on Linux either, but says whether the range is mapped.
         return Err(SyscallError::Native);
     }
-    caller.kernel.begin_changing(caller.host);
     let mappings = list_overlapping(caller, address, len.max(1));
-    require(
-        mappings
-            .first()
-            .is_some_and(|first| first.addresses.contains(&address.0)),
-        Errno::NOMEM,
-    )?;
-    let mut parts: Vec<(Handle, Range<u64>)> = Vec::new();
-    for mapping in mappings.iter().filter(|mapping| mapping.is_shared()) {
-        let Some(slot) = caller.kernel.find_slot(mapping) else {
-            continue;
-        };
-        let Range { start, end } = mapping.addresses;
-        let to_offset = |address: u64| mapping.offset - slot.start + (address.clamp(start, end) - start);
-        parts.push((
-            slot.file.clone(),
-            to_offset(address.0)..to_offset(address.0.saturating_add(len)),
-        ));
-    }
-    let Some((file, mut range)) = parts.pop() else {
-        return Ok(0);
-    };
-    // A thread waits for one sync, so that of several parts covers what lies between them too.
-    for (other, part) in parts {
-        if other.inode() != file.inode() {
-            return caller.kernel.sync(caller.id, Extent::All, 0, caller.host);
-        }
-        range = range.start.min(part.start)..range.end.max(part.end);
-    }
-    caller.kernel.sync(caller.id, Extent::Part(file, range), 0, caller.host)
+    caller
+        .vfs()
+        .sync_mappings(&mappings, address.0..address.0.saturating_add(len))
 }
 
 pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -> Outcome {
-    caller.kernel.prune_segments();
-    let mut segments = caller.kernel.files.memory.segments.iter();
+    caller.vfs().prune_segments();
+    let mut segments = caller.files().memory.segments.iter();
     if let Some((id, segment)) = segments.find(|(_, segment)| segment.key == key && key != libc::IPC_PRIVATE) {
         require(
             flags & libc::IPC_CREAT == 0 || flags & libc::IPC_EXCL == 0,
@@ -246,25 +216,13 @@ pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -
     require(flags & libc::IPC_CREAT != 0 || key == libc::IPC_PRIVATE, Errno::NOENT)?;
     require(size > 0, Errno::INVAL)?;
     require(flags & libc::SHM_HUGETLB == 0, Errno::NOMEM)?;
-    let file = caller.kernel.create_memory_file(flags as u32 & 0o777, caller.host)?;
-    file.resize(&caller.kernel.shared, size)?;
-    let id = file.inode as i32;
-    let segment = Segment {
-        key,
-        file,
-        creator: caller.pid,
-        last_user: crate::process::Pid(0),
-        is_removed: false,
-    };
-    caller.kernel.files.memory.segments.insert(id, segment);
-    Ok(id.into())
+    Ok(caller.vfs().create_segment(key, flags as u32 & 0o777, size)?.into())
 }
 
 fn find_segment<'a>(caller: &'a mut Caller<'_>, id: i32) -> Outcome<&'a mut Segment> {
-    caller.kernel.prune_segments();
+    caller.vfs().prune_segments();
     caller
-        .kernel
-        .files
+        .files()
         .memory
         .segments
         .get_mut(&id)
@@ -308,7 +266,7 @@ pub(super) fn shmat(
 
 pub(super) fn shmdt(caller: &mut Caller<'_>, address: Ptr<u8>) -> Outcome {
     let attached = caller.process().space.segments.borrow_mut().remove(&address.0);
-    let Some(segment) = attached.and_then(|id| caller.kernel.files.memory.segments.get(&id)) else {
+    let Some(segment) = attached.and_then(|id| caller.files().memory.segments.get(&id)) else {
         return fail(Errno::INVAL);
     };
     let len = segment.file.len.get();
@@ -316,7 +274,7 @@ pub(super) fn shmdt(caller: &mut Caller<'_>, address: Ptr<u8>) -> Outcome {
 }
 
 pub(super) fn shmctl(caller: &mut Caller<'_>, id: i32, command: i32, result: Ptr<ShmidDs>) -> Outcome {
-    let attached = caller.kernel.count_attachments(id) as u64;
+    let attached = caller.vfs().count_attachments(id) as u64;
     let segment = find_segment(caller, id)?;
     match command {
         libc::IPC_RMID => {

@@ -231,31 +231,34 @@ pub(super) fn put(
     } else {
         &[]
     };
-    let network = &mut caller.kernel.network;
+
     let result = match &mut *open.file.borrow_mut() {
         File::Pipe(end) => end.pipe.borrow_mut().write(bytes),
-        File::Device(device) => caller
-            .kernel
-            .write_device(*device, bytes, caller.pid, caller.host)
-            .map(|()| bytes.len()),
+        File::Device(device) => caller.vfs().write_device(*device, bytes).map(|()| bytes.len()),
         File::Socket(socket) => match &mut socket.protocol {
-            Protocol::Tcp(tcp) => tcp.send(bytes, offered, blocks(open, flags), open, network, caller.host),
+            Protocol::Tcp(tcp) => {
+                let (network, host) = caller.network_and_host();
+                tcp.send(bytes, offered, blocks(open, flags), open, network, host)
+            }
             Protocol::Udp(udp) => {
                 // This binds it, after which `epoll` has something to watch.
                 if !udp.is_bound() {
                     open.changes.note();
                 }
                 let to = envelope.to.clone().map(Address::into_inet).transpose()?;
-                udp.send(socket.family, bytes, to, &socket.options, network, caller.host)
+                let (network, host) = caller.network_and_host();
+                udp.send(socket.family, bytes, to, &socket.options, network, host)
             }
             Protocol::Unix(unix) => unix.send(bytes, rights, receiver, caller.pid),
-            Protocol::Netlink(netlink) => netlink.send(bytes, network.own_ip()).inspect(|_| open.changes.note()),
+            Protocol::Netlink(netlink) => netlink
+                .send(bytes, caller.network().own_ip())
+                .inspect(|_| open.changes.note()),
         },
         _ => fail(Errno::INVAL),
     };
     if matches!(result, Err(SyscallError::Failed(Errno::PIPE))) && is_stream && flags & libc::MSG_NOSIGNAL == 0 {
         let info = Siginfo::new(libc::SIGPIPE, libc::SI_USER, caller.pid);
-        caller.kernel.signal_thread(caller.id, info);
+        caller.signal_thread(caller.id, info);
     }
     result
 }
@@ -263,7 +266,7 @@ pub(super) fn put(
 /// Takes the next message, or up to `most` bytes of a stream.
 pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, flags: i32) -> Outcome<Received> {
     let peeks = flags & libc::MSG_PEEK != 0;
-    let sockets = &mut caller.kernel.network.sockets;
+    let sockets = &mut caller.network().sockets;
     match &mut socket.protocol {
         Protocol::Tcp(tcp) => Ok(Received {
             bytes: tcp.receive(most, peeks, sockets)?,
@@ -272,7 +275,7 @@ pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, fl
         Protocol::Udp(udp) => udp.receive(peeks, flags & libc::MSG_DONTWAIT == 0, sockets),
         Protocol::Unix(unix) => {
             let received = unix.receive(most, peeks)?;
-            caller.kernel.threads.wake_for_peers();
+            caller.wake_for_peers();
             Ok(received)
         }
         Protocol::Netlink(netlink) => netlink.receive(peeks),

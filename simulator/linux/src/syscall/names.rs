@@ -22,19 +22,15 @@ pub(super) fn mkdir(caller: &mut Caller<'_>, path: Text, mode: u32) -> Outcome {
 }
 
 pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) -> Outcome {
-    caller.kernel.begin_changing(caller.host);
     let place = caller.place(base, path)?;
     // Every machine has it, although the disk would let a program create it.
     require(place.absolute != "/tmp", Errno::EXIST)?;
     let mode = caller.apply_umask(mode & 0o1777);
+    caller.vfs().create_on_disk(&place, async |files| {
+        files.create_directory(place.base, &place.path, mode).await
+    })?;
     caller
-        .kernel
-        .create_on_disk(caller.id, &place, caller.host, async |files| {
-            files.create_directory(place.base, &place.path, mode).await
-        })?;
-    caller
-        .kernel
-        .files
+        .files()
         .watchers
         .announce_creation(&place.absolute, libc::IN_ISDIR);
     Ok(0)
@@ -49,14 +45,13 @@ pub(super) fn rmdir(caller: &mut Caller<'_>, path: Text) -> Outcome {
 }
 
 pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Flags<{ libc::AT_REMOVEDIR }>) -> Outcome {
-    caller.kernel.begin_changing(caller.host);
     let place = caller.place(base, path)?;
-    let removed = caller.kernel.on_disk(caller.host, async |files| match flags.0 {
+    let removed = caller.vfs().change_disk(async |files| match flags.0 {
         0 => files.remove_file(place.base, &place.path).await,
         _ => files.remove_directory(place.base, &place.path).await,
     });
     if matches!(removed, Err(SyscallError::Failed(Errno::NOENT))) {
-        let named = &mut caller.kernel.files.memory.named;
+        let named = &mut caller.files().memory.named;
         if MemoryFiles::name_of(&place.absolute)
             .and_then(|name| named.remove(name))
             .is_none()
@@ -71,14 +66,14 @@ pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Fla
     } else {
         0
     };
-    caller.kernel.files.watchers.announce_removal(&place.absolute, kind);
+    caller.files().watchers.announce_removal(&place.absolute, kind);
     note_if_uncovered(caller, &place);
     Ok(0)
 }
 
 /// The disk keeps no record of a name that is gone, so it cannot go on hiding a real file that it had replaced.
 fn note_if_uncovered(caller: &mut Caller<'_>, place: &Place) {
-    let is_declared = caller.kernel.files.real.classify(&place.absolute) == Visibility::Declared;
+    let is_declared = caller.files().real.classify(&place.absolute) == Visibility::Declared;
     if is_declared && Path::new(&place.absolute).is_file() {
         caller.note_ignored("a real file has that name too, and shows again. Give the host a copy on its disk");
     }
@@ -86,8 +81,8 @@ fn note_if_uncovered(caller: &mut Caller<'_>, place: &Place) {
 
 /// Fails a call that would change a name which the simulated disk lacks.
 fn explain_absence(caller: &mut Caller<'_>, place: &Place) -> Outcome {
-    let is_declared = caller.kernel.files.real.classify(&place.absolute) == Visibility::Declared;
-    if is_declared && caller.kernel.look_beyond_disk(caller.id, place, false).is_ok() {
+    let is_declared = caller.files().real.classify(&place.absolute) == Visibility::Declared;
+    if is_declared && caller.vfs().look_beyond_disk(place, false).is_ok() {
         return fail(Errno::ROFS);
     }
     fail(Errno::NOENT)
@@ -112,7 +107,6 @@ pub(super) fn renameat2(
     to: Text,
     flags: Flags<{ NO_REPLACE | EXCHANGE }>,
 ) -> Outcome {
-    caller.kernel.begin_changing(caller.host);
     let from = caller.place(from_base, from)?;
     let to = caller.place(to_base, to)?;
     let how = match flags.0 {
@@ -122,13 +116,13 @@ pub(super) fn renameat2(
         _ => return fail(Errno::INVAL),
     };
     let rename = async |files: &Files| files.rename((from.base, &from.path), (to.base, &to.path), how).await;
-    let Caller { kernel, host, id, .. } = caller;
-    if matches!(kernel.find_on_disk(&from), Ok(Some(_))) {
+
+    if matches!(caller.vfs().find_on_disk(&from), Ok(Some(_))) {
         require(MemoryFiles::name_of(&to.absolute).is_none(), Errno::XDEV)?;
-        kernel.create_on_disk(*id, &to, *host, rename)?;
+        caller.vfs().create_on_disk(&to, rename)?;
     } else {
         // Linux looks for both folders before it looks at a name, so the error may be another.
-        return match kernel.on_disk(*host, rename) {
+        return match caller.vfs().change_disk(rename) {
             Err(SyscallError::Failed(Errno::NOENT))
                 if how == Renaming::Exchanges && caller.look_up(&from, false).is_ok() =>
             {
@@ -158,18 +152,17 @@ pub(super) fn renameat2(
 /// Tells all who know a file by its path of the new one.
 fn follow_rename(caller: &mut Caller<'_>, from: &Place, to: &Place) {
     change_paths(caller, &from.absolute, &to.absolute);
-    if !caller.kernel.files.watchers.is_empty() {
+    if !caller.files().watchers.is_empty() {
         let kind = caller.look_up(to, false).map_or(0, |found| found.kind_for_watchers());
         caller
-            .kernel
-            .files
+            .files()
             .watchers
             .announce_renaming(&from.absolute, &to.absolute, kind);
     }
 }
 
 fn change_paths(caller: &mut Caller<'_>, from: &str, to: &str) {
-    for process in caller.kernel.processes.list_mut() {
+    for process in caller.processes_mut().list_mut() {
         process.working_directory.follow_rename(from, to);
         for (_, open) in process.descriptors.list() {
             match &mut *open.file.borrow_mut() {
@@ -183,7 +176,7 @@ fn change_paths(caller: &mut Caller<'_>, from: &str, to: &str) {
 
 /// Gives a file of `/dev/shm` another name there, and takes its old one unless it `keeps` that.
 fn rename_in_memory(caller: &mut Caller<'_>, from: &Place, to: &Place, must_be_new: bool, keeps: bool) -> Outcome {
-    let named = &mut caller.kernel.files.memory.named;
+    let named = &mut caller.files().memory.named;
     let Some((old, file)) =
         MemoryFiles::name_of(&from.absolute).and_then(|name| Some((name, named.get(name)?.clone())))
     else {
@@ -198,7 +191,7 @@ fn rename_in_memory(caller: &mut Caller<'_>, from: &Place, to: &Place, must_be_n
     }
     named.insert(new.to_owned(), file);
     if keeps {
-        caller.kernel.files.watchers.announce_creation(&to.absolute, 0);
+        caller.files().watchers.announce_creation(&to.absolute, 0);
     } else {
         follow_rename(caller, from, to);
     }
@@ -217,7 +210,6 @@ pub(super) fn linkat(
     to: Text,
     flags: Flags<{ libc::AT_SYMLINK_FOLLOW | libc::AT_EMPTY_PATH }>,
 ) -> Outcome {
-    caller.kernel.begin_changing(caller.host);
     // Unlike other calls, this one follows a link only on request.
     let following = if flags.has(libc::AT_SYMLINK_FOLLOW) {
         0
@@ -230,7 +222,7 @@ pub(super) fn linkat(
     match found.node.entry() {
         Some(entry) if !is_to_memory => {
             create_name(caller, &to, async |files| files.link(&entry, to.base, &to.path).await)?;
-            caller.kernel.files.watchers.announce(&found.path, libc::IN_ATTRIB);
+            caller.files().watchers.announce(&found.path, libc::IN_ATTRIB);
             Ok(0)
         }
         _ if matches!(found.node, Node::Directory(_)) => fail(Errno::PERM),
@@ -247,7 +239,6 @@ pub(super) fn symlink(caller: &mut Caller<'_>, target: Text, path: Text) -> Outc
 }
 
 pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: Text) -> Outcome {
-    caller.kernel.begin_changing(caller.host);
     let target = caller.load_text(target)?;
     require(!target.is_empty(), Errno::NOENT)?;
     let place = caller.place(base, path)?;
@@ -263,8 +254,8 @@ pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: T
 fn create_name(caller: &mut Caller<'_>, place: &Place, work: impl AsyncFn(&Files) -> Result<(), FileError>) -> Outcome {
     // The disk does not know of the real files and the kernel's.
     require(caller.look_up(place, false).is_err(), Errno::EXIST)?;
-    caller.kernel.create_on_disk(caller.id, place, caller.host, work)?;
-    caller.kernel.files.watchers.announce_creation(&place.absolute, 0);
+    caller.vfs().create_on_disk(place, work)?;
+    caller.files().watchers.announce_creation(&place.absolute, 0);
     Ok(0)
 }
 
@@ -280,9 +271,7 @@ pub(super) fn readlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, buffer: 
     let node = caller
         .find(base, path, libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH)?
         .node;
-    let on_disk = node
-        .entry()
-        .and_then(|entry| caller.kernel.view_files().read_link(&entry).ok());
+    let on_disk = node.entry().and_then(|entry| caller.vfs().read_link(&entry));
     let ((Node::Link(target), _) | (_, Some(target))) = (node, on_disk) else {
         return fail(if is_empty { Errno::NOENT } else { Errno::INVAL });
     };
@@ -298,7 +287,7 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
     let mut bytes = Vec::new();
     // One more than can fit, so that none is skipped.
     let most = room as usize / HEADER_BYTES + 1;
-    for entry in caller.kernel.list_directory(directory, most) {
+    for entry in caller.vfs().list_directory(directory, most) {
         let record = encode_entry(&entry);
         if bytes.len() + record.len() > room as usize {
             require(!bytes.is_empty(), Errno::INVAL)?;
@@ -308,7 +297,7 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
         directory.position = entry.number + 1;
     }
     let event = libc::IN_ACCESS | libc::IN_ISDIR;
-    caller.kernel.files.watchers.announce(&directory.folder.path, event);
+    caller.files().watchers.announce(&directory.folder.path, event);
     caller.store_bytes(buffer, &bytes)
 }
 
@@ -348,7 +337,7 @@ pub(super) fn getcwd(caller: &mut Caller<'_>, buffer: Ptr<u8>, room: usize) -> O
     let path = spelling::to_bytes(&format!("{}\0", folder.path));
     // A directory that has been removed has no path.
     require(
-        caller.kernel.find_status(&Node::Directory(folder)).links > 0,
+        caller.vfs().find_status(&Node::Directory(folder)).links > 0,
         Errno::NOENT,
     )?;
     require(path.len() <= room, Errno::RANGE)?;

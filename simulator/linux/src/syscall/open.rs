@@ -6,25 +6,19 @@ use crate::fd::pipe::{Pipe, PipeEnd};
 use crate::fd::table::Fd;
 use crate::fd::{File, OpenFile};
 use crate::fs::directory::OpenDirectory;
-use crate::fs::memory::MemoryFiles;
 use crate::fs::path::Place;
-use crate::fs::real::Visibility;
 use crate::fs::regular::{Content, Regular};
-use crate::fs::{Found, Node, sdk_file};
-use crate::kernel::Kernel;
-use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
+use crate::fs::{Found, Node};
+use crate::outcome::{Outcome, Restart, fail, require, unsupported};
 use crate::thread::Wait;
 use libc::{O_ACCMODE, O_CREAT, O_EXCL, O_PATH, O_RDONLY, O_TRUNC, O_WRONLY};
 use rustix::io::Errno;
-use squall_fs::{Entry, Files, Opening};
 use std::rc::{Rc, Weak};
 
 /// Linux sets this flag for every file. The C library has 0 for it, since it needs none.
 const O_LARGEFILE: i32 = 0o100_000;
 /// The flags that mean anything beside `O_PATH`.
 const WITH_PATH: i32 = O_PATH | libc::O_CLOEXEC | libc::O_DIRECTORY | libc::O_NOFOLLOW;
-
-pub(super) const READ_ONLY: &str = "a real file can only be read. Have the program write a copy on the node's own disk";
 
 pub(super) fn open(caller: &mut Caller<'_>, path: Text, flags: i32, mode: u32) -> Outcome {
     openat(caller, Fd::CWD, path, flags, mode)
@@ -53,7 +47,7 @@ pub(super) fn openat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32, 
         (caller.look_up(&place, flags & libc::O_NOFOLLOW == 0)?, false)
     } else {
         let mode = libc::S_IFREG | caller.apply_umask(mode);
-        find_for_change(caller, &place, flags, mode)?
+        caller.vfs().find_for_change(&place, flags, mode)?
     };
     open_node(caller, found, flags, is_new)
 }
@@ -63,9 +57,7 @@ fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32)
     let found = caller.look_up(folder, true)?;
     require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
     let mode = libc::S_IFREG | caller.apply_umask(mode);
-    let file = caller
-        .kernel
-        .on_disk(caller.host, async |files| files.create_nameless(mode).await)?;
+    let file = caller.vfs().create_nameless(mode)?;
     let found = Found {
         path: format!("{}/#{} (deleted)", found.path.trim_end_matches('/'), file.inode()),
         node: Node::File(Content::Disk(file)),
@@ -75,81 +67,8 @@ fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32)
 
 /// Creates a file of any kind, which must not exist.
 pub(super) fn create_node(caller: &mut Caller<'_>, place: &Place, mode: u32) -> Outcome<Found> {
-    let (found, _) = find_for_change(caller, place, O_CREAT | O_EXCL, mode)?;
+    let (found, _) = caller.vfs().find_for_change(place, O_CREAT | O_EXCL, mode)?;
     Ok(found)
-}
-
-/// Finds a file that is to be written, or creates it with `mode`. Returns it, and whether it is new.
-fn find_for_change(caller: &mut Caller<'_>, place: &Place, flags: i32, mode: u32) -> Outcome<(Found, bool)> {
-    let Caller { kernel, host, id, .. } = caller;
-    kernel.begin_changing(*host);
-    let how = Opening {
-        creates: flags & O_CREAT != 0,
-        is_exclusive: flags & O_EXCL != 0,
-        stops_at_link: true,
-        mode: Some(mode),
-        ..Opening::default()
-    };
-    // Nothing is created through a link if the name must be new, or ends in a slash.
-    let stops = how.creates && (how.is_exclusive || place.spelled.ends_with('/'));
-    let follows = flags & libc::O_NOFOLLOW == 0 && !stops;
-    let place = &kernel.expand(place.clone(), follows)?;
-    let open = async |files: &Files| files.open(place.base, &place.path, how).await;
-    let is_new = how.creates && kernel.find_on_disk(place).is_ok_and(|old| old.is_none());
-    // The node may have a `/dev` of its own, which must not hide the devices.
-    let is_device = is_new
-        && place.parent() == "/dev"
-        && !matches!(
-            kernel.look_beyond_disk(*id, place, true),
-            Err(SyscallError::Failed(Errno::NOENT))
-        );
-    let opened = if is_device {
-        fail(Errno::NOENT)
-    } else {
-        kernel.on_disk(*host, open)
-    };
-    if !matches!(opened, Err(SyscallError::Failed(Errno::NOENT))) {
-        return Ok(note_opening(kernel, opened?, place, is_new));
-    }
-    match kernel.look_beyond_disk(*id, place, true) {
-        Err(SyscallError::Failed(Errno::NOENT)) if how.creates => {}
-        Ok(_) if how.creates && how.is_exclusive => return fail(Errno::EXIST),
-        Ok(Found {
-            node: Node::File(Content::Real(_)),
-            ..
-        }) => {
-            // To the node, a file that it has not declared lies in no folder.
-            require(
-                kernel.files.real.classify(&place.absolute) == Visibility::Declared,
-                Errno::NOENT,
-            )?;
-            // A new file can take the place of a real one. Changing that would need a copy of it.
-            if !how.creates || flags & O_TRUNC == 0 {
-                return unsupported(Errno::ROFS, READ_ONLY);
-            }
-        }
-        found => return Ok((found?, false)),
-    }
-    let Some(name) = MemoryFiles::name_of(&place.absolute).filter(|_| mode & libc::S_IFMT == libc::S_IFREG) else {
-        let entry = kernel.create_on_disk(*id, place, *host, open)?;
-        return Ok(note_opening(kernel, entry, place, true));
-    };
-    let file = kernel.create_memory_file(mode, *host)?;
-    kernel.files.memory.named.insert(name.to_owned(), Rc::clone(&file));
-    kernel.files.watchers.announce_creation(&place.absolute, 0);
-    let found = Found {
-        node: Node::File(Content::Memory(file)),
-        path: place.absolute.clone(),
-    };
-    Ok((found, true))
-}
-
-fn note_opening(kernel: &mut Kernel, entry: Entry, place: &Place, is_new: bool) -> (Found, bool) {
-    kernel.files.has_used_disk = true;
-    if is_new {
-        kernel.files.watchers.announce_creation(&place.absolute, 0);
-    }
-    (Found::on_disk(entry, place), is_new)
 }
 
 fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, is_new: bool) -> Outcome {
@@ -157,21 +76,15 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
     let content = match node {
         Node::Directory(_) if writes || flags & O_CREAT != 0 => return fail(Errno::ISDIR),
         Node::Directory(folder) => {
-            caller
-                .kernel
-                .files
-                .watchers
-                .announce(&path, libc::IN_OPEN | libc::IN_ISDIR);
+            caller.files().watchers.announce(&path, libc::IN_OPEN | libc::IN_ISDIR);
             return caller.install(File::Directory(OpenDirectory::new(folder)), flags);
         }
         _ if flags & libc::O_DIRECTORY != 0 => return fail(Errno::NOTDIR),
         // Through `/proc`, this may be what another descriptor has open. Each is told of errors by itself.
-        Node::File(Content::Disk(file)) => Content::Disk(caller.kernel.view_files().reopen(&file)),
+        Node::File(Content::Disk(file)) => Content::Disk(caller.vfs().reopen(&file)),
         Node::File(content) => content,
         Node::Device(device) => {
-            if device.seems_terminal() {
-                sdk_file::unbuffer_stream(&caller.thread().tracee);
-            }
+            device.prepare_opener(&caller.thread().tracee);
             return caller.install(File::Device(device), flags);
         }
         _ if flags & O_PATH != 0 => return caller.install(File::Blank, flags),
@@ -180,7 +93,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         Node::Anonymous { .. } => return fail(Errno::NXIO),
     };
     if flags & O_PATH == 0 {
-        let status = caller.kernel.find_status(&Node::File(content.clone()));
+        let status = caller.vfs().find_status(&Node::File(content.clone()));
         require(!status.is(libc::S_IFLNK), Errno::LOOP)?;
         let reading = if flags & O_ACCMODE == O_WRONLY { 0 } else { libc::R_OK };
         let writing = if writes { libc::W_OK } else { 0 };
@@ -197,19 +110,12 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         if status.is(libc::S_IFIFO) {
             return open_fifo(caller, status.key.inode, flags);
         }
-        match &content {
-            Content::Real(real) => _ = caller.kernel.files.real.open(real, caller.host)?,
-            // Its reads bypass the cache.
-            Content::Disk(handle) if flags & libc::O_DIRECT != 0 => caller.kernel.drop_cache(handle, caller.host)?,
-            _ => {}
-        }
+        caller.vfs().open_content(&content, flags)?;
     }
-    caller.kernel.files.watchers.announce(&path, libc::IN_OPEN);
-    if flags & O_TRUNC != 0 && !is_new {
-        caller.kernel.files.watchers.announce(&path, libc::IN_MODIFY);
-    }
+    caller.files().watchers.announce(&path, libc::IN_OPEN);
+
     if flags & O_TRUNC != 0 {
-        caller.kernel.resize(&content, 0, caller.host)?;
+        caller.vfs().truncate_opened(&content, &path, is_new)?;
     }
     let regular = Regular {
         content,
@@ -220,7 +126,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
 }
 
 fn open_fifo(caller: &mut Caller<'_>, inode: u64, flags: i32) -> Outcome {
-    let fifos = &mut caller.kernel.files.fifos;
+    let fifos = &mut caller.files().fifos;
     let pipe = fifos
         .get(&inode)
         .and_then(Weak::upgrade)
@@ -231,11 +137,8 @@ fn open_fifo(caller: &mut Caller<'_>, inode: u64, flags: i32) -> Outcome {
         may_wait || flags & O_ACCMODE != O_WRONLY || pipe.borrow().readers > 0,
         Errno::NXIO,
     )?;
-    let open = caller
-        .kernel
-        .open_files
-        .open(File::Pipe(PipeEnd::new(&pipe, flags)), flags);
-    caller.kernel.threads.wake_for_peers();
+    let open = caller.open(File::Pipe(PipeEnd::new(&pipe, flags)), flags);
+    caller.wake_for_peers();
     finish_opening_fifo(caller, open, flags)
 }
 
@@ -277,7 +180,7 @@ pub(super) fn memfd_create(
     name: Text,
     flags: Flags<{ MFD_CLOEXEC | MFD_ALLOW_SEALING }>,
 ) -> Outcome {
-    let file = caller.kernel.create_memory_file(0o777, caller.host)?;
+    let file = caller.vfs().create_memory_file(0o777)?;
     if flags.has(MFD_ALLOW_SEALING) {
         file.seals.set(0);
     }

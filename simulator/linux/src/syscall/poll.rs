@@ -5,10 +5,7 @@ use super::caller::Caller;
 use crate::abi::{EpollEvent, Pollfd, Timespec, Timeval};
 use crate::fd::epoll::Epoll;
 use crate::fd::table::Fd;
-use crate::fd::{ERROR, File, HUNG_UP, IN, OUT, OpenFile, Poller};
-use crate::fs::device::Device;
-use crate::job::Channel;
-use crate::kernel::Kernel;
+use crate::fd::{ERROR, File, HUNG_UP, IN, OUT, OpenFile};
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require};
 use crate::signal::SignalSet;
 use crate::thread::Wait;
@@ -18,16 +15,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 type Wanted = Vec<(Rc<OpenFile>, u32)>;
-
-fn make_poller<'a>(caller: &'a mut Caller<'_>) -> Poller<'a> {
-    let Kernel {
-        network,
-        processes,
-        threads,
-        ..
-    } = &mut *caller.kernel;
-    Poller::new(&mut network.sockets, processes, &threads[caller.id])
-}
 
 /// A negative number of milliseconds means for ever.
 fn to_timeout(milliseconds: i32) -> Option<Duration> {
@@ -40,7 +27,7 @@ fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Opti
         return Ok(ready as i64);
     }
     // A mask that the call has set may let a pending signal through, even if the call does not wait.
-    let has_signal = !caller.kernel.list_deliverable(caller.id).is_empty();
+    let has_signal = caller.has_signal();
     if timeout == Some(Duration::ZERO) && !has_signal {
         Err(SyscallError::Yielded(Ok(0)))
     } else if caller.has_timed_out(timeout) && !has_signal {
@@ -70,11 +57,8 @@ pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: 
     match &*target.file.borrow() {
         // Tokio keeps one socket for signals in a static, which may be from before the run. Nothing arrives there.
         File::Blank => return Ok(0),
-        File::Regular(_)
-        | File::Directory(_)
-        | File::Device(Device::Null | Device::Zero | Device::Full | Device::OfJob(_, Channel::Assertions)) => {
-            return fail(Errno::PERM);
-        }
+        // epoll_ctl(2): the file does not support `epoll`.
+        file if !file.is_pollable() => return fail(Errno::PERM),
         _ if target.id == open.id => return fail(Errno::INVAL),
         File::Epoll(inner) if operation == libc::EPOLL_CTL_ADD && inner.leads_to(&open) => return fail(Errno::LOOP),
         _ => {}
@@ -139,7 +123,7 @@ fn wait_for_epoll(
     let events = match &mut *open.file.borrow_mut() {
         File::Epoll(epoll) if most > 0 => {
             epoll.prune();
-            epoll.report(most as usize, &mut make_poller(caller))
+            epoll.report(most as usize, &mut caller.poller())
         }
         _ => return fail(Errno::INVAL),
     };
@@ -176,7 +160,7 @@ fn wait_for_list(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, timeout:
     for entry in &mut entries {
         entry.returned = match caller.file(Fd(entry.fd)) {
             Ok(open) => {
-                let events = make_poller(caller).find_events(&open, entry.events.into());
+                let events = caller.poller().find_events(&open, entry.events.into());
                 wanted.push((open, entry.events.into()));
                 events as u16
             }
@@ -253,7 +237,7 @@ fn wait_for_sets(caller: &mut Caller<'_>, count: i32, sets: [Ptr<u64>; 3], timeo
         let mut found = vec![0_u64; asked.len()];
         for number in (0..count).filter(|number| asked[number / 64] >> (number % 64) & 1 == 1) {
             let open = caller.file(Fd(number as i32))?;
-            match make_poller(caller).find_events(&open, events) {
+            match caller.poller().find_events(&open, events) {
                 0 if events != 0 => wanted.push((open, events)),
                 present if present & events != 0 => {
                     found[number / 64] |= 1 << (number % 64);

@@ -3,7 +3,7 @@
 use super::arguments::{Ptr, Text};
 use super::caller::Caller;
 use crate::abi::Rlimit;
-use crate::exit::Exit;
+
 use crate::kernel::USER;
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
 use crate::process::{Family, Pid};
@@ -16,13 +16,11 @@ const NAME_BYTES: usize = 16;
 const UNCHANGED: u32 = u32::MAX;
 
 pub(super) fn exit(caller: &mut Caller<'_>, code: i32) -> Outcome {
-    caller.kernel.exit_thread(caller.id, code, caller.host)?;
-    Err(SyscallError::Exited)
+    caller.exit_thread(code)
 }
 
 pub(super) fn exit_group(caller: &mut Caller<'_>, code: i32) -> Outcome {
-    caller.kernel.exit_process(caller.pid, Exit::Code(code), caller.host)?;
-    Err(SyscallError::Exited)
+    caller.exit_process(code)
 }
 
 /// Returns the thread with an ID, of which 0 is the caller's.
@@ -31,7 +29,7 @@ pub(super) fn find_thread(caller: &Caller<'_>, tid: Pid) -> Outcome<ThreadId> {
     let found = if tid.0 == 0 {
         Some(caller.id)
     } else {
-        caller.kernel.threads.find(tid)
+        caller.threads().find(tid)
     };
     found.map_or(fail(Errno::SRCH), Ok)
 }
@@ -39,13 +37,13 @@ pub(super) fn find_thread(caller: &Caller<'_>, tid: Pid) -> Outcome<ThreadId> {
 /// Returns the process that has a thread with this ID.
 pub(super) fn find_process(caller: &Caller<'_>, tid: Pid) -> Outcome<Pid> {
     let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
-    Ok(caller.kernel.threads[thread].pid)
+    Ok(caller.threads()[thread].pid)
 }
 
 /// The same for its family, which a zombie has too.
 fn find_family(caller: &Caller<'_>, pid: Pid) -> Outcome<Family> {
     let pid = find_process(caller, pid).unwrap_or(pid);
-    caller.kernel.processes.find_family(pid).map_or(fail(Errno::SRCH), Ok)
+    caller.processes().find_family(pid).map_or(fail(Errno::SRCH), Ok)
 }
 
 pub(super) fn getpid(caller: &mut Caller<'_>) -> Outcome {
@@ -78,7 +76,7 @@ pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome 
     let pid = if pid.0 == 0 { caller.pid } else { pid };
     let group = if group.0 == 0 { pid } else { group };
     let session = caller.process().family.session;
-    let processes = &mut caller.kernel.processes;
+    let processes = caller.processes();
     require(pid == caller.pid || family.parent == caller.pid, Errno::SRCH)?;
     require(family.session == session && family.session != pid, Errno::PERM)?;
     require(
@@ -90,7 +88,7 @@ pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome 
         .any(|(_, it)| it.group == group && it.session == session);
     require(group == pid || exists, Errno::PERM)?;
     if processes.find(pid).is_some() {
-        processes.get(pid).family.group = group;
+        caller.processes_mut().get(pid).family.group = group;
     }
     Ok(0)
 }
@@ -98,7 +96,7 @@ pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome 
 pub(super) fn setsid(caller: &mut Caller<'_>) -> Outcome {
     let pid = caller.pid;
     require(
-        caller.kernel.processes.list_families().all(|(_, it)| it.group != pid),
+        caller.processes().list_families().all(|(_, it)| it.group != pid),
         Errno::PERM,
     )?;
     let family = &mut caller.process().family;
@@ -180,13 +178,13 @@ pub(super) fn prlimit64(
     old: Ptr<Rlimit>,
 ) -> Outcome {
     let pid = find_process(caller, pid)?;
-    let Some(current) = caller.kernel.processes[pid].limits.get(resource as usize).copied() else {
+    let Some(current) = caller.processes()[pid].limits.get(resource as usize).copied() else {
         return fail(Errno::INVAL);
     };
     if let Some(limit) = caller.load_unless_null(new)? {
         require(limit.soft <= limit.hard, Errno::INVAL)?;
         require(limit.hard <= current.hard, Errno::PERM)?;
-        caller.kernel.processes.get(pid).limits[resource as usize] = limit;
+        caller.processes_mut().get(pid).limits[resource as usize] = limit;
         match resource {
             libc::RLIMIT_STACK if pid == caller.pid => resize_stack(caller, limit.soft)?,
             libc::RLIMIT_AS | libc::RLIMIT_DATA | libc::RLIMIT_CPU | libc::RLIMIT_NPROC
@@ -231,15 +229,14 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
             caller.process().death_signal = argument.0 as i32;
             Ok(0)
         }
-        libc::PR_GET_PDEATHSIG => caller.store(argument.cast(), caller.kernel.processes[caller.pid].death_signal),
+        libc::PR_GET_PDEATHSIG => caller.store(argument.cast(), caller.processes()[caller.pid].death_signal),
         libc::PR_SET_CHILD_SUBREAPER => {
             caller.process().is_subreaper = !argument.is_null();
             Ok(0)
         }
-        libc::PR_GET_CHILD_SUBREAPER => caller.store(
-            argument.cast(),
-            i32::from(caller.kernel.processes[caller.pid].is_subreaper),
-        ),
+        libc::PR_GET_CHILD_SUBREAPER => {
+            caller.store(argument.cast(), i32::from(caller.processes()[caller.pid].is_subreaper))
+        }
         libc::PR_GET_DUMPABLE => Ok(1),
         libc::PR_GET_TIMERSLACK => Ok(50_000),
         // These concern debuggers, privileges that the user lacks anyway, or only speed.

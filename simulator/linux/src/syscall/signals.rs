@@ -47,7 +47,7 @@ pub(super) fn rt_sigaction(
         let actions = &mut caller.process().actions;
         *actions.get_mut(signal) = action;
         if actions.find_disposition(signal) == Disposition::Ignore {
-            caller.kernel.discard_signals(caller.pid, SignalSet::of(&[signal]));
+            caller.discard_signals(SignalSet::of(&[signal]));
         }
     }
     caller.store_unless_null(old, current)
@@ -69,7 +69,7 @@ pub(super) fn rt_sigprocmask(
             libc::SIG_SETMASK => set,
             _ => return fail(Errno::INVAL),
         };
-        caller.kernel.set_mask(caller.id, mask);
+        caller.set_mask(mask);
     }
     caller.store_unless_null(old, current)
 }
@@ -79,10 +79,10 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
     // The handler has returned, so the context is at the top of the stack.
     let mask: Ptr<SignalSet> = Ptr::new(caller.thread().tracee.stack_pointer() + MASK_IN_CONTEXT);
     let restored = caller.load(mask)?;
-    caller.kernel.note_return_from_handler(caller.id);
+    caller.note_return_from_handler();
     caller.store(mask, SignalSet::EMPTY)?;
-    caller.kernel.set_mask(caller.id, restored);
-    if caller.kernel.list_deliverable(caller.id).is_empty() {
+    caller.set_mask(restored);
+    if !caller.has_signal() {
         return Err(SyscallError::Native);
     }
     // The next handler must start before any of the interrupted code runs.
@@ -116,7 +116,7 @@ pub(super) fn rt_sigtimedwait(
     check_size(size)?;
     let wanted = caller.load(set)? - SignalSet::UNBLOCKABLE;
     let timeout = caller.load_timeout(timeout)?;
-    if let Some(taken) = caller.kernel.dequeue_signal(caller.id, wanted) {
+    if let Some(taken) = caller.dequeue_signal(wanted) {
         caller.store_unless_null(info, taken)?;
         return Ok(taken.signal.into());
     } else if caller.has_timed_out(timeout) {
@@ -130,7 +130,7 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     let own_group = caller.process().family.group;
     // The ID of a thread stands for its process.
     let one = find_process(caller, target).unwrap_or(target);
-    let processes = caller.kernel.processes.list_families();
+    let processes = caller.processes().list_families();
     let meant = processes.filter(|(pid, family)| match target.0 {
         0 => family.group == own_group,
         -1 => *pid != own,
@@ -143,11 +143,9 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     // The signal 0 only asks whether there is such a process.
     for pid in meant.into_iter().filter(|_| signal != 0) {
         if pid == own && target.0 <= 0 {
-            caller.kernel.note_signal_to_own_group(own, signal);
+            caller.note_signal_to_own_group(signal);
         }
-        caller
-            .kernel
-            .signal_process(pid, Siginfo::new(signal, libc::SI_USER, own));
+        caller.signal_process(pid, Siginfo::new(signal, libc::SI_USER, own));
     }
     Ok(0)
 }
@@ -165,13 +163,13 @@ pub(super) fn tgkill(caller: &mut Caller<'_>, pid: Pid, tid: Pid, Signal(signal)
 
 fn send_to_thread(caller: &mut Caller<'_>, pid: Pid, tid: Pid, info: Siginfo) -> Outcome {
     require(pid.0 > 0 && tid.0 > 0, Errno::INVAL)?;
-    let threads = &caller.kernel.threads;
+    let threads = caller.threads();
     let Some(thread) = threads.find(tid).filter(|thread| threads[*thread].pid == pid) else {
         return fail(Errno::SRCH);
     };
     require(!threads[thread].pending.is_full(), Errno::AGAIN)?;
     if info.signal != 0 {
-        caller.kernel.signal_thread(thread, info);
+        caller.signal_thread(thread, info);
     }
     Ok(0)
 }
@@ -188,9 +186,9 @@ pub(super) fn rt_sigqueueinfo(
     };
     require(pid.0 > 0, Errno::SRCH)?;
     let pid = find_process(caller, pid)?;
-    require(!caller.kernel.processes[pid].pending.is_full(), Errno::AGAIN)?;
+    require(!caller.processes()[pid].pending.is_full(), Errno::AGAIN)?;
     if signal != 0 {
-        caller.kernel.signal_process(pid, info);
+        caller.signal_process(pid, info);
     }
     Ok(0)
 }
@@ -236,7 +234,7 @@ pub(super) fn signalfd4(
 pub(super) fn read_signalfd(caller: &mut Caller<'_>, wanted: SignalSet, room: usize) -> Outcome<Vec<u8>> {
     let most = room / size_of::<SignalfdSiginfo>();
     require(most > 0, Errno::INVAL)?;
-    let taken = std::iter::from_fn(|| caller.kernel.dequeue_signal(caller.id, wanted));
+    let taken = std::iter::from_fn(|| caller.dequeue_signal(wanted));
     let records: Vec<SignalfdSiginfo> = taken.take(most).map(to_record).collect();
     require(!records.is_empty(), Errno::AGAIN)?;
     Ok(bytemuck::cast_slice(&records).to_vec())

@@ -45,7 +45,7 @@ pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32,
         caller.note_ignored(why);
     }
     if let Protocol::Tcp(tcp) = &socket.protocol {
-        tcp.apply(&socket.options, &mut caller.kernel.network.sockets);
+        tcp.apply(&socket.options, &mut caller.network().sockets);
     }
     Ok(0)
 }
@@ -62,7 +62,7 @@ pub(super) fn getsockopt(
     let socket = &*borrow_socket(&open);
     check_known((level, name), socket.family, socket.kind, false)?;
     let room = usize::try_from(caller.load(len)?).or(fail(Errno::INVAL))?;
-    let sockets = &mut caller.kernel.network.sockets;
+    let sockets = &mut caller.network().sockets;
     let number = |value: i32| value.to_ne_bytes().to_vec();
     let value = match ((level, name), &socket.protocol) {
         ((SOL_SOCKET, libc::SO_ERROR), _) => number(socket.take_error(sockets).map_or(0, Errno::raw_os_error)),
@@ -97,12 +97,12 @@ pub(super) fn getsockopt(
 
 /// The requests of `ioctl` that only a socket has: see netdevice(7).
 pub(super) fn ioctl(caller: &mut Caller<'_>, socket: &Socket, request: u64, argument: Ptr<i32>) -> Outcome {
-    let interfaces = Interface::list(caller.kernel.network.own_ip());
+    let interfaces = Interface::list(caller.network().own_ip());
     match (request, &socket.protocol) {
         (libc::TIOCOUTQ, Protocol::Tcp(tcp)) => {
             let unsent = tcp
                 .key()
-                .map_or(0, |key| caller.kernel.network.sockets.get(key).measure_unsent());
+                .map_or(0, |key| caller.network().sockets.get(key).measure_unsent());
             caller.store(argument, unsent as i32)
         }
         (libc::TIOCOUTQ, _) => caller.store(argument, 0),

@@ -99,8 +99,8 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
             );
         }
     };
-    if let Some(job) = caller.process().job.filter(|_| matches!(family, AF_INET | AF_INET6)) {
-        caller.host.note_socket(job);
+    if matches!(family, AF_INET | AF_INET6) {
+        caller.announce_socket();
     }
     let socket = Socket::new(family, kind, protocol);
     caller.install(File::Socket(socket), flags & OPEN_FLAGS | libc::O_RDWR)
@@ -145,7 +145,7 @@ pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) 
         return bind_unix(caller, &unix, name, open.id);
     }
     let socket = &mut *borrow_socket(&open);
-    let network = &mut caller.kernel.network;
+    let network = caller.network();
     match &mut socket.protocol {
         Protocol::Tcp(tcp) => tcp.bind(address.into_inet()?, &socket.options, network)?,
         Protocol::Udp(udp) => udp.bind(address.into_inet()?, &socket.options, network)?,
@@ -170,10 +170,10 @@ fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -
         let mode = libc::S_IFSOCK | caller.apply_umask(0o777);
         match create_node(caller, &place, mode) {
             Err(SyscallError::Failed(Errno::EXIST)) => return fail(Errno::ADDRINUSE),
-            created => Key::Inode(caller.kernel.identify(&created?.node).inode),
+            created => Key::Inode(caller.vfs().identify(&created?.node).inode),
         }
     };
-    unix.bind(name, key, &mut caller.kernel.network.unix_names)?;
+    unix.bind(name, key, &mut caller.network().unix_names)?;
     Ok(0)
 }
 
@@ -186,12 +186,11 @@ pub(super) fn find_unix(caller: &mut Caller<'_>, name: &[u8]) -> Outcome<Unix> {
             let place = caller.place_of(Fd::CWD, &spelling::to_text(path))?;
             let node = caller.look_up(&place, true)?.node;
             require(node.entry().is_some(), Errno::CONNREFUSED)?;
-            Key::Inode(caller.kernel.identify(&node).inode)
+            Key::Inode(caller.vfs().identify(&node).inode)
         }
     };
     caller
-        .kernel
-        .network
+        .network()
         .unix_names
         .find(&key)
         .map_or(fail(Errno::CONNREFUSED), Ok)
@@ -204,16 +203,12 @@ pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
     let room = backlog.min(libc::SOMAXCONN as u32) as usize + 1;
     match &mut socket.protocol {
         Protocol::Tcp(tcp) => {
-            tcp.listen(socket.family, room, &socket.options, &mut caller.kernel.network)?;
-            if let Some(job) = caller.process().job {
-                caller.host.note_listening(job);
-            }
+            tcp.listen(socket.family, room, &socket.options, caller.network())?;
+            caller.announce_listening();
         }
         Protocol::Unix(unix) => {
             unix.listen(room, caller.pid)?;
-            if let Some(job) = caller.process().job {
-                caller.host.note_socket(job);
-            }
+            caller.announce_socket();
         }
         Protocol::Udp(_) | Protocol::Netlink(_) => return fail(Errno::OPNOTSUPP),
     }
@@ -238,10 +233,10 @@ pub(super) fn accept4(
     let listener = borrow_socket(&open);
     let accepted = match &listener.protocol {
         Protocol::Tcp(tcp) => tcp
-            .accept(&listener.options, &open.waker, &mut caller.kernel.network.sockets)
+            .accept(&listener.options, &open.waker, &mut caller.network().sockets)
             .map(|(tcp, peer)| (Protocol::Tcp(tcp), Address::Inet(peer))),
         Protocol::Unix(unix) => unix.accept().map(|unix| {
-            caller.kernel.threads.wake_for_peers();
+            caller.wake_for_peers();
             let peer = Address::Unix(unix.peer().map(|peer| peer.name()).unwrap_or_default());
             (Protocol::Unix(unix), peer)
         }),
@@ -258,10 +253,7 @@ pub(super) fn accept4(
         ..Socket::new(listener.family, listener.kind, protocol)
     };
     drop(listener);
-    let accepted = caller
-        .kernel
-        .open_files
-        .open(File::Socket(socket), flags.0 | libc::O_RDWR);
+    let accepted = caller.open(File::Socket(socket), flags.0 | libc::O_RDWR);
     store_address(caller, &open, Some(&peer), address, len)?;
     caller.install_from(0, accepted, flags.has(libc::SOCK_CLOEXEC))
 }
@@ -286,7 +278,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
         };
     }
     let socket = &mut *borrow_socket(&open);
-    let network = &mut caller.kernel.network;
+    let network = caller.network();
     match (&mut socket.protocol, address) {
         (Protocol::Tcp(tcp), Address::Unspecified) => tcp.disconnect(&mut network.sockets),
         (Protocol::Udp(udp), Address::Unspecified) => udp.disconnect(network),
@@ -321,7 +313,7 @@ pub(super) fn shutdown(caller: &mut Caller<'_>, fd: Fd, how: i32) -> Outcome {
     require((libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how), Errno::INVAL)?;
     let reading = how != libc::SHUT_WR;
     let writing = how != libc::SHUT_RD;
-    let network = &mut caller.kernel.network;
+    let network = caller.network();
     match &mut borrow_socket(&open).protocol {
         Protocol::Tcp(tcp) => tcp.shut_down(reading, writing, network)?,
         Protocol::Udp(udp) => {
@@ -337,7 +329,7 @@ pub(super) fn shutdown(caller: &mut Caller<'_>, fd: Fd, how: i32) -> Outcome {
 
 pub(super) fn getsockname(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: Ptr<u32>) -> Outcome {
     let open = find_socket(caller, fd)?;
-    let sockets = &mut caller.kernel.network.sockets;
+    let sockets = &mut caller.network().sockets;
     let socket = borrow_socket(&open);
     let address = match &socket.protocol {
         Protocol::Tcp(tcp) => Address::Inet(tcp.local_address(socket.family, sockets)),
@@ -351,7 +343,7 @@ pub(super) fn getsockname(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len:
 
 pub(super) fn getpeername(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: Ptr<u32>) -> Outcome {
     let open = find_socket(caller, fd)?;
-    let sockets = &mut caller.kernel.network.sockets;
+    let sockets = &mut caller.network().sockets;
     let address = match &borrow_socket(&open).protocol {
         Protocol::Tcp(tcp) => tcp.peer_address(sockets).map(Address::Inet),
         Protocol::Udp(udp) => udp.peer_address(sockets).map(Address::Inet),

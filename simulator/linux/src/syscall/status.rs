@@ -22,7 +22,7 @@ type StatFlags = Flags<{ AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | libc::AT_NO_AUTOM
 
 fn find_status(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32) -> Outcome<Status> {
     let node = caller.find(base, path, flags)?.node;
-    Ok(caller.kernel.find_status(&node))
+    Ok(caller.vfs().find_status(&node))
 }
 
 pub(super) fn stat(caller: &mut Caller<'_>, path: Text, result: Ptr<Stat>) -> Outcome {
@@ -114,9 +114,7 @@ fn store_file_system(caller: &mut Caller<'_>, found: &Found, result: Ptr<Statfs>
         None if found.path.starts_with("/dev") => libc::TMPFS_MAGIC,
         _ => libc::EXT4_SUPER_MAGIC,
     };
-    let room = caller
-        .kernel
-        .on_disk(caller.host, async |files| files.find_room().await)?;
+    let room = caller.vfs().find_room()?;
     let room = room.filter(|_| kind == libc::EXT4_SUPER_MAGIC);
     let free = room.map_or(BLOCKS - BLOCKS / 16, |bytes| bytes / PAGE_BYTES);
     let facts = Statfs {
@@ -188,19 +186,18 @@ pub(super) fn fchmodat2(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32
     let node = found.node;
     let permissions = mode & 0o7777;
     if let Some(entry) = node.entry() {
-        caller.kernel.begin_changing(caller.host);
         caller
-            .kernel
-            .on_disk(caller.host, async |files| files.set_mode(&entry, permissions).await)?;
+            .vfs()
+            .change_disk(async |files| files.set_mode(&entry, permissions).await)?;
     } else if let Node::File(Content::Memory(file)) = node {
         file.mode.set(permissions);
     }
     Ok(0)
 }
 
-fn announce_attributes(caller: &Caller<'_>, found: &Found) {
+fn announce_attributes(caller: &mut Caller<'_>, found: &Found) {
     let event = libc::IN_ATTRIB | found.kind_for_watchers();
-    caller.kernel.files.watchers.announce(&found.path, event);
+    caller.files().watchers.announce(&found.path, event);
 }
 
 pub(super) fn chown(caller: &mut Caller<'_>, path: Text, user: u32, group: u32) -> Outcome {
@@ -263,7 +260,7 @@ fn set_times(caller: &mut Caller<'_>, base: Fd, path: Text, times: Option<[Times
     // A null path stands for the descriptor itself.
     let flags = if path.0 == 0 { flags | AT_EMPTY_PATH } else { flags };
     let found = caller.find(base, path, flags)?;
-    let now = caller.kernel.clock.read(Timeline::Wall);
+    let now = caller.clock().read(Timeline::Wall);
     let choose = |index: usize| match times.map(|both| both[index]) {
         Some(time) if time.nanoseconds == libc::UTIME_OMIT => Ok(None),
         Some(time) if time.nanoseconds != libc::UTIME_NOW => {
@@ -276,7 +273,7 @@ fn set_times(caller: &mut Caller<'_>, base: Fd, path: Text, times: Option<[Times
     let modified = choose(1)?.map(FileTime::Set);
     announce_attributes(caller, &found);
     if let Some(entry) = found.node.entry() {
-        caller.kernel.view_files().set_times(&entry, accessed, modified);
+        caller.vfs().set_times(&entry, accessed, modified);
     }
     Ok(0)
 }

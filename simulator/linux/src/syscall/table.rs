@@ -2,13 +2,13 @@
 //!
 //! The dispatch, the filter of the tracer and the manual's page all come from it.
 
+use super::arguments;
 use super::caller::Caller;
-use super::{Effect, arguments};
 use super::{
     clone, contents, copy, descriptors, exec, futex, inotify, io, locks, machine, memory, messages, names, open, poll,
 };
 use super::{process, signals, socket_options, sockets, status, time, timers, wait};
-use crate::outcome::Outcome;
+use crate::outcome::{Effect, Outcome};
 use rustix::io::Errno;
 use squall_tracer::Unseen;
 
@@ -17,7 +17,7 @@ pub(super) struct Entry {
     /// Such as `SYS_read`.
     constant: &'static str,
     pub support: Support,
-    /// A call that uses the simulated disk or a real file may have another.
+    /// What the call touches may raise this.
     pub effect: Effect,
 }
 
@@ -445,6 +445,22 @@ static INDEX: [Option<&Entry>; 512] = {
 
 pub(super) fn find(number: i64) -> Option<&'static Entry> {
     *INDEX.get(usize::try_from(number).ok()?)?
+}
+
+/// Returns whether a call is meant to create, move or remove a name.
+pub(super) fn changes_names(number: i64) -> bool {
+    use libc::{SYS_link, SYS_linkat, SYS_mkdir, SYS_mkdirat, SYS_rmdir, SYS_symlink, SYS_symlinkat};
+    use libc::{SYS_rename, SYS_renameat, SYS_renameat2, SYS_unlink, SYS_unlinkat};
+    let creating = [SYS_mkdir, SYS_mkdirat, SYS_link, SYS_linkat, SYS_symlink, SYS_symlinkat];
+    let others = [
+        SYS_rename,
+        SYS_renameat,
+        SYS_renameat2,
+        SYS_unlink,
+        SYS_unlinkat,
+        SYS_rmdir,
+    ];
+    creating.contains(&number) || others.contains(&number)
 }
 
 /// Returns the calls at which a thread need not stop, since their handlers would only pass them on.

@@ -15,10 +15,6 @@ use bytemuck::Zeroable;
 use rustix::io::Errno;
 use std::time::Duration;
 
-/// A thread that asks for CPU time this often without waiting is taken to spin until it has used enough.
-const CPU_READINGS_MAX: u32 = 64;
-/// What any other reading of that takes. Two never give the same.
-const CPU_READING_TIME: Duration = Duration::from_micros(1);
 /// The unit of `times`.
 const TICK: Duration = Duration::from_millis(10);
 
@@ -53,33 +49,16 @@ pub(super) fn find_clock(caller: &Caller<'_>, id: i32) -> Outcome<ClockId> {
 
 /// The number of a clock has room for only 28 bits of a thread's ID.
 fn find_by_low_bits(caller: &Caller<'_>, bits: i32) -> Outcome<ThreadId> {
-    let mut threads = caller.kernel.threads.list_of(caller.pid);
+    let mut threads = caller.threads().list_of(caller.pid);
     match threads.find(|(_, thread)| (thread.tid.0 ^ bits) & 0x0fff_ffff == 0) {
         Some((id, _)) => Ok(id),
         None => find_thread(caller, Pid(bits)).or(fail(Errno::INVAL)),
     }
 }
 
-/// Moves the clocks for a thread that spins on them, which uses CPU time.
-fn spin(caller: &mut Caller<'_>) {
-    let step = caller.kernel.clock.spin();
-    caller.kernel.charge(caller.id, step);
-}
-
-fn prepare_cpu_reading(caller: &mut Caller<'_>) {
-    let thread = caller.thread();
-    thread.cpu_readings = thread.cpu_readings.saturating_add(1);
-    if thread.cpu_readings > CPU_READINGS_MAX {
-        spin(caller);
-        caller.kernel.clock.publish(&caller.kernel.shared);
-    } else {
-        caller.kernel.charge(caller.id, CPU_READING_TIME);
-    }
-}
-
 /// Gives the call its result, but only once the host has caught up with what the node has seen.
 fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
-    match caller.kernel.clock.find_excessive_lead() {
+    match caller.clock().find_excessive_lead() {
         Some(until) => Err(SyscallError::Delayed { until, result }),
         None => Ok(result),
     }
@@ -88,16 +67,16 @@ fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
 pub(super) fn clock_gettime(caller: &mut Caller<'_>, clock: i32, result: Ptr<Timespec>) -> Outcome {
     let time = match find_clock(caller, clock)? {
         ClockId::Time(timeline) => {
-            spin(caller);
-            caller.kernel.clock.read(timeline)
+            caller.spin_on_clock();
+            caller.clock().read(timeline)
         }
         ClockId::CpuOfProcess(pid) => {
-            prepare_cpu_reading(caller);
-            caller.kernel.processes[pid].cpu_time
+            caller.prepare_cpu_reading();
+            caller.processes()[pid].cpu_time
         }
         ClockId::CpuOfThread(thread) => {
-            prepare_cpu_reading(caller);
-            caller.kernel.threads[thread].cpu_time
+            caller.prepare_cpu_reading();
+            caller.threads()[thread].cpu_time
         }
     };
     caller.store(result, time.into())?;
@@ -113,16 +92,16 @@ pub(super) fn clock_getres(caller: &mut Caller<'_>, clock: i32, result: Ptr<Time
 pub(super) fn gettimeofday(caller: &mut Caller<'_>, result: Ptr<Timeval>, zone: Ptr<[i32; 2]>) -> Outcome {
     // The page does not answer those who ask for the zone, so they need not be spinning.
     if zone.is_null() {
-        spin(caller);
+        caller.spin_on_clock();
     }
-    caller.store_unless_null(result, caller.kernel.clock.read(Timeline::Wall).into())?;
+    caller.store_unless_null(result, caller.clock().read(Timeline::Wall).into())?;
     caller.store_unless_null(zone, [0, 0])?;
     conclude(caller, 0)
 }
 
 pub(super) fn time(caller: &mut Caller<'_>, result: Ptr<i64>) -> Outcome {
-    spin(caller);
-    let seconds = caller.kernel.clock.read(Timeline::Wall).as_secs() as i64;
+    caller.spin_on_clock();
+    let seconds = caller.clock().read(Timeline::Wall).as_secs() as i64;
     caller.store_unless_null(result, seconds)?;
     conclude(caller, seconds)
 }
@@ -134,7 +113,7 @@ pub(super) fn adjtimex(caller: &mut Caller<'_>, pointer: Ptr<[i64; 26]>) -> Outc
         [0, SINGLE_SHOT_READ].contains(&(caller.load(pointer)?[0] as u32)),
         Errno::PERM,
     )?;
-    let now = Timeval::from(caller.kernel.clock.read(Timeline::Wall));
+    let now = Timeval::from(caller.clock().read(Timeline::Wall));
     let mut state = [0; 26];
     state[9..12].copy_from_slice(&[now.seconds, now.microseconds, TICK.as_micros() as i64]);
     caller.store(pointer, state)
@@ -163,13 +142,13 @@ pub(super) fn clock_nanosleep(
     };
     let time = caller.load(time)?.to_duration()?;
     let is_absolute = flags.has(libc::TIMER_ABSTIME);
-    let clock = &caller.kernel.clock;
+    let clock = caller.clock();
     let deadline = if is_absolute {
         clock.when(timeline, time)
     } else {
         clock.after(time)
     };
-    let deadline = clock.add_slack(deadline, Duration::from_nanos(caller.kernel.rules.timer_slack));
+    let deadline = clock.add_slack(deadline, caller.timer_slack());
     if caller.has_reached(Some(deadline)) {
         return Err(SyscallError::Yielded(Ok(0)));
     }
@@ -192,7 +171,7 @@ pub(super) fn to_rusage(cpu_time: Duration) -> Rusage {
 }
 
 pub(super) fn getrusage(caller: &mut Caller<'_>, who: i32, result: Ptr<Rusage>) -> Outcome {
-    prepare_cpu_reading(caller);
+    caller.prepare_cpu_reading();
     let cpu_time = match who {
         libc::RUSAGE_SELF => caller.process().cpu_time,
         libc::RUSAGE_CHILDREN => caller.process().children_cpu_time,
@@ -204,7 +183,7 @@ pub(super) fn getrusage(caller: &mut Caller<'_>, who: i32, result: Ptr<Rusage>) 
 }
 
 pub(super) fn times(caller: &mut Caller<'_>, result: Ptr<Tms>) -> Outcome {
-    prepare_cpu_reading(caller);
+    caller.prepare_cpu_reading();
     let process = caller.process();
     let times = Tms {
         user: to_ticks(process.cpu_time),
@@ -212,6 +191,6 @@ pub(super) fn times(caller: &mut Caller<'_>, result: Ptr<Tms>) -> Outcome {
         ..Tms::zeroed()
     };
     caller.store_unless_null(result, times)?;
-    let uptime = caller.kernel.clock.read(Timeline::Monotonic);
+    let uptime = caller.clock().read(Timeline::Monotonic);
     conclude(caller, to_ticks(uptime) as i64)
 }

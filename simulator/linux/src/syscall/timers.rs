@@ -25,7 +25,7 @@ fn set_itimer(caller: &mut Caller<'_>, which: i32, value: Duration, interval: Du
         ITIMER_REAL => Timer::new(Timeline::Monotonic),
         _ => Timer::of_cpu_time(),
     };
-    timer.set(value, interval, false, &caller.kernel.clock);
+    timer.set(value, interval, false, caller.clock());
     let alarm = SignalTimer {
         timer,
         signal: Some(Siginfo {
@@ -35,12 +35,9 @@ fn set_itimer(caller: &mut Caller<'_>, which: i32, value: Duration, interval: Du
         thread: None,
         overrun: 0,
     };
-    let old = caller
-        .kernel
-        .timers
-        .signalling
-        .insert((caller.pid, Timers::ALARM - which), alarm);
-    old.map(|old| old.timer.get(&caller.kernel.clock)).unwrap_or_default()
+    let key = (caller.pid, Timers::ALARM - which);
+    let old = caller.timers().signalling.insert(key, alarm);
+    old.map(|old| old.timer.get(caller.clock())).unwrap_or_default()
 }
 
 pub(super) fn alarm(caller: &mut Caller<'_>, seconds: u32) -> Outcome {
@@ -71,12 +68,9 @@ pub(super) fn setitimer(caller: &mut Caller<'_>, which: i32, new: Ptr<Itimerval>
 
 pub(super) fn getitimer(caller: &mut Caller<'_>, which: i32, result: Ptr<Itimerval>) -> Outcome {
     require((ITIMER_REAL..=libc::ITIMER_PROF).contains(&which), Errno::INVAL)?;
-    let itimer = caller
-        .kernel
-        .timers
-        .signalling
-        .get(&(caller.pid, Timers::ALARM - which));
-    let state = itimer.map(|it| it.timer.get(&caller.kernel.clock));
+    let key = (caller.pid, Timers::ALARM - which);
+    let timer = caller.timers().signalling.get(&key).map(|it| it.timer);
+    let state = timer.map(|timer| timer.get(caller.clock()));
     caller.store(result, to_itimerval(state.unwrap_or_default()))
 }
 
@@ -88,7 +82,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
         Timer::of_cpu_time()
     };
     let pid = caller.pid;
-    let timers = &caller.kernel.timers.signalling;
+    let timers = &caller.timers().signalling;
     let id = (0..)
         .find(|id| !timers.contains_key(&(pid, *id)))
         .expect("memory ends before the numbers do");
@@ -98,7 +92,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
         notify: libc::SIGEV_SIGNAL,
         ..Sigevent::zeroed()
     });
-    let threads = &caller.kernel.threads;
+    let threads = caller.threads();
     let thread = match event.notify {
         libc::SIGEV_NONE | libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => None,
         libc::SIGEV_THREAD_ID
@@ -121,12 +115,17 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
         thread,
         overrun: 0,
     };
-    caller.kernel.timers.signalling.insert((pid, id), timer);
+    caller.timers().signalling.insert((pid, id), timer);
     Ok(0)
 }
 
-fn find_timer(timers: &mut Timers, pid: Pid, id: i32) -> Outcome<&mut SignalTimer> {
-    let found = timers.signalling.get_mut(&(pid, id)).filter(|_| id > Timers::ALARM);
+fn find_timer<'a>(caller: &'a mut Caller<'_>, id: i32) -> Outcome<&'a mut SignalTimer> {
+    let pid = caller.pid;
+    let found = caller
+        .timers()
+        .signalling
+        .get_mut(&(pid, id))
+        .filter(|_| id > Timers::ALARM);
     found.map_or(fail(Errno::INVAL), Ok)
 }
 
@@ -158,25 +157,27 @@ pub(super) fn timer_settime(
     old: Ptr<Itimerspec>,
 ) -> Outcome {
     let new = caller.load(new)?;
-    let timer = &mut find_timer(&mut caller.kernel.timers, caller.pid, id)?.timer;
-    let before = set(timer, new, flags.has(libc::TIMER_ABSTIME), &caller.kernel.clock)?;
+    let mut timer = find_timer(caller, id)?.timer;
+    let before = set(&mut timer, new, flags.has(libc::TIMER_ABSTIME), caller.clock())?;
+    find_timer(caller, id)?.timer = timer;
     // A time in the past is due at once.
-    caller.kernel.expire_timers();
+    caller.expire_timers();
     caller.store_unless_null(old, before)
 }
 
 pub(super) fn timer_gettime(caller: &mut Caller<'_>, id: i32, result: Ptr<Itimerspec>) -> Outcome {
-    let timer = find_timer(&mut caller.kernel.timers, caller.pid, id)?.timer;
-    caller.store(result, describe(&timer, &caller.kernel.clock))
+    let timer = find_timer(caller, id)?.timer;
+    caller.store(result, describe(&timer, caller.clock()))
 }
 
 pub(super) fn timer_getoverrun(caller: &mut Caller<'_>, id: i32) -> Outcome {
-    Ok(find_timer(&mut caller.kernel.timers, caller.pid, id)?.overrun.into())
+    Ok(find_timer(caller, id)?.overrun.into())
 }
 
 pub(super) fn timer_delete(caller: &mut Caller<'_>, id: i32) -> Outcome {
-    find_timer(&mut caller.kernel.timers, caller.pid, id)?;
-    caller.kernel.timers.signalling.remove(&(caller.pid, id));
+    find_timer(caller, id)?;
+    let key = (caller.pid, id);
+    caller.timers().signalling.remove(&key);
     Ok(0)
 }
 
@@ -194,11 +195,8 @@ pub(super) fn timerfd_create(
         timer: Timer::new(timeline),
         expirations: 0,
     };
-    let open = caller
-        .kernel
-        .open_files
-        .open(File::Timerfd(timerfd), flags.0 | libc::O_RDWR);
-    caller.kernel.timers.timerfds.push(Rc::downgrade(&open));
+    let open = caller.open(File::Timerfd(timerfd), flags.0 | libc::O_RDWR);
+    caller.timers().timerfds.push(Rc::downgrade(&open));
     caller.install_from(0, open, flags.has(libc::TFD_CLOEXEC))
 }
 
@@ -219,20 +217,20 @@ pub(super) fn timerfd_settime(
                 &mut timerfd.timer,
                 new,
                 flags.has(libc::TFD_TIMER_ABSTIME),
-                &caller.kernel.clock,
+                caller.clock(),
             )?;
             timerfd.expirations = 0;
             before
         }
         _ => return fail(Errno::INVAL),
     };
-    caller.kernel.expire_timers();
+    caller.expire_timers();
     caller.store_unless_null(old, before)
 }
 
 pub(super) fn timerfd_gettime(caller: &mut Caller<'_>, fd: Fd, result: Ptr<Itimerspec>) -> Outcome {
     match &*caller.file(fd)?.file.borrow() {
-        File::Timerfd(timerfd) => caller.store(result, describe(&timerfd.timer, &caller.kernel.clock)),
+        File::Timerfd(timerfd) => caller.store(result, describe(&timerfd.timer, caller.clock())),
         _ => fail(Errno::INVAL),
     }
 }

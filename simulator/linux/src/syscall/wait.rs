@@ -84,7 +84,7 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
         };
         family.parent == parent && is_of_kind && is_selected
     };
-    let processes = &mut caller.kernel.processes;
+    let processes = caller.processes_mut();
     if let Some(place) = processes
         .zombies
         .iter()

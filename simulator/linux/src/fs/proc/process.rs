@@ -73,8 +73,6 @@ pub(super) fn find(
         ["cmdline"] => make_text(join_words(&process.program.arguments)),
         ["environ"] => make_text(join_words(&process.program.environment)),
         [name @ ("maps" | "smaps")] => {
-            // The C library finds the main thread's stack there. How many mappings there are depends on the machine.
-            kernel.files.has_used_real = true;
             let running = if kernel.threads[caller].pid == pid {
                 caller
             } else {

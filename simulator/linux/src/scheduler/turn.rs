@@ -5,9 +5,9 @@ use crate::exit::Exit;
 use crate::fd::Poller;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::outcome::{Answer, Restart, SyscallError, encode_answer, lose_control};
+use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer, lose_control};
 use crate::signal::delivery::Signals;
-use crate::syscall::{self, Effect};
+use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::delays::Moment;
@@ -59,10 +59,11 @@ impl Kernel {
     }
 
     fn run_thread(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<(), End> {
-        let State::Ready(resumption) = std::mem::replace(&mut self.threads.get(id).state, State::Running) else {
+        let State::Ready(resumption) = std::mem::replace(&mut self.threads.get(id).schedule.state, State::Running)
+        else {
             unreachable!("only a ready thread gets a turn");
         };
-        let mut last_spin = self.threads.get(id).spin.take();
+        let mut last_spin = self.threads.get(id).schedule.spin.take();
         // A thread that has been killed or stopped must not carry out its call first.
         let mut next = self.take_signals(id, Signals::WithoutHandlers, resumption, host)?;
         if next == Next::GoesOn {
@@ -74,7 +75,7 @@ impl Kernel {
         }
         while next == Next::GoesOn && !host.has_lost_power() {
             self.release_files();
-            if self.is_event_over {
+            if self.events.is_cut_short() {
                 self.threads.make_ready(id, Resumption::Plain);
                 break;
             }
@@ -88,7 +89,7 @@ impl Kernel {
                     self.handle_call(id, host)?
                 }
                 Stop::Spinning(spin) => {
-                    self.threads.get(id).spin = Some(spin);
+                    self.threads.get(id).schedule.spin = Some(spin);
                     self.threads.make_wait(id, Wait::Memory);
                     // Two threads that only spin as before must not keep waking each other.
                     self.threads.has_progressed |= last_spin != Some(spin);
@@ -133,7 +134,7 @@ impl Kernel {
 
     fn check_computing(&self, id: ThreadId, cpu_at_start: &mut Option<Duration>) -> Result<(), End> {
         let process = &self.processes[self.threads[id].pid];
-        if let Some(most) = self.computing_max
+        if let Some(most) = self.threads.computing_max
             && let Some(cpu) = cpu_time_of(self.threads[process.leader].tracee.id())
             && cpu.saturating_sub(*cpu_at_start.get_or_insert(cpu)) > most
         {
@@ -151,7 +152,7 @@ impl Kernel {
         let Some(until) = self.find_throttle(id) else {
             return Next::GoesOn;
         };
-        self.threads.get(id).state = State::Late(until, Resumption::Plain);
+        self.threads.get(id).schedule.state = State::Late(until, Resumption::Plain);
         Next::GivesWay
     }
 
@@ -195,10 +196,10 @@ impl Kernel {
                     self.examine_abandoned_handler(id, host);
                 }
                 let thread = self.threads.get(id);
-                thread.busy_calls = 0;
-                thread.cpu_readings = 0;
-                thread.idle_calls = 0;
-                thread.overruns = 0;
+                thread.schedule.busy_calls = 0;
+                thread.schedule.cpu_readings = 0;
+                thread.schedule.idle_calls = 0;
+                thread.schedule.overruns = 0;
                 self.threads.make_wait(id, wait);
                 return Ok(Next::GivesWay);
             }
@@ -209,7 +210,7 @@ impl Kernel {
         };
         if result.is_ok_and(|result| has_moved_data(call, result)) {
             self.gaps.note_work(id);
-            self.threads.get(id).idle_calls = 0;
+            self.threads.get(id).schedule.idle_calls = 0;
         }
         if effect == Effect::Private {
             return Ok(self.answer(id, result));
@@ -225,7 +226,7 @@ impl Kernel {
                 return Ok(Next::GivesWay);
             }
             // A thread that this one has just woken may run first.
-            if self.threads.has_ready() && self.delays.draw_switch(host.stream()) {
+            if self.threads.has_ready() && self.threads.delays.draw_switch(host.stream()) {
                 self.threads.make_ready(id, answer);
                 return Ok(Next::GivesWay);
             }
@@ -252,8 +253,8 @@ impl Kernel {
     fn charge_call(&mut self, id: ThreadId) {
         self.charge(id, CALL_TIME);
         let thread = self.threads.get(id);
-        thread.busy_calls = thread.busy_calls.saturating_add(1);
-        if thread.busy_calls > INSTANT_CALLS_MAX {
+        thread.schedule.busy_calls = thread.schedule.busy_calls.saturating_add(1);
+        if thread.schedule.busy_calls > INSTANT_CALLS_MAX {
             self.clock.advance(CALL_TIME);
             self.clock.publish(&self.shared);
         }
@@ -270,24 +271,28 @@ impl Kernel {
     fn find_throttle(&mut self, id: ThreadId) -> Option<KernelTime> {
         let calls = self.threads.calls;
         let thread = self.threads.get(id);
-        let factor = if thread.overruns < OVERRUNS_MAX { 1 } else { THROTTLE };
+        let factor = if thread.schedule.overruns < OVERRUNS_MAX {
+            1
+        } else {
+            THROTTLE
+        };
         if calls <= CALLS_MAX / u64::from(factor) {
             return None;
         }
-        thread.overruns = thread.overruns.saturating_add(1);
+        thread.schedule.overruns = thread.schedule.overruns.saturating_add(1);
         Some(self.clock.now() + BUSY_TIME * factor)
     }
 
     fn hold(&mut self, id: ThreadId, until: KernelTime, result: Answer) -> Next {
-        self.threads.get(id).state = State::Late(until, Resumption::Answer(result));
+        self.threads.get(id).schedule.state = State::Late(until, Resumption::Answer(result));
         Next::GivesWay
     }
 
     /// Lets the other threads run. If this one keeps spinning, time must pass, since it may wait for a timer.
     fn give_way(&mut self, id: ThreadId, result: Answer) -> Next {
         let thread = self.threads.get(id);
-        thread.idle_calls = thread.idle_calls.saturating_add(1);
-        if let Some(doublings) = thread.idle_calls.checked_sub(IDLE_CALLS_MAX) {
+        thread.schedule.idle_calls = thread.schedule.idle_calls.saturating_add(1);
+        if let Some(doublings) = thread.schedule.idle_calls.checked_sub(IDLE_CALLS_MAX) {
             let pause = IDLE_TIME * (1 << doublings.min(IDLE_DOUBLINGS_MAX));
             return self.hold(id, self.clock.now() + pause, result);
         }
@@ -301,7 +306,7 @@ impl Kernel {
         let mut woken = Vec::new();
         for (id, thread) in self.threads.list() {
             let is_due = thread.progress.deadline.is_some_and(|deadline| deadline.at <= now);
-            let resumption = match &thread.state {
+            let resumption = match &thread.schedule.state() {
                 State::Late(until, resumption) if *until <= now => *resumption,
                 State::Waiting(Wait::Futex { .. }) if is_due => Resumption::Answer(Err(Errno::TIMEDOUT)),
                 State::Waiting(Wait::Time) if is_due => Resumption::Answer(Ok(0)),
@@ -313,7 +318,7 @@ impl Kernel {
                 }
                 _ => continue,
             };
-            if matches!(thread.state, State::Waiting(Wait::Time | Wait::Events(_))) {
+            if matches!(thread.schedule.state(), State::Waiting(Wait::Time | Wait::Events(_))) {
                 self.gaps.note_woken(id);
             }
             woken.push((id, resumption));

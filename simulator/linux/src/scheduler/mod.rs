@@ -3,9 +3,16 @@
 //! By default they run in the order in which they became ready, each until it waits. The seed departs from that in
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
+//!
+//! Only this module and `turn`, which runs a thread, can change a thread's [`State`] or the queue of ready threads.
+
+mod turn;
+
+pub(crate) use turn::Next;
 
 use crate::clock::KernelTime;
 use crate::copy::Copier;
+use crate::fd::OpenFile;
 use crate::host::{Host, disturb};
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
@@ -24,6 +31,59 @@ const IDS: u64 = (1 << 30) - 35;
 /// The most threads and processes of a node together.
 pub(crate) const THREADS_MAX: usize = 4_096;
 
+/// A thread that makes this many private calls in one event is in a loop, and must give way like any other.
+const PRIVATE_CALLS_MAX: u64 = 200_000;
+
+/// What the scheduler knows of one thread.
+#[derive(Clone)]
+pub(crate) struct Schedule {
+    /// The thread is in the queue `ready` exactly while this is [`State::Ready`].
+    state: State,
+    /// Threads that wait on one futex are woken in the order of their tickets.
+    ticket: u64,
+    /// How the thread was spinning at the end of its last turn, if it was.
+    spin: Option<u64>,
+    /// Since the thread last waited: its calls that others could notice, its readings of CPU time, and its pauses for
+    /// too many calls.
+    busy_calls: u32,
+    cpu_readings: u32,
+    overruns: u32,
+    /// How many calls in a row have polled and found nothing.
+    idle_calls: u32,
+}
+
+impl Schedule {
+    fn new() -> Self {
+        Self {
+            state: State::Ready(Resumption::Plain),
+            ticket: 0,
+            spin: None,
+            busy_calls: 0,
+            cpu_readings: 0,
+            overruns: 0,
+            idle_calls: 0,
+        }
+    }
+
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let mut copy = self.clone();
+        if let State::Waiting(Wait::Events(wanted)) = &mut copy.state {
+            for (file, _) in wanted {
+                *file = OpenFile::copy(file, copier);
+            }
+        }
+        copy
+    }
+
+    pub(crate) fn state(&self) -> &State {
+        &self.state
+    }
+
+    pub(crate) fn ticket(&self) -> u64 {
+        self.ticket
+    }
+}
+
 pub(crate) struct Threads {
     all: BTreeMap<ThreadId, Thread>,
     ready: VecDeque<ThreadId>,
@@ -31,18 +91,22 @@ pub(crate) struct Threads {
     started: ThreadId,
     tickets: u64,
     /// Whether a thread has done more than spin, since those that spin last looked.
-    pub has_progressed: bool,
+    has_progressed: bool,
     /// The calls in the current event, and apart from those the ones that concern only their caller.
-    pub calls: u64,
-    pub private_calls: u64,
+    calls: u64,
+    private_calls: u64,
     /// All stops since the boot, those that depend on the real machine too.
-    pub stops: u64,
+    stops: u64,
     /// A delay that has been drawn for whichever thread it hits.
-    pub next_delay: Option<Delay>,
+    next_delay: Option<Delay>,
+    /// How often the seed departs from the default order.
+    delays: Delays,
+    /// The real CPU time for which a thread may compute without a call.
+    computing_max: Option<Duration>,
 }
 
 impl Threads {
-    pub(crate) fn new(first: Pid) -> Self {
+    pub(crate) fn new(first: Pid, delays: Delays) -> Self {
         Self {
             all: BTreeMap::new(),
             ready: VecDeque::new(),
@@ -54,7 +118,46 @@ impl Threads {
             private_calls: 0,
             stops: 0,
             next_delay: None,
+            delays,
+            computing_max: None,
         }
+    }
+
+    pub(crate) fn delays(&self) -> Delays {
+        self.delays
+    }
+
+    pub(crate) fn set_delays(&mut self, delays: Delays) {
+        self.delays = delays;
+    }
+
+    /// Has a delay hit whichever thread comes to its moment. `None` cancels a delay that has not hit yet.
+    pub(crate) fn set_next_delay(&mut self, delay: Option<Delay>) {
+        self.next_delay = delay;
+    }
+
+    pub(crate) fn limit_computing(&mut self, most: Duration) {
+        self.computing_max = Some(most);
+    }
+
+    /// Renews the budgets of calls.
+    pub(crate) fn begin_event(&mut self) {
+        self.calls = 0;
+        self.private_calls = 0;
+    }
+
+    /// Counts a call that is to take no time and no decision. Returns `false` if this event has had too many.
+    pub(crate) fn admit_private_call(&mut self) -> bool {
+        let is_admitted = self.private_calls < PRIVATE_CALLS_MAX;
+        self.private_calls += u64::from(is_admitted);
+        is_admitted
+    }
+
+    /// Counts a reading of CPU time, and returns how many the thread has made since it last waited.
+    pub(crate) fn count_cpu_reading(&mut self, id: ThreadId) -> u32 {
+        let readings = &mut self.get(id).schedule.cpu_readings;
+        *readings = readings.saturating_add(1);
+        *readings
     }
 
     /// `tracees` has the copy of each real thread.
@@ -72,7 +175,8 @@ impl Threads {
         let id = self.started;
         self.started += 1;
         let tid = Pid(((self.first.0 as u64 + ID_STEP * u64::from(id)) % IDS) as i32);
-        self.all.insert(id, Thread::new(tracee, tid, pid.unwrap_or(tid), name));
+        self.all
+            .insert(id, Thread::new(tracee, tid, pid.unwrap_or(tid), name, Schedule::new()));
         self.ready.push_back(id);
         id
     }
@@ -121,7 +225,7 @@ impl Threads {
         let mask = self[other].mask;
         let pending = std::mem::take(&mut self.get(other).pending);
         let thread = self.get(leader);
-        thread.state = State::Running;
+        thread.schedule.state = State::Running;
         thread.mask = mask;
         thread.saved_mask = None;
         thread.pending = pending;
@@ -157,7 +261,7 @@ impl Threads {
 
     /// Returns when a thread next goes on by itself. The time of the boot means at once.
     pub(crate) fn deadline(&self) -> Option<KernelTime> {
-        let deadlines = self.all.values().filter_map(|thread| match thread.state {
+        let deadlines = self.all.values().filter_map(|thread| match thread.schedule.state {
             State::Ready(_) => Some(KernelTime::BOOT),
             State::Late(until, _) => Some(until),
             State::Waiting(_) => Some(thread.progress.deadline?.at),
@@ -174,7 +278,7 @@ impl Threads {
     }
 
     pub(crate) fn make_ready(&mut self, id: ThreadId, resumption: Resumption) {
-        self.get(id).state = State::Ready(resumption);
+        self.get(id).schedule.state = State::Ready(resumption);
         self.ready.push_back(id);
     }
 
@@ -182,11 +286,30 @@ impl Threads {
         self.tickets += 1;
         let ticket = self.tickets;
         let thread = self.get(id);
-        thread.state = State::Waiting(wait);
-        thread.ticket = ticket;
+        thread.schedule.state = State::Waiting(wait);
+        thread.schedule.ticket = ticket;
     }
 
-    pub(crate) fn has_ready(&self) -> bool {
+    /// Keeps the running thread from going on until it is [made ready](Self::make_ready) again.
+    pub(crate) fn stop(&mut self, id: ThreadId, later: Resumption) {
+        self.leave_running(id, State::Stopped(later));
+    }
+
+    /// Ends the running thread, which is the first of a process that has others.
+    pub(crate) fn make_zombie(&mut self, id: ThreadId) {
+        self.leave_running(id, State::Zombie);
+    }
+
+    fn leave_running(&mut self, id: ThreadId, state: State) {
+        let before = std::mem::replace(&mut self.get(id).schedule.state, state);
+        // A ready thread would stay in the queue, and a waiting one would lose its wait.
+        assert!(
+            matches!(before, State::Running),
+            "only the running thread can be taken off the processor"
+        );
+    }
+
+    fn has_ready(&self) -> bool {
         !self.ready.is_empty()
     }
 
@@ -213,10 +336,10 @@ impl Threads {
     /// Makes some of the waiting threads try again.
     pub(crate) fn wake_all(&mut self, is_meant: impl Fn(&Thread, &Wait) -> bool) {
         for (id, thread) in &mut self.all {
-            if let State::Waiting(wait) = &thread.state
+            if let State::Waiting(wait) = &thread.schedule.state
                 && is_meant(thread, wait)
             {
-                thread.state = State::Ready(match wait {
+                thread.schedule.state = State::Ready(match wait {
                     Wait::Memory => Resumption::Plain,
                     _ => Resumption::Retry,
                 });
@@ -226,11 +349,11 @@ impl Threads {
     }
 
     /// Takes the thread whose turn it is.
-    pub(crate) fn pick(&mut self, now: KernelTime, delays: Delays, host: &mut dyn Host) -> Option<ThreadId> {
+    pub(crate) fn pick(&mut self, now: KernelTime, host: &mut dyn Host) -> Option<ThreadId> {
         loop {
-            let place = delays.draw_place(self.ready.len(), host.stream());
+            let place = self.delays.draw_place(self.ready.len(), host.stream());
             let id = self.ready.remove(place)?;
-            let State::Ready(resumption) = self[id].state else {
+            let State::Ready(resumption) = self[id].schedule.state else {
                 unreachable!("only a ready thread is in the queue");
             };
             if !self.hold_if_hit(id, Moment::Wake, resumption, now, host) {
@@ -240,7 +363,7 @@ impl Threads {
     }
 
     /// Counts a moment at which the next delay could hit. If it does, the thread is late, and this returns `true`.
-    pub(crate) fn hold_if_hit(
+    fn hold_if_hit(
         &mut self,
         id: ThreadId,
         moment: Moment,
@@ -257,7 +380,7 @@ impl Threads {
         }
         let length = delay.length;
         self.next_delay = None;
-        self.get(id).state = State::Late(now + Duration::from_nanos(length), resumption);
+        self.get(id).schedule.state = State::Late(now + Duration::from_nanos(length), resumption);
         disturb(host, "thread-late", Some(length), &|| {
             let thread = self.describe(id);
             let length = span(length.into());

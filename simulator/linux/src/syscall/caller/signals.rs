@@ -1,0 +1,45 @@
+//! The signals that the caller sends, blocks and takes.
+
+use super::Caller;
+use crate::abi::Siginfo;
+use crate::process::Pid;
+use crate::signal::SignalSet;
+use crate::thread::ThreadId;
+
+impl Caller<'_> {
+    pub(crate) fn signal_process(&mut self, pid: Pid, info: Siginfo) {
+        self.kernel.signal_process(pid, info);
+    }
+
+    pub(crate) fn signal_thread(&mut self, id: ThreadId, info: Siginfo) {
+        self.kernel.signal_thread(id, info);
+    }
+
+    /// Notes that the caller gets a signal only because it is in the group to which it sends. That is no crash.
+    pub(crate) fn note_signal_to_own_group(&mut self, signal: i32) {
+        self.kernel.note_signal_to_own_group(self.pid, signal);
+    }
+
+    /// Notes that a handler has returned, so the thread has recovered from what had caused the signal.
+    pub(crate) fn note_return_from_handler(&mut self) {
+        self.kernel.note_return_from_handler(self.id);
+    }
+
+    /// Returns whether the thread would take a signal if it went on now.
+    pub(crate) fn has_signal(&self) -> bool {
+        !self.kernel.list_deliverable(self.id).is_empty()
+    }
+
+    pub(crate) fn dequeue_signal(&mut self, wanted: SignalSet) -> Option<Siginfo> {
+        self.kernel.dequeue_signal(self.id, wanted)
+    }
+
+    /// Drops pending signals from the process and from all its threads.
+    pub(crate) fn discard_signals(&mut self, signals: SignalSet) {
+        self.kernel.discard_signals(self.pid, signals);
+    }
+
+    pub(crate) fn set_mask(&mut self, mask: SignalSet) {
+        self.kernel.set_mask(self.id, mask);
+    }
+}

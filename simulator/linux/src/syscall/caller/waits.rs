@@ -1,0 +1,126 @@
+//! How the caller waits, wakes others, and spends time.
+
+use super::Caller;
+use crate::clock::Deadline;
+use crate::fd::OpenFile;
+use crate::fd::table::Fd;
+use crate::futex::FutexKey;
+use crate::outcome::{Outcome, Restart, SyscallError, require};
+use crate::signal::SignalSet;
+use crate::syscall::arguments::Ptr;
+use crate::thread::Wait;
+use rustix::io::Errno;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// A thread that asks for CPU time this often without waiting is taken to spin until it has used enough.
+const CPU_READINGS_MAX: u32 = 64;
+/// What any other reading of CPU time takes. Two never give the same.
+const CPU_READING_TIME: Duration = Duration::from_micros(1);
+
+impl Caller<'_> {
+    /// Gives the call a deadline, unless it got one before it had to wait. Returns whether that has passed.
+    pub(crate) fn has_reached(&mut self, deadline: Option<Deadline>) -> bool {
+        let progress = &mut self.kernel.threads.get(self.id).progress;
+        progress.deadline = progress.deadline.or(deadline);
+        progress.deadline.is_some_and(|it| self.kernel.clock.is_due(it))
+    }
+
+    /// The same, for a deadline that counts from the start of the call.
+    pub(crate) fn has_timed_out(&mut self, timeout: Option<Duration>) -> bool {
+        self.has_reached(timeout.map(|timeout| self.kernel.clock.after(timeout)))
+    }
+
+    /// Returns how much is left of the call's timeout.
+    pub(crate) fn measure_time_left(&mut self) -> Option<Duration> {
+        let deadline = self.thread().progress.deadline?;
+        Some(self.kernel.clock.measure_left(deadline))
+    }
+
+    /// Makes the thread wait, unless it has a signal to handle.
+    pub(crate) fn block<T>(&self, wait: Wait, restart: Restart) -> Outcome<T> {
+        if !self.has_signal() {
+            return Err(SyscallError::Blocked(wait));
+        }
+        Err(SyscallError::Interrupted(restart))
+    }
+
+    /// Makes the thread wait for events of a file, or fails with `EAGAIN` once `timeout` has passed.
+    pub(crate) fn block_on<T>(
+        &mut self,
+        fd: Fd,
+        open: &Rc<OpenFile>,
+        events: u32,
+        timeout: Option<Duration>,
+    ) -> Outcome<T> {
+        require(!self.has_timed_out(timeout), Errno::AGAIN)?;
+        self.thread().progress.file = Some((fd, Rc::clone(open)));
+        // Linux could not tell a restarted call how much of the timeout is left.
+        let restart = if timeout.is_some() {
+            Restart::Never
+        } else {
+            Restart::IfAsked
+        };
+        self.block(Wait::Events(vec![(Rc::clone(open), events)]), restart)
+    }
+
+    /// Gives the thread another mask of signals until the call is over, unless `mask` is null.
+    pub(crate) fn use_mask(&mut self, mask: Ptr<SignalSet>, size: usize) -> Outcome<()> {
+        if !mask.is_null() && self.thread().saved_mask.is_none() {
+            require(size == size_of::<SignalSet>(), Errno::INVAL)?;
+            let mask = self.load(mask)?;
+            let thread = self.thread();
+            thread.saved_mask = Some(thread.mask);
+            self.kernel.set_mask(self.id, mask);
+        }
+        Ok(())
+    }
+
+    /// Makes the threads that wait for a lock on a file try again.
+    pub(crate) fn wake_for_files(&mut self) {
+        self.kernel.threads.wake_for_files();
+    }
+
+    /// Makes the threads that wait for the other end of a FIFO or a Unix socket try again.
+    pub(crate) fn wake_for_peers(&mut self) {
+        self.kernel.threads.wake_for_peers();
+    }
+
+    pub(crate) fn find_futex(&self, address: u64, may_be_shared: bool) -> FutexKey {
+        self.kernel.find_futex(self.id, address, may_be_shared)
+    }
+
+    pub(crate) fn wake_futex(&mut self, futex: FutexKey, bits: u32, most: usize) -> usize {
+        self.kernel.wake_futex(futex, bits, most)
+    }
+
+    pub(crate) fn requeue_futex(&mut self, from: FutexKey, to: FutexKey, most: usize) -> usize {
+        self.kernel.requeue_futex(from, to, most)
+    }
+
+    /// Fires the timers that are due, as one may be as soon as it is set.
+    pub(crate) fn expire_timers(&mut self) {
+        self.kernel.expire_timers();
+    }
+
+    /// Returns how long a sleep lasts at least.
+    pub(crate) fn timer_slack(&self) -> Duration {
+        Duration::from_nanos(self.kernel.rules.timer_slack)
+    }
+
+    /// Moves the clocks for a thread that spins on them, which uses CPU time.
+    pub(crate) fn spin_on_clock(&mut self) {
+        let step = self.kernel.clock.spin();
+        self.kernel.charge(self.id, step);
+    }
+
+    /// Lets the thread's CPU time move, so that a loop which waits for that ends.
+    pub(crate) fn prepare_cpu_reading(&mut self) {
+        if self.kernel.threads.count_cpu_reading(self.id) > CPU_READINGS_MAX {
+            self.spin_on_clock();
+            self.kernel.clock.publish(&self.kernel.shared);
+        } else {
+            self.kernel.charge(self.id, CPU_READING_TIME);
+        }
+    }
+}
