@@ -80,7 +80,6 @@ impl Pulse {
     }
 
     /// Shows the reading of another pulse, whose thread makes a run for this one.
-    #[doc(hidden)]
     pub fn show(&self, beat: Beat) {
         self.begin_event(beat.event, beat.time, beat.at);
         self.enter(beat.stage);
@@ -88,7 +87,6 @@ impl Pulse {
     }
 
     /// Sets [`Beat::is_stalled`], which only the world's owner can know.
-    #[doc(hidden)]
     pub fn set_stalled(&self, is_stalled: bool) {
         self.is_stalled.store(is_stalled, Relaxed);
     }

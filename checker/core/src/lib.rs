@@ -16,12 +16,10 @@ pub mod budget;
 pub mod linearizability;
 #[doc(hidden)]
 pub mod memory;
-#[doc(hidden)]
 pub use checker_history::{SOURCE as HISTORY_SOURCE, sort};
 
 /// The parts of `history` and `models` that only the algorithms use. Users see all that those two modules export, and
 /// after `use checker::models::*` the methods of `DataType` would collide with those of `Model`.
-#[doc(hidden)]
 pub mod internal {
     pub use crate::models::action::DataType;
     pub use crate::models::flow::{Flow, Token};

@@ -14,7 +14,6 @@ use super::{Atom, History, Op, Operation, OperationId, Output};
 
 /// A packed operation, with the payloads and type tags of its values stored separately.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct Record {
     pub call: u64,
     /// Meaningful only if the operation completed.

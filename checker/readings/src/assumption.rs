@@ -7,7 +7,6 @@ pub(crate) const ANY_FIELD: &str = "FIELD";
 pub(crate) const ANY_OPERATION: &str = "OPERATION";
 
 /// One `--assume SUBJECT=MEANING`, and what it says about a file.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Assumption {

@@ -12,11 +12,9 @@ pub mod names;
 pub mod readings;
 mod verbs;
 
-#[doc(hidden)]
 pub use assumption::Assumption;
 
 /// Lists the values of `--assume`: those that choose nothing, the readings, and the shapes of records.
-#[doc(hidden)]
 pub fn list_assumptions() -> Vec<Assumption> {
     let mut assumptions = vec![
         Assumption::new(

@@ -1,7 +1,6 @@
 //! What it takes to check a history that another tool has recorded, apart from its format.
 
 pub mod balances;
-#[doc(hidden)]
 pub mod blanks;
 pub mod start;
 pub mod test_directory;

@@ -57,7 +57,6 @@ pub fn find_history(folder: &Path) -> Option<FoundHistory> {
 /// Looks for tests in `folder` and its subdirectories. Of those that a link or their dates tell apart, only the latest
 /// counts. It does so even if it has no files with a history, since a verdict on an older one would be taken for its
 /// own.
-#[doc(hidden)]
 pub fn find_histories(folder: &Path) -> Vec<FoundHistory> {
     search(folder, 0)
 }

@@ -12,7 +12,7 @@ use simulator::{
     ClientId, ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency,
     LinkConfig, NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
-use squall_scenario::parameters::small;
+use squall_scenario::harness::small;
 use squall_scenario::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
 
 pub use squall_scenario::parameters::Parameters;

@@ -26,18 +26,15 @@
 //! This module defines the format and runs nothing. Names defined elsewhere in the project, such as properties and
 //! fault classes, are passed in as [`KnownNames`].
 
-pub use crate::assumptions::breach::Breach;
 pub use crate::assumptions::shape::SystemShape;
 pub use crate::assumptions::{Assumptions, DataLoss};
-pub use crate::ineffective::{Ineffective, idle, idle_after_runs};
+pub use crate::ineffective::{Ineffective, idle};
 pub use crate::keys::form::{Form, SchemaKey};
 pub use crate::keys::world::CLUSTER_KEYS;
-pub use crate::spec::cue::{Cue, Kinds};
+pub use crate::spec::cue::Cue;
 pub use crate::spec::disk_fault::{DiskKind, RotForm};
-pub use crate::spec::extensions::{FaultExtras, ProgressDemand, Strictness};
 pub use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Identity, Split, Thaw, Trigger, When};
 pub use crate::spec::flips::{Flip, Flips};
-pub use crate::spec::group::NodeGroup;
 pub use crate::spec::impair::{Impaired, Impairment};
 pub use crate::spec::known::KnownNames;
 pub use crate::spec::limits::{MAX_FAULTS, MAX_NODES, MAX_ORDERS, MAX_TEXT, SCHEMA};
@@ -46,7 +43,6 @@ pub use crate::spec::log;
 pub use crate::spec::log::LogRules;
 pub use crate::spec::named::{Groups, NamedLinks};
 pub use crate::spec::pace::Pace;
-pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, raise_progress_bound};
 pub use crate::spec::range::{Choice, DurationRange, OffsetRange};
 pub use crate::spec::rate::{Expected, Rate};
 pub use crate::spec::scenario::{Alternatives, DEADLINES, Scenario};
@@ -56,7 +52,6 @@ pub use crate::spec::sections::{
 };
 pub use crate::spec::setting::{Setting, SettingValue};
 pub use crate::spec::settings::{NodeOverrides, Settings};
-pub use crate::spec::source::{RealFile, ScenarioSource};
 pub use crate::spec::target::{Side, Target};
 pub use crate::syntax::choices::NamedChoices;
 pub use crate::syntax::document::{has_key, line_of};
@@ -65,11 +60,8 @@ pub use crate::syntax::error::{Place, Problem, ScenarioError};
 pub use crate::syntax::nearest::nearest;
 pub use crate::syntax::quantity::QuantityError;
 pub use crate::syntax::section::MAX_CHOICES;
-pub use crate::syntax::section::numbered;
 pub use crate::syntax::warning::Warning;
-pub use crate::text::catalog::FOR_CLAIMED_PROGRESS;
 pub use crate::text::catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use crate::text::parse::parse;
 pub use crate::text::schema::{json_schema, keys};
-pub use crate::warnings::progress::{find_untestable_catching_up, find_untestable_progress};
 pub use crate::warnings::{find_breach_warnings, find_warnings};

@@ -59,7 +59,6 @@ pub fn idle(scenario: &Scenario) -> Vec<Ineffective> {
 
 /// Like [`idle`], once it is known whether any run `has_crashed` a node. A test's own code can do that, although its
 /// scenario has no such fault.
-#[doc(hidden)]
 pub fn idle_after_runs(scenario: &Scenario, has_crashed: bool) -> Vec<Ineffective> {
     if scenario.swarm.is_some() || scenario.alternatives.iter().any(|list| !list.is_system_setting()) {
         return Vec::new();

@@ -18,6 +18,7 @@
 //! | `swarm` | what a seed draws from a scenario with `[swarm]` |
 //! | `knobs` | which keys enable which class of faults, for `squall list faults` |
 //! | `format` | the public names, which are `squall::scenario` |
+//! | `harness` | the names that only the run loop and the engine use |
 
 #![warn(unreachable_pub)]
 
@@ -26,6 +27,7 @@ pub mod budget;
 pub mod features;
 // Were it hidden, rustdoc would drop every link to its items, also under the name `scenario`.
 pub mod format;
+pub mod harness;
 mod ineffective;
 mod keys;
 pub mod knobs;

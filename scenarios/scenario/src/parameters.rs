@@ -1,6 +1,7 @@
 //! The parameters that a seed draws from a scenario's choices, once, at the start of a run.
 
 use crate::budget::Damageable;
+use crate::spec::limits::small;
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
 use serde::Serialize;
@@ -105,9 +106,4 @@ impl Parameters {
 
 fn pick<T: Copy + Ord>(stream: &mut Stream, choice: &Choice<T>) -> T {
     choice.pick(stream.below(choice.options().len() as u64) as usize)
-}
-
-#[doc(hidden)]
-pub fn small(count: u32) -> u16 {
-    u16::try_from(count).expect("the scenario format bounds every count")
 }

@@ -237,9 +237,8 @@ pub enum Remedy {
 
 impl HistoryError {
     /// Adds a remedy.
-    #[doc(hidden)]
     #[must_use]
-    pub fn advising(self, remedy: Remedy) -> Self {
+    pub(crate) fn advising(self, remedy: Remedy) -> Self {
         let (error, mut remedies) = match self {
             HistoryError::Advised { error, remedies } => (error, remedies),
             error => (Box::new(error), Vec::new()),

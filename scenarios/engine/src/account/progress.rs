@@ -8,7 +8,8 @@ use simulator::Exposure;
 use squall_base::counts::counted;
 use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_run::run::activity::Counter;
-use squall_scenario::scenario::{Scenario, Verdict, find_untestable_catching_up, find_untestable_progress};
+use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
+use squall_scenario::scenario::{Scenario, Verdict};
 
 /// A scenario that is made for its demand tests it in most runs. Fewer than this may all miss it by chance.
 const RUNS_ENOUGH: u64 = 20;

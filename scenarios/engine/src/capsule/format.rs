@@ -16,7 +16,8 @@ use squall_run::operation::Operation;
 use squall_run::operation::objects::Call;
 use squall_run::setup::Parameters;
 use squall_run::workloads::script::Script;
-use squall_scenario::scenario::{self, Flip, Flips, Model, RealFile, Scenario, ScenarioError, ScenarioSource};
+use squall_scenario::harness::{RealFile, ScenarioSource, imply_first_editions};
+use squall_scenario::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-capsule/1";
@@ -119,7 +120,7 @@ impl Capsule {
         let mut scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
         // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
         // than that setting, and so needs the first version.
-        scenario.imply_first_editions(&file.scenario);
+        imply_first_editions(&mut scenario, &file.scenario);
         scenario.set_source(file.source);
         super::system_text::replace_by_hash(&mut scenario);
         scenario.set_real_files(file.real_files);

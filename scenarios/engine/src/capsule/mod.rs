@@ -33,6 +33,7 @@ use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
 use squall_run::setup::Parameters;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::{binding, panics};
+use squall_scenario::harness::{forget_healing, to_source};
 use squall_scenario::scenario::{self, Scenario};
 use squall_scenario::swarm;
 use std::sync::Arc;
@@ -184,7 +185,7 @@ impl Capsule {
     ) -> Result<Self, CaptureError> {
         let run = |resolved: &Scenario, options| guarded(resolved, seed, options);
         let mut capsule = Self::of_run(name, scenario, seed, bug, run)?;
-        capsule.scenario.set_source(Some(scenario.to_source()));
+        capsule.scenario.set_source(Some(to_source(scenario)));
         Ok(capsule)
     }
 
@@ -201,7 +202,7 @@ impl Capsule {
         let run = |_: &Scenario, options| candidate.run(scenario, options);
         let mut capsule = Self::of_run(name, &candidate.resolve(scenario), candidate.seed(), bug, run)?;
         capsule.origin.steered = !candidate.is_plain();
-        capsule.scenario.set_source(Some(scenario.to_source()));
+        capsule.scenario.set_source(Some(to_source(scenario)));
         Ok(capsule)
     }
 
@@ -401,7 +402,7 @@ fn signature(report: &RunReport) -> Option<&str> {
 pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
     scenario.retain_faults(|_, _| false);
-    scenario.forget_healing();
+    forget_healing(&mut scenario);
     scenario.swarm = None;
     scenario.expect.fired = None;
     scenario.expect.reach.clear();

@@ -8,6 +8,7 @@ use checker::sort;
 use serde_json::Value;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{Cut, PROCESS};
+use squall_scenario::harness::to_source;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -109,7 +110,7 @@ impl Check {
             let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
             // The test's own scenario says what must hold today. The recorded one may have faults that the user has
             // since ruled out, and its seeds would then fail on correct code.
-            capsule.scenario.set_source(Some(self.scenario.to_source()));
+            capsule.scenario.set_source(Some(to_source(&self.scenario)));
             let mut finding = Finding::of_capsule(capsule).map_err(|error| format!("{shown}: {error}"))?;
             finding.skip_properties_like(&self.scenario);
             findings.push((path, finding));

@@ -102,7 +102,8 @@ pub(super) fn list_goals(scenario: &Scenario, has_switched_on: bool) -> Vec<Rate
 
 /// Returns a goal for each `[[fault]]` that must have an effect.
 fn list_fault_goals(scenario: &Scenario) -> impl Iterator<Item = RatedGoal> {
-    let chaos_ns = scenario.last_fault_ns();
+    // No fault begins once a majority is healed.
+    let chaos_ns = scenario.majority_healed_ns().unwrap_or(scenario.time.chaos_ns);
     scenario.faults.iter().enumerate().filter_map(move |(number, fault)| {
         let rate = match fault.fires {
             _ if fault.when.is_late(chaos_ns) => return None,

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use squall_base::{plain, regular_file};
-use squall_scenario::scenario::RealFile;
+use squall_scenario::harness::RealFile;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;

@@ -9,7 +9,7 @@ pub use hashes::{Change, ChangedFile, find_changes};
 
 use serde::{Deserialize, Serialize};
 use squall_base::plain;
-use squall_scenario::scenario::RealFile;
+use squall_scenario::harness::RealFile;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;

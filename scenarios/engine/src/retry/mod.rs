@@ -24,6 +24,7 @@ use squall_run::run::activity::Counter;
 use squall_run::run::find_sandbox;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::watchdog::Cut;
+use squall_scenario::harness::copy_known_failures;
 use squall_scenario::scenario::Scenario;
 use std::fmt;
 use std::sync::Arc;
@@ -104,7 +105,7 @@ impl Finding {
         for scenario in self.original.as_mut().into_iter().chain(of_capsule) {
             let checked = &current.expect.properties;
             scenario.expect.properties.retain(|name| checked.contains(name));
-            scenario.copy_known_failures(current);
+            copy_known_failures(scenario, current);
         }
     }
 

@@ -10,7 +10,8 @@ use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, F
 use squall_run::operation::Operation;
 use squall_run::setup::Parameters;
 use squall_run::workloads::tasks::{Task, Tasks};
-use squall_scenario::scenario::{Choice, Damage, raise_progress_bound};
+use squall_scenario::harness::raise_progress_bound;
+use squall_scenario::scenario::{Choice, Damage};
 use std::sync::Arc;
 
 /// The shortest fault phase that a scenario may have, in nanoseconds.

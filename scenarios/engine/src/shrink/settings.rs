@@ -6,7 +6,8 @@
 
 use super::change::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
-use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log, raise_progress_bound};
+use squall_scenario::harness::{raise_progress_bound, set_retry_pause};
+use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
 pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
@@ -56,7 +57,7 @@ pub fn quieter(capsule: &Capsule) -> Vec<Capsule> {
         return Vec::new();
     }
     vec![changed(capsule, |capsule| {
-        capsule.scenario.set_retry_pause(LONG_RETRY_PAUSE);
+        set_retry_pause(&mut capsule.scenario, LONG_RETRY_PAUSE);
     })]
 }
 

@@ -3,7 +3,7 @@
 
 use super::{FaultOrigin, Planner, translate_target};
 use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, Time};
-use squall_scenario::parameters::small;
+use squall_scenario::harness::{find_aim, small};
 use squall_scenario::scenario::{DiskKind, RotForm, Scenario};
 
 /// Returns the aims of the actions in `plan`, each with the action's index. Actions that need none are left out.
@@ -25,7 +25,7 @@ pub(crate) fn find_aims(
     for (index, origin) in origins.iter().enumerate() {
         // An action that injects no fault, such as one that ends a partition, has no origin.
         let Some(origin) = origin else { continue };
-        let aim = scenario.find_aim(origin.fault);
+        let aim = find_aim(scenario, origin.fault);
         if aim != FaultAim::default() {
             aims.push((index, aim));
         }

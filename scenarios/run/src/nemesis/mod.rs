@@ -28,8 +28,9 @@ pub use trigger::{PendingAction, Triggers};
 use checker::sort;
 use lasting::Lasting;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
+use squall_scenario::harness::FaultExtras;
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};
+use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 
 /// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
 pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFault> {

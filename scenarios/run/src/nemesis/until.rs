@@ -4,7 +4,8 @@
 
 use crate::situations::Situation;
 use simulator::{Duration, FaultAction, NodeId, Target, Time};
-use squall_scenario::scenario::{Cue, NodeGroup};
+use squall_scenario::harness::NodeGroup;
+use squall_scenario::scenario::Cue;
 
 /// What starts or ends a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

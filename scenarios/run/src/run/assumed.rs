@@ -6,6 +6,7 @@ use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
 use squall_base::signatures;
+use squall_scenario::harness::register_assumptions;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
 
@@ -20,7 +21,7 @@ pub(super) fn register<S: System>(system: &'static S) {
             .assumptions(&Cluster::new(scenario, parameters))
             .with_shape(system.shape())
     };
-    Assumptions::register(system.name(), Box::leak(Box::new(declare)));
+    register_assumptions(system.name(), Box::leak(Box::new(declare)));
 }
 
 impl<S: System> Run<'_, S> {

@@ -7,6 +7,7 @@ use crate::nemesis::{EffectEvidence, FaultOrigin};
 use crate::system::System;
 use serde::Serialize;
 use simulator::{Duration, SkipReason};
+use squall_scenario::harness::order_path;
 use squall_scenario::scenario::{DiskKind, Fault, FaultKind, Order, When};
 use std::fmt;
 
@@ -46,7 +47,7 @@ impl<S: System> Run<'_, S> {
             if let Some(outcome) = operator.find_deviation(self.world.now()) {
                 deviations.push(Deviation {
                     outcome,
-                    path: self.scenario.order_path(index),
+                    path: order_path(self.scenario, index),
                     event: format!("{} at {}", describe(&scripted.order), Duration(scripted.at_ns)),
                 });
             }

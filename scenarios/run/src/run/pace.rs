@@ -1,15 +1,15 @@
-//! Makes the runs by which a swarm measures a system's pace: see [`probe`].
+//! Makes the runs by which a swarm measures a system's pace: see `swarm/probe.rs` in `squall-scenario`.
 //!
 //! `squall-scenario` lies below this crate and cannot make a run, so this module hands it the functions that do.
 
 use super::request::RunRequest;
 use super::{RunOptions, find_own_workload, registry};
 use simulator::FaultAction;
+use squall_scenario::harness::{Prober, install_prober};
 use squall_scenario::scenario::{Model, Scenario};
-use squall_scenario::swarm::probe::{self, Prober};
 
 pub(super) fn install() {
-    probe::install(Prober {
+    install_prober(Prober {
         list_isolations,
         clients_back_off: |scenario| find_own_workload(scenario).is_none_or(|workload| workload.retries()),
         can_chain,

@@ -13,6 +13,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use simulator::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
+use squall_scenario::harness::find_aim;
 use squall_scenario::scenario::PermanentLoss;
 use std::collections::BTreeSet;
 
@@ -301,7 +302,7 @@ impl<S: System> Run<'_, S> {
         self.triggers.prolong(now, &mut action);
         // The origin is the scenario's `[[fault]]` that the action injects. Its aim has details that the action cannot
         // hold, such as whether a crash cuts the power.
-        let aim = pending.origin.map(|origin| self.scenario.find_aim(origin.fault));
+        let aim = pending.origin.map(|origin| find_aim(self.scenario, origin.fault));
         let step = self.world.apply_aimed(action, aim.unwrap_or_default());
         let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
         if was_applied {

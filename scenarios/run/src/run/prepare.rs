@@ -16,6 +16,7 @@ use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
 use simulator::{ConfigError, Time, TraceSink};
+use squall_scenario::harness::ProgressDemand;
 use squall_scenario::scenario::{Cue, Flip, Scenario};
 
 /// Builds a run that is ready for its first event.
@@ -152,7 +153,7 @@ fn watch_progress<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Pr
 /// Returns the watch of `expect.catch_up`, if the scenario has that key.
 fn watch_catching_up<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<CatchUpWatch>> {
     let Cluster { scenario, draw, .. } = *cluster;
-    if !scenario.demands_catching_up() {
+    if scenario.strictness().catch_up == ProgressDemand::Off {
         return None;
     }
     let own_election = system.assumptions(cluster).election();

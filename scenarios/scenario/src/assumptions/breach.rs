@@ -18,7 +18,6 @@ use std::collections::BTreeMap;
 
 /// Something in a scenario that goes beyond an assumption.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Breach {
     warning: Warning,
     /// The index of the `[[fault]]` at fault, if it is one.

@@ -194,13 +194,6 @@ impl Assumptions {
         declare.map_or_else(|| Self::usual(scenario), |declare| declare(scenario, parameters))
     }
 
-    /// Makes `declare` the source of a system's assumptions.
-    #[doc(hidden)]
-    pub fn register(system: &'static str, declare: Declaration) {
-        let mut declared = DECLARED.write().unwrap_or_else(PoisonError::into_inner);
-        declared.insert(system, declare);
-    }
-
     /// Returns whether the declared groups can do without `lost`, or `None` if no group is declared.
     #[doc(hidden)]
     pub fn allows_loss(&self, lost: &BTreeSet<NodeId>) -> Option<bool> {
@@ -250,6 +243,12 @@ impl Assumptions {
     pub(crate) fn needs_clocks(&self) -> bool {
         self.clocks.is_some()
     }
+}
+
+/// Makes `declare` the source of a system's assumptions.
+pub fn register_assumptions(system: &'static str, declare: Declaration) {
+    let mut declared = DECLARED.write().unwrap_or_else(PoisonError::into_inner);
+    declared.insert(system, declare);
 }
 
 impl Scenario {

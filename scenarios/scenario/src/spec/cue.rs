@@ -33,7 +33,6 @@ pub enum Cue {
 
 /// The messages that a cue is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Kinds {
     /// `any`: all of them.
     Any,

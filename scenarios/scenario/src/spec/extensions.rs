@@ -41,7 +41,6 @@ pub(crate) struct Extensions {
 /// More keys of one `[[fault]]`. A field's `Default` must mean that its key is not given.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct FaultExtras {
     /// `target` of a fault that destroys data: the node. By default the seed draws one within the budget.
     pub victim: Option<u32>,
@@ -68,7 +67,6 @@ pub struct FaultExtras {
 /// What a scenario asks beyond the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct Strictness {
     /// `workload.refusals`: a client gives up an operation whose only attempt is refused, and it must have no effect.
     pub is_refusal_final: bool,
@@ -99,7 +97,6 @@ pub struct Strictness {
 /// The value of `expect.progress` or `expect.catch_up`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub enum ProgressDemand {
     /// `off`: nothing is demanded.
     #[default]

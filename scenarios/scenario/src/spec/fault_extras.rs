@@ -20,7 +20,32 @@ impl FaultKind {
 
     /// Returns whether the fault ends processes and starts them again.
     pub(crate) fn restarts_nodes(&self) -> bool {
-        matches!(self, Self::Crash { .. } | Self::PowerLoss { .. }) || self.has_extra_max_down()
+        // Every kind is named, so that a new one does not compile until it says which it is.
+        match self {
+            Self::Crash { .. }
+            | Self::PowerLoss { .. }
+            | Self::RollingRestart { .. }
+            | Self::Upgrade { .. }
+            | Self::CrashAtDisk { .. }
+            | Self::CrashLoop { .. }
+            | Self::Wipe { .. } => true,
+            Self::Partition { .. }
+            | Self::CutClients { .. }
+            | Self::CutLinks { .. }
+            | Self::Isolate { .. }
+            | Self::OneWay { .. }
+            | Self::Impair { .. }
+            | Self::Clog { .. }
+            | Self::ClogLink { .. }
+            | Self::SwizzleClog { .. }
+            | Self::Hold { .. }
+            | Self::ReplayOld { .. }
+            | Self::Pause { .. }
+            | Self::ClockStep { .. }
+            | Self::ClockDrift { .. }
+            | Self::ClockFreeze { .. }
+            | Self::Disk(_) => false,
+        }
     }
 
     /// Returns whether the fault takes nodes down within a limit that [`FaultExtras::max_down`] may set.
@@ -53,19 +78,6 @@ impl Scenario {
             }
             _ => FaultExtras::default(),
         }
-    }
-
-    /// Returns the aim of the fault at `index`, which may be past the last one.
-    #[doc(hidden)]
-    pub fn find_aim(&self, index: usize) -> FaultAim {
-        let extras = self.extras(index);
-        let kind = self.faults.get(index).map(|fault| fault.kind);
-        let mut aim = FaultAim::default();
-        aim.file = extras.file;
-        aim.region = extras.region;
-        aim.cuts_power = matches!(kind, Some(FaultKind::PowerLoss { .. }));
-        aim.group = extras.group.mask();
-        aim
     }
 
     /// Returns how many of `nodes` nodes may be down at once. A crash beyond that is skipped.
@@ -158,4 +170,16 @@ impl Scenario {
             }
         }
     }
+}
+
+/// Returns the aim of the fault at `index`, which may be past the last one.
+pub fn find_aim(scenario: &Scenario, index: usize) -> FaultAim {
+    let extras = scenario.extras(index);
+    let kind = scenario.faults.get(index).map(|fault| fault.kind);
+    let mut aim = FaultAim::default();
+    aim.file = extras.file;
+    aim.region = extras.region;
+    aim.cuts_power = matches!(kind, Some(FaultKind::PowerLoss { .. }));
+    aim.group = extras.group.mask();
+    aim
 }

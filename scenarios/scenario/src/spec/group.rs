@@ -12,7 +12,6 @@ use std::fmt;
 /// The nodes that a fault hits together: at least two, or none if it has an ordinary target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct NodeGroup(u64);
 
 impl NodeGroup {

@@ -28,12 +28,11 @@ impl Scenario {
     pub fn has_late_events(&self) -> bool {
         list_starts(self).any(|(_, start_ns)| start_ns >= self.time.chaos_ns)
     }
+}
 
-    /// Returns the dotted path of the scripted command at `index`. The random operator comes first in a file.
-    #[doc(hidden)]
-    pub fn order_path(&self, index: usize) -> String {
-        format!("operator.{}", index + usize::from(self.operator.is_some()))
-    }
+/// Returns the dotted path of the scripted command at `index`. The random operator comes first in a file.
+pub fn order_path(scenario: &Scenario, index: usize) -> String {
+    format!("operator.{}", index + usize::from(scenario.operator.is_some()))
 }
 
 /// Returns the key and the earliest time of each fault and operator.
@@ -51,6 +50,6 @@ pub(crate) fn list_starts(scenario: &Scenario) -> impl Iterator<Item = (String, 
         .operator
         .map(|operator| (path.to_owned(), operator.every.min_ns));
     let orders = scenario.orders.iter().enumerate();
-    let orders = orders.map(|(index, order)| (format!("{}.at", scenario.order_path(index)), order.at_ns));
+    let orders = orders.map(|(index, order)| (format!("{}.at", order_path(scenario, index)), order.at_ns));
     faults.chain(operator).chain(orders)
 }

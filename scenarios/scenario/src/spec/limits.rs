@@ -20,3 +20,8 @@ pub(crate) const SMALL_FOUNDERS_MAX: u32 = 7;
 
 /// Like [`SMALL_FOUNDERS_MAX`], including spares.
 pub(crate) const SMALL_NODES_MAX: u32 = 10;
+
+/// Narrows a count of nodes, clients or keys.
+pub fn small(count: u32) -> u16 {
+    u16::try_from(count).expect("the scenario format bounds every count")
+}

@@ -7,13 +7,11 @@ use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 
 /// The most that a link may lose and still count as working, in parts per million.
-#[doc(hidden)]
 pub const WORKING_LOSS_MAX_PPM: u64 = 50_000;
 
 /// The times on which a demand for progress rests, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct ProgressTimes {
     /// The longest that one write may take in a cluster that has a leader.
     pub write_ns: u64,
@@ -60,13 +58,6 @@ impl Scenario {
         self.strictness().progress != ProgressDemand::Off
     }
 
-    /// Returns whether `expect.catch_up` is set.
-    #[doc(hidden)]
-    #[inline]
-    pub fn demands_catching_up(&self) -> bool {
-        self.strictness().catch_up != ProgressDemand::Off
-    }
-
     /// Returns `time.heal_majority`, if it is set and lies within the fault phase.
     #[doc(hidden)]
     #[inline]
@@ -74,23 +65,15 @@ impl Scenario {
         let healed_ns = self.settings.extensions.majority_healed_ns;
         healed_ns.filter(|healed_ns| *healed_ns < self.time.chaos_ns)
     }
+}
 
-    /// Returns the time before which faults begin.
-    #[doc(hidden)]
-    pub fn last_fault_ns(&self) -> u64 {
-        self.majority_healed_ns().unwrap_or(self.time.chaos_ns)
-    }
-
-    /// Removes `time.heal_majority`, for a scenario whose faults are replaced by a plan that has the healing in it.
-    #[doc(hidden)]
-    pub fn forget_healing(&mut self) {
-        self.settings.extensions.majority_healed_ns = None;
-    }
+/// Removes `time.heal_majority`, for a scenario whose faults are replaced by a plan that has the healing in it.
+pub fn forget_healing(scenario: &mut Scenario) {
+    scenario.settings.extensions.majority_healed_ns = None;
 }
 
 /// Raises a bound on progress that a swarm or the shrinker has made impossible, so that the scenario can be read
 /// again. The run would raise it anyway.
-#[doc(hidden)]
 pub fn raise_progress_bound(scenario: &mut Scenario) {
     if let ProgressDemand::Within(bound_ns) = scenario.strictness().progress {
         let least_ns = ProgressTimes::new(scenario, scenario.cluster.election).least_ns;

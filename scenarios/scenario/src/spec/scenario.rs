@@ -131,19 +131,6 @@ impl Scenario {
 
 // The system's settings.
 impl Scenario {
-    /// Sets each [edition](Setting::edition) that the `text` of a capsule's scenario does not name to the first,
-    /// and each [date](Setting::date) to its old value.
-    #[doc(hidden)]
-    pub fn imply_first_editions(&mut self, text: &str) {
-        for setting in self.known.settings {
-            if let Some(old) = setting.in_old_capsules
-                && !setting.is_named_in(text)
-            {
-                self.set(setting, old);
-            }
-        }
-    }
-
     /// Returns the scenario that this one was drawn from, if it is a capsule's and that has recorded it.
     #[doc(hidden)]
     pub fn source(&self) -> Option<&ScenarioSource> {
@@ -235,6 +222,18 @@ impl Scenario {
     }
 }
 
+/// Sets each [edition](Setting::edition) that the `text` of a capsule's scenario does not name to the first,
+/// and each [date](Setting::date) to its old value.
+pub fn imply_first_editions(scenario: &mut Scenario, text: &str) {
+    for setting in scenario.known.settings {
+        if let Some(old) = setting.in_old_capsules
+            && !setting.is_named_in(text)
+        {
+            scenario.set(setting, old);
+        }
+    }
+}
+
 // The keys that are kept in `Extensions`.
 impl Scenario {
     /// Returns `swarm.edition`: which generation of classes and rules a swarm draws by. A released edition never
@@ -255,23 +254,11 @@ impl Scenario {
         &self.settings.extensions.known_failures
     }
 
-    /// Accepts the failures that `other` accepts, and no others.
-    #[doc(hidden)]
-    pub fn copy_known_failures(&mut self, other: &Self) {
-        self.settings.extensions.known_failures = other.known_failures().to_vec();
-    }
-
     /// Returns what the scenario asks beyond the default.
     #[doc(hidden)]
     #[inline]
     pub fn strictness(&self) -> Strictness {
         self.settings.extensions.strictness
-    }
-
-    /// Sets `workload.retry_pause`, in nanoseconds.
-    #[doc(hidden)]
-    pub fn set_retry_pause(&mut self, pause_ns: u64) {
-        self.settings.extensions.strictness.retry_pause_ns = pause_ns;
     }
 
     /// Returns `expect.generic`: the scenario was written for any system, and so cannot know which faults will hit.
@@ -290,4 +277,14 @@ impl Scenario {
     pub fn set_disk_model(&mut self, model: DiskModel) {
         self.settings.extensions.disk_model = model;
     }
+}
+
+/// Sets `workload.retry_pause`, in nanoseconds.
+pub fn set_retry_pause(scenario: &mut Scenario, pause_ns: u64) {
+    scenario.settings.extensions.strictness.retry_pause_ns = pause_ns;
+}
+
+/// Accepts the failures that `other` accepts, and no others.
+pub fn copy_known_failures(scenario: &mut Scenario, other: &Scenario) {
+    scenario.settings.extensions.known_failures = other.known_failures().to_vec();
 }

@@ -10,7 +10,6 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct ScenarioSource {
     /// The scenario as TOML, with the overrides applied.
     pub scenario: String,
@@ -22,7 +21,6 @@ pub struct ScenarioSource {
 /// A file of the real machine, as it was when a run read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct RealFile {
     /// Where it was. A capsule may have any text here.
     pub path: String,

@@ -26,8 +26,7 @@ mod editions;
 pub mod ingredients;
 mod masks;
 mod pairwise;
-#[doc(hidden)]
-pub mod probe;
+pub(crate) mod probe;
 #[doc(hidden)]
 pub mod scales;
 mod turnover;

@@ -9,7 +9,6 @@ use crate::syntax::units::MILLISECOND;
 
 /// How long things take in a scenario, in nanoseconds.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub struct Scales {
     /// A request, a sync and the answer.
     pub round_trip: u64,
@@ -49,7 +48,6 @@ impl Scales {
 }
 
 /// Returns the range from half of `scale` to one and a half times it.
-#[doc(hidden)]
 pub fn around(scale: u64) -> DurationRange {
     DurationRange {
         min_ns: scale / 2,
@@ -58,7 +56,6 @@ pub fn around(scale: u64) -> DurationRange {
 }
 
 /// Returns the range from zero to `scale`.
-#[doc(hidden)]
 pub fn within(scale: u64) -> DurationRange {
     DurationRange {
         min_ns: 0,

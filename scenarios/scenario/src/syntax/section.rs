@@ -234,7 +234,6 @@ fn check_options(node: &TomlNode, items: &[TomlNode], path: &str) -> Result<()> 
 }
 
 /// Names the repeated section at a 0-based index as a reader would count it: "the 1st \[\[fault\]\]".
-#[doc(hidden)]
 pub fn numbered(section: &str, index: usize) -> String {
     let number = index + 1;
     let suffix = match (number % 100, number % 10) {

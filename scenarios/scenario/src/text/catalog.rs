@@ -66,7 +66,6 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
 ];
 
 /// The scenarios that a system gets only if its shape [claims progress](crate::format::SystemShape::keeps_progress).
-#[doc(hidden)]
 pub const FOR_CLAIMED_PROGRESS: &[(&str, &str)] = files!["healed-majority"];
 
 impl Builtin {

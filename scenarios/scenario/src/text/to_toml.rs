@@ -20,16 +20,6 @@ impl Scenario {
         text
     }
 
-    /// Returns the form in which a capsule records the scenario that it was drawn from.
-    #[doc(hidden)]
-    pub fn to_source(&self) -> ScenarioSource {
-        let overrides = self.swarm.as_ref().map(|swarm| swarm.overrides.clone());
-        ScenarioSource {
-            scenario: self.to_capsule_toml(),
-            set: overrides.unwrap_or_default(),
-        }
-    }
-
     /// Like [`to_toml`](Self::to_toml), with every [edition](crate::format::Setting::edition) and date named.
     #[doc(hidden)]
     pub fn to_capsule_toml(&self) -> String {
@@ -41,5 +31,14 @@ impl Scenario {
             }
         }
         text.replacen("\n[system]\n", &heading, 1)
+    }
+}
+
+/// Returns the form in which a capsule records the scenario that it was drawn from.
+pub fn to_source(scenario: &Scenario) -> ScenarioSource {
+    let overrides = scenario.swarm.as_ref().map(|swarm| swarm.overrides.clone());
+    ScenarioSource {
+        scenario: scenario.to_capsule_toml(),
+        set: overrides.unwrap_or_default(),
     }
 }

@@ -11,11 +11,12 @@ use crate::keys::sections::{
 };
 use crate::keys::system::{declare_nodes, declare_setting, declare_system_name};
 use crate::keys::top::declare_top;
+use crate::spec::late::order_path;
 use crate::spec::scenario::{Alternatives, Scenario};
 use crate::syntax::error::Result;
 
 /// Returns the text of a scenario, including the keys whose defaults derive from others.
-pub(super) fn write_every_key(scenario: &Scenario) -> String {
+pub(crate) fn write_every_key(scenario: &Scenario) -> String {
     let mut out = Writer {
         text: String::new(),
         lists: &scenario.alternatives,
@@ -116,7 +117,7 @@ impl Writer<'_> {
         }
         for (index, command) in scenario.orders.iter().enumerate() {
             self.heading("[[operator]]");
-            self.lines(&format!("{}.", scenario.order_path(index)), AS_DECLARED, &mut |keys| {
+            self.lines(&format!("{}.", order_path(scenario, index)), AS_DECLARED, &mut |keys| {
                 declare_command(keys, &mut command.clone(), &scenario.cluster, u64::MAX)
             });
         }

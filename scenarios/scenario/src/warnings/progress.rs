@@ -3,13 +3,13 @@
 
 use crate::assumptions::Assumptions;
 use crate::parameters::Parameters;
+use crate::spec::extensions::ProgressDemand;
 use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM};
 use crate::spec::scenario::Scenario;
 use crate::syntax::quantity::{duration, ratio};
 use crate::syntax::warning::Warning;
 
 /// Returns why no run of a scenario can test its `expect.progress`, if the scenario alone shows that.
-#[doc(hidden)]
 pub fn find_untestable_progress(scenario: &Scenario) -> Option<Warning> {
     if !scenario.demands_progress() {
         return None;
@@ -26,9 +26,8 @@ pub fn find_untestable_progress(scenario: &Scenario) -> Option<Warning> {
 }
 
 /// Returns why no run of a scenario can test its `expect.catch_up`, if the scenario alone shows that.
-#[doc(hidden)]
 pub fn find_untestable_catching_up(scenario: &Scenario) -> Option<Warning> {
-    if !scenario.demands_catching_up() {
+    if scenario.strictness().catch_up == ProgressDemand::Off {
         return None;
     }
     let bound_ns = find_times(scenario).find_bound(scenario.strictness().catch_up)?;

@@ -4,7 +4,8 @@
 //! later, or a pass that changes one, is refused until it is listed here.
 
 use simulator::Ratio;
-use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log, raise_progress_bound};
+use squall_scenario::harness::{raise_progress_bound, set_retry_pause};
+use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log};
 
 /// The scenarios whose settings a candidate may have.
 #[derive(Clone, Debug)]
@@ -43,7 +44,7 @@ impl SettingLimits {
         expected.operator = candidate.operator.filter(|_| limit.operator.is_some());
         // A client that waits longer before it tries again is no fault, and the deadlines of recovery allow for it.
         let retry_pause_ns = candidate.strictness().retry_pause_ns;
-        expected.set_retry_pause(retry_pause_ns.max(limit.strictness().retry_pause_ns));
+        set_retry_pause(&mut expected, retry_pause_ns.max(limit.strictness().retry_pause_ns));
         // Slower settings may need a longer bound on progress.
         let mut candidate = candidate.clone();
         raise_progress_bound(&mut candidate);

@@ -2,8 +2,9 @@
 
 use crate::situations::Situation;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
+use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
-    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, FOR_CLAIMED_PROGRESS, KnownNames, Model, Setting, UnknownScenario, nearest,
+    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, nearest,
 };
 
 /// The metadata of a registered system.

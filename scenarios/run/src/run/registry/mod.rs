@@ -15,7 +15,8 @@ use crate::system::hooks::{HostHooks, Origin, SystemFile};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
-use squall_scenario::scenario::{Scenario, find_untestable_catching_up, find_untestable_progress};
+use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
+use squall_scenario::scenario::Scenario;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 /// All that is known of one system. Users can write an [`Info`] as a literal, so new facts go here.

@@ -1,0 +1,19 @@
+//! What only `squall-run` and `squall-engine` need. No crate re-exports it, so users have no path to it.
+
+pub use crate::assumptions::breach::Breach;
+pub use crate::assumptions::register_assumptions;
+pub use crate::ineffective::idle_after_runs;
+pub use crate::spec::cue::Kinds;
+pub use crate::spec::extensions::{FaultExtras, ProgressDemand, Strictness};
+pub use crate::spec::fault_extras::find_aim;
+pub use crate::spec::group::NodeGroup;
+pub use crate::spec::late::order_path;
+pub use crate::spec::limits::small;
+pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, forget_healing, raise_progress_bound};
+pub use crate::spec::scenario::{copy_known_failures, imply_first_editions, set_retry_pause};
+pub use crate::spec::source::{RealFile, ScenarioSource};
+pub use crate::swarm::probe::{Prober, install as install_prober};
+pub use crate::syntax::section::numbered;
+pub use crate::text::catalog::FOR_CLAIMED_PROGRESS;
+pub use crate::text::to_toml::to_source;
+pub use crate::warnings::progress::{find_untestable_catching_up, find_untestable_progress};
