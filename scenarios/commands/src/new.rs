@@ -36,8 +36,8 @@ enum NewCommand {
         /// Lower-case letters, digits and single hyphens
         name: Option<String>,
     },
-    /// Write a commented system file, with a small server and its client in Python, to the folder NAME, which must not
-    /// exist
+    /// Write a commented system file, with its JSON Schema and a small server and its client in Python, to the folder
+    /// NAME, which must not exist
     Server(server::ServerArgs),
     /// Write a crate with a small replicated store and its tests to the folder NAME, which must not exist
     System(system::SystemArgs),

@@ -1,6 +1,6 @@
 //! `squall schema`: the formats that the tool reads and writes, as JSON Schemas.
 
-use crate::error::Done;
+use crate::error::{CliError, Done};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::{Args, ValueEnum};
@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde_json::Value;
 use squall_base::exit;
 use squall_base::program;
+use squall_engine::system::binding::DECLARATION_SCHEMA;
 use squall_engine::{capsule, scenario};
 use squall_report::check::document;
 use squall_report::operations;
@@ -28,6 +29,8 @@ pub(crate) struct SchemaArgs {
 enum SchemaKind {
     /// Scenario files, for TOML editors and validators
     Scenario,
+    /// System files, which describe real servers
+    System,
     /// Capsules, which store runs as data
     Capsule,
     /// Trace lines: the fields of each event
@@ -71,6 +74,10 @@ pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
         SchemaKind::Journal => schema_of::<JournalLine>(),
         SchemaKind::Verdict => document::verdict_schema(),
         SchemaKind::Scenario => scenario::json_schema(&global.system().known),
+        SchemaKind::System => DECLARATION_SCHEMA.get().ok_or_else(|| {
+            let needs = "only the program `squall` itself knows system files, on Linux with glibc on x86-64";
+            CliError::Usage(needs.to_owned())
+        })?(),
     };
     rename_commands(&mut schema);
     let text = || format!("{schema:#}\n");

@@ -25,6 +25,9 @@ struct Given {
 /// Registers the system that a file describes, given its path and its text. The error has its place and a remedy.
 pub type ReadSystemFile = fn(&str, &str) -> Result<(), String>;
 
+/// Makes the JSON Schema of the files that describe a system. Only a program that can read those has it.
+pub static DECLARATION_SCHEMA: OnceLock<fn() -> serde_json::Value> = OnceLock::new();
+
 static GIVEN: OnceLock<Given> = OnceLock::new();
 
 /// Only a program that can run the servers of a system file has one.

@@ -9,6 +9,7 @@
 //! | `spec` | a scenario as plain data, and the settings that systems declare |
 //! | `keys` | the one declaration of each key; its header says how to add one |
 //! | `text` | reading and writing whole files, the schema, and the generic scenarios in `catalog/*.toml` |
+//! | `fitting` | changing a built-in scenario as a typed value, for the systems of system files |
 //! | `budget` | the nodes whose data faults may destroy |
 //! | `parameters` | the values that a seed draws from a scenario's choices |
 //! | `features` | how a run differs from the plainest one |
@@ -25,6 +26,7 @@
 mod assumptions;
 pub mod budget;
 pub mod features;
+pub mod fitting;
 // Were it hidden, rustdoc would drop every link to its items, also under the name `scenario`.
 pub mod format;
 pub mod harness;

@@ -111,6 +111,7 @@ const LAYERS: [(&str, &[&str]); 35] = [
             "squall-hosting",
             "squall-linux",
             "squall-net",
+            "squall-scenario",
             "simulator",
         ],
     ),

@@ -62,6 +62,8 @@ cfg_select! {
 pub fn accept_system_files() {
     #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
     squall_engine::system::binding::SYSTEM_FILE_READER.get_or_init(|| system::register);
+    #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+    squall_engine::system::binding::DECLARATION_SCHEMA.get_or_init(|| || file::json_schema(&settings::KNOWN));
 }
 
 /// Reads a system file and fits the built-in scenarios to it, for the fuzzer. A process can register only one system

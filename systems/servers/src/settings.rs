@@ -1,11 +1,14 @@
-//! The keys of `[system]`.
+//! The keys of `[system]`, and the other names that a scenario of real servers may use.
 
+use simulator::{DiskEffect, FaultClass};
 use squall_engine::capsule::system_text;
-use squall_engine::machine;
 use squall_engine::scenario::SettingValue::{self, Number};
-use squall_engine::scenario::{Scenario, Setting};
+use squall_engine::scenario::{CLUSTER_KEYS, KnownNames, Model, Scenario, Setting};
+use squall_engine::situations::Situation;
+use squall_engine::{machine, swarm};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
 use squall_hosting::workload;
+use std::sync::LazyLock;
 
 /// A stored run has this, so that a replay can say whether the file has changed.
 pub(crate) const FILE: Setting = Setting::text(
@@ -56,6 +59,29 @@ const OF_MACHINES: [Setting; 12] = [
 pub(crate) fn list() -> Vec<Setting> {
     [&workload::settings::FOR_CLIENTS[..], &OF_MACHINES].concat()
 }
+
+/// The names that the scenarios of any system file may use. The engine knows a file's own names only once its system is
+/// registered, which is too late for fitting the built-in scenarios, and the schema is of no particular file.
+pub(crate) static KNOWN: LazyLock<KnownNames> = LazyLock::new(|| {
+    let settings: &[Setting] = list().leak();
+    let system_keys = ["name"].into_iter().chain(settings.iter().map(|setting| setting.name));
+    let of_disk = DiskEffect::ALL.iter().map(|effect| effect.name());
+    KnownNames {
+        system: "servers",
+        systems: |_| None,
+        models: &[Model::Kv],
+        properties: &[],
+        fault_classes: Vec::from_iter(FaultClass::ALL.iter().map(|class| class.name())).leak(),
+        situations: Vec::from_iter(Situation::NAMES.into_iter().chain(of_disk)).leak(),
+        swarm_classes: Vec::from_iter(swarm::CLASSES.iter().map(|class| class.name)).leak(),
+        message_kinds: &squall_net::packet::KINDS,
+        settings,
+        system_keys: Vec::from_iter(system_keys).leak(),
+        cluster_keys: &CLUSTER_KEYS,
+        node_keys: &["nodes"],
+        client_connections: true,
+    }
+});
 
 pub(crate) fn is_durable(scenario: &Scenario) -> bool {
     scenario.settings.get(&scenario.known, "durable") == Some(SettingValue::Flag(true))

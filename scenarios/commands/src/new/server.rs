@@ -7,13 +7,16 @@ use crate::terminal::output;
 use clap::Args;
 use serde_json::json;
 use squall_base::{exit, plain, program};
-use squall_engine::system;
+use squall_engine::system::{self, binding::DECLARATION_SCHEMA};
 use std::path::Path;
 
 /// The system's name in the template, which the user's replaces.
 const NAME: &str = "my-server";
 /// The longest name that a system file may have.
 const NAME_MAX: usize = 40;
+
+/// The file from which editors complete and explain the keys.
+const SCHEMA: &str = "squall-system.schema.json";
 
 const FILES: [(&str, &str); 3] = [
     ("system.toml", include_str!("../../template/server/system.toml")),
@@ -38,9 +41,15 @@ pub(super) fn write_starter(ServerArgs { name }: &ServerArgs, global: &Global) -
             program::name()
         )));
     }
-    let files = FILES.map(|(path, text)| (path, text.replace(NAME, name)));
+    let mut files = FILES.map(|(path, text)| (path, text.replace(NAME, name))).to_vec();
+    if let Some(make_schema) = DECLARATION_SCHEMA.get() {
+        let (_, description) = &mut files[0];
+        description.insert_str(0, &format!("#:schema ./{SCHEMA}\n"));
+        files.push((SCHEMA, format!("{:#}\n", make_schema())));
+    }
     write_folder(Path::new(name), &files)?;
-    let written = json!({ "folder": name, "files": FILES.map(|(path, _)| path) });
+    let paths: Vec<&str> = files.iter().map(|(path, _)| *path).collect();
+    let written = json!({ "folder": name, "files": paths });
     output::result(global, &written, || {
         let program = program::name();
         format!("wrote {name}, which needs python3\ntry: {program} sweep --system {name}/system.toml\n")

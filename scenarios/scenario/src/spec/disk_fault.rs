@@ -81,7 +81,11 @@ impl DiskKind {
     }
 
     /// Returns the duration, or `None` for rot and misdirected writes, which are permanent.
-    pub fn lasts(self) -> Option<DurationRange> {
+    pub fn lasts(mut self) -> Option<DurationRange> {
+        self.lasts_mut().copied()
+    }
+
+    pub(crate) fn lasts_mut(&mut self) -> Option<&mut DurationRange> {
         match self {
             Self::Error { lasts, .. } | Self::Full { lasts, .. } | Self::Stall { lasts, .. } | Self::Lie { lasts } => {
                 Some(lasts)

@@ -374,7 +374,12 @@ impl FaultKind {
 
     /// Returns the duration, or `None` for faults that are never undone, such as a clock step.
     pub fn lasts(&self) -> Option<DurationRange> {
-        match *self {
+        let mut copy = *self;
+        copy.lasts_mut().copied()
+    }
+
+    pub(crate) fn lasts_mut(&mut self) -> Option<&mut DurationRange> {
+        match self {
             Self::Partition { lasts, .. }
             | Self::CutClients { lasts }
             | Self::CutLinks { lasts, .. }
@@ -395,7 +400,7 @@ impl FaultKind {
             | Self::Upgrade { lasts, .. }
             | Self::ClockFreeze { lasts, .. }
             | Self::PowerLoss { lasts } => Some(lasts),
-            Self::Disk(kind) => kind.lasts(),
+            Self::Disk(kind) => kind.lasts_mut(),
             Self::ClockStep { .. } | Self::ReplayOld { .. } => None,
         }
     }

@@ -71,8 +71,6 @@ fn only_one_scenario_has_faults_in_the_first_boot() {
     assert_ends(&lab.squall("run crashes --seed 0"), 0, &["PASS"]);
     let found = lab.squall_unsaved("sweep first-boot --seeds 0..8 -j1");
     assert_ends(&found, 100, &["keeps-running/stops"]);
-    lab.describe(&format!("system.first_boot_faults = false\n{text}{TEST}"));
-    assert!(!lab.squall("list scenarios").out.contains("first-boot"));
 }
 
 #[test]

@@ -100,15 +100,11 @@ fn the_listed_defaults_are_those_of_the_system_file() {
         let about = item.unwrap()["about"].as_str().unwrap();
         assert!(about.ends_with(&format!("; default {default}")), "{key}: {about}");
     }
-    assert!(!lab.squall("list scenarios").out.contains("part of their bytes"));
 }
 
 #[test]
 fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
-    let list = |lab: &Lab| lab.squall("list scenarios").out;
-    let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
-    assert!(!list(&lab).contains("\npartitions "));
-    lab.describe(&format!("{CLIENT}{SERVER}[cluster]\nnodes = 2\n"));
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}[cluster]\nnodes = 2\n"));
     let short = "--seed 0 --set workload.operations=2 --format json";
     assert_eq!(
         lab.squall(&format!("run partitions {short}")).json()["draw"]["nodes"],

@@ -1,40 +1,16 @@
-//! A mistake in the file gets its line and a remedy, before any run.
+//! A mistake in the file gets its line and a remedy, before any run. `squall-binary` tests most messages itself.
 
-use super::processes::script;
 use super::{CLIENT, Lab, SERVER, assert_ends};
 use std::os::unix::fs::PermissionsExt;
 
 #[test]
 fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
     let lab = Lab::new("");
-    let with_command = |command: &str| SERVER.replace("{here}/store serve sync", command);
-    // The server has the lines 3 to 5.
-    let after_server = |rest: &str| format!("{SERVER}{rest}\n");
+    // The server has the lines 3 to 5. Each of these is found at another stage.
     for (text, line, remedy) in [
-        (after_server("redy = 'x'"), 6, "ready"),
-        (after_server("ready = '('"), 6, "within single quotes"),
-        (after_server("ready = 7"), 6, "ready = \""),
-        (after_server("nodes = ['n1']"), 6, "raise `cluster.nodes`"),
-        (after_server("files.a.conf = 'x'"), 6, "in quotes"),
-        (after_server("files.'/proc/x' = 'x'"), 6, "outside /dev"),
-        (after_server("ready = 'x"), 6, ""),
-        (after_server(SERVER), 7, "other names"),
-        (after_server("[[fault]]\nkind = 'crash'"), 6, "scenario file"),
-        (after_server("[network]\nlos = '1%'"), 7, "loss"),
-        (
-            after_server("[[test]]\nname = 'a'\ncommand = 'true'\nphase = 'later'"),
-            9,
-            "\"end\"",
-        ),
-        (with_command("no-such-program"), 5, "install"),
-        (with_command("true {nod}"), 5, "did you mean {node}?"),
-        (with_command("true 'open"), 5, "quot"),
+        (format!("{SERVER}redy = 'x'\n"), 6, "ready"),
+        (format!("{SERVER}[network]\nlos = '1%'\n"), 7, "loss"),
         (format!("{}{SERVER}", CLIENT.replace("g-set", "g-sets")), 4, "g-set"),
-        (
-            format!("{}{SERVER}", CLIENT.replace("workload", "worklaod")),
-            4,
-            "did you mean `workload`?",
-        ),
     ] {
         lab.describe(&text);
         let refused = lab.run_calm();
@@ -73,16 +49,6 @@ fn a_system_file_and_a_scenario_are_told_apart() {
 fn a_file_that_is_named_without_its_extension_is_suggested() {
     let lab = Lab::new(SERVER);
     assert_ends(&lab.call("run calm --system system"), 2, &["the file system.toml?"]);
-}
-
-#[test]
-fn the_line_ends_of_windows_do_not_reach_a_script() {
-    let lab = Lab::new(&format!(
-        "{}[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n",
-        script("sleep 999")
-    ));
-    lab.write("system.toml", &lab.read("system.toml").replace('\n', "\r\n"));
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
 }
 
 /// Returns a lab whose client has its replies edited by `sed`.
@@ -136,40 +102,24 @@ fn a_client_that_exits_is_named_and_never_stalls_the_server() {
     );
 }
 
-const FLAWED_SCRIPTS: [(&str, &str); 8] = [
-    ("  #!/bin/bash\n", "remove the spaces"),
-    ("\n#!/bin/bash\n", "empty lines"),
-    ("\u{feff}#!/bin/bash\n", "byte order mark"),
-    ("import time\n", "begin it with a line such as #!/bin/sh"),
-    ("#!/bin/sh\r\n", "not with CRLF"),
-    ("#!\n", "names no interpreter"),
-    ("#!/bin/no-such-shell\n", "the interpreter \"/bin/no-such-shell\""),
-    ("#!/usr/bin/env no-such-shell\n", "the interpreter \"no-such-shell\""),
-];
-
 #[test]
-fn a_script_in_files_that_cannot_start_is_a_mistake() {
-    for (text, remedy) in FLAWED_SCRIPTS {
-        let files = format!("files.other = ''\nfiles.'start.sh' = {}", serde_json::json!(text));
-        let lab = Lab::new(&format!("[[process]]\nname = 'a'\ncommand = './start.sh'\n{files}\n"));
-        assert_ends(&lab.run_calm(), 3, &["system.toml:7:", remedy]);
-    }
-}
-
-#[test]
-fn a_real_script_that_cannot_start_is_a_mistake() {
+fn a_real_script_without_a_first_line_goes_to_sh_as_in_a_shell() {
     let any = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
     let lab = Lab::new(&format!(
         "[[process]]\nname = 'a'\ncommand = '{{here}}/start.py'\nready = ''\n{any}"
     ));
-    lab.write("start.py", "#!/bin/sh\n");
-    assert_ends(&lab.run_calm(), 3, &["system.toml:5:", "chmod +x"]);
-    std::fs::set_permissions(lab.0.join("start.py"), PermissionsExt::from_mode(0o755)).unwrap();
-    for (text, remedy) in FLAWED_SCRIPTS {
-        lab.write("start.py", text);
-        assert_ends(&lab.run_calm(), 3, &["system.toml:5:", remedy]);
-    }
-    // Without a `#!` at its start, a real script goes to `sh`, as it would in a shell.
     lab.write("start.py", "\n#!/bin/sh\nexec sleep 999\n");
+    std::fs::set_permissions(lab.0.join("start.py"), PermissionsExt::from_mode(0o755)).unwrap();
     assert_ends(&lab.run_calm(), 0, &["PASS"]);
+}
+
+#[test]
+fn a_new_system_file_points_to_a_schema_that_exists() {
+    let lab = Lab::new("");
+    assert_ends(&lab.call("new server mine"), 0, &[]);
+    let text = lab.read("mine/system.toml");
+    let schema = text.lines().next().unwrap().strip_prefix("#:schema ").unwrap();
+    let printed = lab.call("schema system");
+    assert_eq!(lab.read(&format!("mine/{schema}")), printed.out);
+    assert_eq!(printed.json()["title"], "squall-system/1");
 }

@@ -120,7 +120,7 @@ impl Command {
 }
 
 pub(super) fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
-    let text = section.text("command", "redis-server --port 6379")?;
+    let text = section.text("command");
     let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
     let Some(words) = shlex::split(text) else {
         return refuse(
@@ -175,7 +175,7 @@ fn find_program(section: &Section<'_>, program: &str, here: &str) -> Result<Stri
 }
 
 fn read_variables(section: &Section<'_>) -> Result<Vec<(String, String)>> {
-    let Some(env) = section.find_section("env", "{ NAME = \"value\" }")? else {
+    let Some(env) = section.find_section("env") else {
         return Ok(Vec::new());
     };
     let mut variables = Vec::new();
@@ -186,7 +186,7 @@ fn read_variables(section: &Section<'_>) -> Result<Vec<(String, String)>> {
         }
         let value = match value {
             Value::Integer(_) | Value::Boolean(_) => value.to_string(),
-            _ => env.text(name, "value")?.to_owned(),
+            _ => env.text(name).to_owned(),
         };
         variables.push((name.clone(), value));
     }
@@ -194,16 +194,12 @@ fn read_variables(section: &Section<'_>) -> Result<Vec<(String, String)>> {
 }
 
 fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
-    let Some(files) = section.find_section("files", "{ \"app.conf\" = \"port 7000\" }")? else {
+    let Some(files) = section.find_section("files") else {
         return Ok(Vec::new());
     };
     let mut read = Vec::new();
-    for (path, value) in files.table {
+    for path in files.table.keys() {
         let name = shown(path);
-        if value.is_table() {
-            let what = format!("the file \"{name}\" has a table in place of a text");
-            return files.refuse(path, what, "put a path with a dot in quotes, as in files.\"app.conf\"");
-        }
         let absolute = from_root(path);
         let top = absolute.split('/').nth(1).unwrap_or_default();
         let is_unfit = path.ends_with('/') || path.contains(['\0', '{']) || path.split('/').any(|it| it.len() > 255);
@@ -211,14 +207,14 @@ fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
             let remedy = "write a path such as \"data/myid\", without braces, and outside /dev, /proc and /sys";
             return files.refuse(path, format!("\"{name}\" cannot be a file on a node's disk"), remedy);
         }
-        read.push((absolute, files.text(path, "port 7000")?.to_owned()));
+        read.push((absolute, files.text(path).to_owned()));
     }
     Ok(read)
 }
 
 /// Refuses a `{word}` in a command that is nearly one of the names. Any other may be meant for the program.
 pub(super) fn check_names(section: &Section<'_>, choices: &str) -> Result<()> {
-    let text = section.text("command", "")?;
+    let text = section.text("command");
     for (start, _) in text
         .match_indices('{')
         .filter(|(start, _)| !text[..*start].ends_with('$'))

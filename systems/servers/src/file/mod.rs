@@ -1,14 +1,19 @@
-//! What a system file says. `read` makes this of a text, with the help of `section`. `script` and `braces` look
-//! for mistakes in what a command starts, and in its names.
+//! What a system file says. `keys` declares its format, which `section` checks and `schema` describes. `read` makes a
+//! [`File`] of a text. `script` and `braces` look for mistakes in what a command starts, and in its names.
 
 mod braces;
 mod command;
+mod keys;
 mod read;
+mod schema;
 mod script;
 mod section;
+#[cfg(test)]
+pub(crate) mod tests;
 
 pub(crate) use command::{Command, Names};
 pub(crate) use read::read;
+pub(crate) use schema::json_schema;
 
 use regex_lite::Regex;
 use simulator::NodeId;

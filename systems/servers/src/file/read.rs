@@ -2,40 +2,16 @@
 
 use super::braces::find_strays;
 use super::command::{Command, check_names};
+use super::keys::{Form, RESERVED, SCHEMA, SITUATIONS_MAX, TOP};
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Process, Readiness, Test};
 use simulator::NodeId;
 use squall_base::names::intern;
-use squall_engine::scenario::{MAX_NODES, SCHEMA as OF_SCENARIO, ScenarioError, nearest};
+use squall_engine::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use squall_engine::situations::{Situation, Sometimes};
 use std::collections::BTreeSet;
 use std::path::Path;
 use toml::{Table, Value};
-
-const SCHEMA: &str = "squall-system/1";
-const SECTIONS_MAX: usize = 64;
-const COPIES_MAX: u16 = 64;
-/// A program has room for 128, with the built-in ones.
-const SITUATIONS_MAX: usize = 24;
-
-const TOP_KEYS: &[&str] = &[
-    "schema", "name", "about", "process", "client", "test", "cluster", "system", "time", "network", "disk", "clock",
-    "workload", "recovery", "expect",
-];
-/// The sections that a scenario has too.
-const OF_SCENARIOS: &[&str] = TOP_KEYS.split_at(6).1;
-const PROCESS_KEYS: &[&str] = &[
-    "name",
-    "command",
-    "nodes",
-    "env",
-    "files",
-    "ready",
-    "supervised",
-    "leader",
-    "follower",
-    "situations",
-];
 
 /// Reads the text of the file at `path`. The error has its line and a remedy.
 pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> {
@@ -53,27 +29,19 @@ pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> 
         let what = format!("this is not TOML: {}", shown(error.message()));
         ScenarioError::at(path, text, "", what, "check its numbers and dates").to_string()
     })?;
-    let top = Section {
-        table: &table,
-        path: String::new(),
-        title: "the top of the file".to_owned(),
-    };
-    read_top(&top, path, text).map_err(locate)
+    read_top(&table, path, text).map_err(locate)
 }
 
-fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
-    check_kind(top)?;
-    top.allow_only(TOP_KEYS)?;
-    let nodes = match top.find_section("cluster", "{ nodes = 3 }")? {
-        Some(cluster) => cluster.count("nodes", MAX_NODES as u16)?,
-        None => 1,
-    };
+fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
+    check_kind(table)?;
+    let top = &Section::top(table)?;
+    let nodes = top.find_section("cluster").map_or(1, |cluster| cluster.count("nodes"));
     let here = find_folder(path);
     let mut file = File {
         path: path.to_owned(),
         text: text.to_owned(),
-        name: top.name("etcd")?,
-        about: squall_base::plain::fold(top.find_text("about", "Three members of etcd.")?.unwrap_or_default()),
+        name: top.text("name").to_owned(),
+        about: squall_base::plain::fold(top.text("about")),
         readable: list_readable(&here),
         here,
         nodes,
@@ -83,7 +51,7 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
         tests: Vec::new(),
         strays: Vec::new(),
     };
-    for section in top.list_sections("process", SECTIONS_MAX)? {
+    for section in top.list_sections("process") {
         let process = read_process(&section, &file)?;
         file.processes.push(process);
         note_strays(&section, &mut file);
@@ -95,12 +63,11 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
         let remedy = "add a [[process]] with a `name` and a `command`, or lower `cluster.nodes`";
         return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
     }
-    if let Some(section) = top.find_section("client", "{ command = \"python3 {here}/client.py\" }")? {
-        section.allow_only(&["command", "env", "files"])?;
+    if let Some(section) = top.find_section("client") {
         file.client = Some(read_command(&section, &file, std::iter::empty())?);
         note_strays(&section, &mut file);
     }
-    for section in top.list_sections("test", SECTIONS_MAX)? {
+    for section in top.list_sections("test") {
         let test = read_test(&section, &file)?;
         file.tests.push(test);
         note_strays(&section, &mut file);
@@ -109,22 +76,32 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
     Ok(file)
 }
 
-fn check_kind(top: &Section<'_>) -> Result<()> {
-    match top.text("schema", SCHEMA)? {
-        SCHEMA => {}
-        OF_SCENARIO => {
+/// Refuses a file of another format, and the parts of one, with better advice than for any wrong value or key.
+fn check_kind(table: &Table) -> Result<()> {
+    let refuse = |key: &str, what: String, remedy: &str| {
+        Err(Mistake {
+            path: key.to_owned(),
+            what,
+            remedy: remedy.to_owned(),
+        })
+    };
+    match table.get("schema").and_then(Value::as_str) {
+        // `Section::top` says what is missing.
+        None => return Ok(()),
+        Some(SCHEMA) => {}
+        Some(OF_SCENARIO) => {
             let what = "this is a scenario, and no system file".to_owned();
-            return top.refuse("schema", what, "name it without --system, as in `squall run FILE`");
+            return refuse("schema", what, "name it without --system, as in `squall run FILE`");
         }
-        other => {
+        Some(other) => {
             let what = format!("the schema \"{}\" is not supported", shown(other));
-            return top.refuse("schema", what, &format!("this version reads \"{SCHEMA}\""));
+            return refuse("schema", what, &format!("this version reads \"{SCHEMA}\""));
         }
     }
     for key in ["fault", "swarm", "node", "operator"] {
-        if top.table.contains_key(key) {
+        if table.contains_key(key) {
             let remedy = "put it into a scenario file, and name both: squall run SCENARIO.toml --system FILE";
-            return top.refuse(
+            return refuse(
                 key,
                 format!("`{key}` belongs to a scenario, and not to a system"),
                 remedy,
@@ -154,13 +131,14 @@ fn list_readable(here: &str) -> Vec<String> {
 /// Only collects them. The reader of scenarios checks them, once the system is registered.
 fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
     let mut defaults = Vec::new();
-    for name in OF_SCENARIOS {
-        let Some(section) = top.find_section(name, "{ key = \"value\" }")? else {
+    let of_scenario = TOP.iter().filter(|key| matches!(key.form, Form::OfScenario(_)));
+    for name in of_scenario.map(|key| key.name) {
+        let Some(section) = top.find_section(name) else {
             continue;
         };
         for (key, value) in section.table {
             let path = format!("{name}.{key}");
-            if ["system.name", "system.file", "cluster.spares"].contains(&path.as_str()) || key.contains(['.', '=']) {
+            if RESERVED.contains(&path.as_str()) || key.contains(['.', '=']) {
                 return section.refuse(key, format!("a system file cannot set `{}`", shown(&path)), "remove it");
             }
             defaults.push((path, value.clone()));
@@ -207,8 +185,7 @@ fn note_strays(section: &Section<'_>, file: &mut File) {
 }
 
 fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
-    section.allow_only(PROCESS_KEYS)?;
-    let name = section.name("etcd")?;
+    let name = section.text("name").to_owned();
     let is_numbered = name.len() > 1 && name[1..].bytes().all(|it| it.is_ascii_digit());
     if name.eq_ignore_ascii_case("localhost") || is_numbered && name.starts_with(['n', 'N', 'c', 'C']) {
         let what = format!("\"{name}\" is the name of a machine already");
@@ -231,7 +208,7 @@ fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
         name,
         nodes,
         ready,
-        is_supervised: section.flag("supervised")?,
+        is_supervised: section.flag("supervised"),
         leader: section.find_pattern("leader")?,
         follower: section.find_pattern("follower")?,
         situations: read_situations(section, file)?,
@@ -240,11 +217,9 @@ fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
 
 fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
     let all: Vec<NodeId> = (0..count).map(NodeId).collect();
-    let names = section.find("nodes", ("a list of nodes", "[\"n0\", \"n1\"]"), |value| {
-        let names: Option<Vec<&str>> = value.as_array()?.iter().map(Value::as_str).collect();
-        names.filter(|names| !names.is_empty())
-    })?;
-    let Some(names) = names else { return Ok(all) };
+    let Some(names) = section.find_texts("nodes") else {
+        return Ok(all);
+    };
     if let Some(unknown) = names
         .iter()
         .find(|name| all.iter().all(|node| node.to_string() != **name))
@@ -259,7 +234,7 @@ fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
 }
 
 fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes, regex_lite::Regex)>> {
-    let Some(listed) = section.find_section("situations", "{ failover = \"switch-master\" }")? else {
+    let Some(listed) = section.find_section("situations") else {
         return Ok(Vec::new());
     };
     let earlier = file.processes.iter().flat_map(|process| &process.situations);
@@ -293,19 +268,15 @@ fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes,
 }
 
 fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
-    section.allow_only(&["name", "phase", "command", "env", "files", "copies", "repeat"])?;
-    let name = section.name("audit")?;
+    let name = section.text("name").to_owned();
     if file.tests.iter().any(|other| other.name == name) {
         return section.refuse("name", format!("two tests are called \"{name}\""), "rename one");
     }
-    let phase = match section.text("phase", "faults")? {
+    let phase = match section.text("phase") {
         "setup" => Phase::Setup,
         "faults" => Phase::Faults,
         "end" => Phase::End,
-        other => {
-            let what = format!("there is no phase \"{}\"", shown(other));
-            return section.refuse("phase", what, "write \"setup\", \"faults\" or \"end\"");
-        }
+        other => unreachable!("the phase {other} is declared, but not read"),
     };
     for key in ["copies", "repeat"] {
         if phase != Phase::Faults && section.table.contains_key(key) {
@@ -317,8 +288,8 @@ fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
         name,
         command: read_command(section, file, file.list_commands_of_clients())?,
         phase,
-        copies: section.count("copies", COPIES_MAX)?,
-        repeats: section.flag("repeat")?,
+        copies: section.count("copies"),
+        repeats: section.flag("repeat"),
     })
 }
 

@@ -1,5 +1,6 @@
-//! Takes typed values out of one table of a system file, and words what is wrong with them.
+//! Checks one table of a system file against its declared `keys`, words what is wrong, and hands out the values.
 
+use super::keys::{Form, Key, NAME_BYTES_MAX, SECTIONS_MAX, TOP};
 use regex_lite::{Regex, RegexBuilder};
 use squall_base::plain;
 use squall_engine::scenario::nearest;
@@ -7,7 +8,6 @@ use toml::{Table, Value};
 
 /// The most characters of the user's text that a message repeats.
 const SHOWN_MAX: usize = 80;
-const NAME_BYTES_MAX: usize = 40;
 /// The most memory that a compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
@@ -34,15 +34,32 @@ pub(super) fn from_root(path: &str) -> String {
     format!("/{}", squall_fs::normalize(path).join("/"))
 }
 
+/// A table whose values have their declared forms. Asking it for a key that is not declared panics.
 pub(super) struct Section<'a> {
     pub table: &'a Table,
+    /// The form of the key whose value this is.
+    form: Form,
     /// Such as `process.0`, or empty at the top of the file.
-    pub path: String,
+    path: String,
     /// Such as `[[process]]`.
-    pub title: String,
+    title: String,
 }
 
 impl<'a> Section<'a> {
+    /// Checks a whole file, and returns its top.
+    pub(super) fn top(table: &'a Table) -> Result<Self> {
+        let top = Self {
+            table,
+            form: Form::Section(TOP),
+            path: String::new(),
+            title: "the top of the file".to_owned(),
+        };
+        // The other keys of a file in another format would only confuse.
+        top.check_key(top.declaration("schema"))?;
+        top.check()?;
+        Ok(top)
+    }
+
     pub(super) fn path_of(&self, key: &str) -> String {
         if self.path.is_empty() {
             key.to_owned()
@@ -59,75 +76,62 @@ impl<'a> Section<'a> {
         })
     }
 
-    pub(super) fn allow_only(&self, known: &'static [&'static str]) -> Result<()> {
-        let Some(key) = self.table.keys().find(|key| !known.contains(&key.as_str())) else {
-            return Ok(());
-        };
-        let remedy = match nearest(key, known) {
-            Some(meant) => format!("did you mean `{meant}`?"),
-            None => format!("its keys are {}", known.join(", ")),
-        };
-        self.refuse(key, format!("{} has no key `{}`", self.title, shown(key)), &remedy)
+    /// Returns a text, which is empty by default.
+    pub(super) fn text(&self, key: &str) -> &'a str {
+        self.find(key).and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Returns a value in the form that `convert` makes. `kind` names that form, and `example` is a valid value.
-    pub(super) fn find<T>(
-        &self,
-        key: &str,
-        (kind, example): (&str, &str),
-        convert: impl Fn(&'a Value) -> Option<T>,
-    ) -> Result<Option<T>> {
-        let Some(value) = self.table.get(key) else {
+    pub(super) fn flag(&self, key: &str) -> bool {
+        self.find(key).and_then(Value::as_bool).unwrap_or(false)
+    }
+
+    pub(super) fn count(&self, key: &str) -> u16 {
+        self.find(key)
+            .and_then(Value::as_integer)
+            .map_or(1, |count| count as u16)
+    }
+
+    pub(super) fn find_texts(&self, key: &str) -> Option<Vec<&'a str>> {
+        self.find(key)?.as_array()?.iter().map(Value::as_str).collect()
+    }
+
+    /// Compiles a pattern, which is the only way to check it.
+    pub(super) fn find_pattern(&self, key: &str) -> Result<Option<Regex>> {
+        let Some(pattern) = self.find(key).and_then(Value::as_str) else {
             return Ok(None);
         };
-        match convert(value) {
-            Some(converted) => Ok(Some(converted)),
-            None => {
-                let key_shown = shown(key);
-                let what = format!("`{key_shown}` must be {kind}, not {}", shown(&value.to_string()));
-                self.refuse(key, what, &format!("write it as in {key_shown} = {example}"))
-            }
-        }
-    }
-
-    pub(super) fn find_text(&self, key: &str, example: &str) -> Result<Option<&'a str>> {
-        // Linux would end a word at a zero.
-        let convert = |value: &'a Value| value.as_str().filter(|text| !text.contains('\0'));
-        self.find(key, ("a text", &format!("\"{example}\"")), convert)
-    }
-
-    pub(super) fn text(&self, key: &str, example: &str) -> Result<&'a str> {
-        match self.find_text(key, example)? {
-            Some(text) => Ok(text),
-            None => self.refuse(
+        match RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build() {
+            Ok(regex) => Ok(Some(regex)),
+            Err(error) => self.refuse(
                 key,
-                format!("{} lacks `{key}`", self.title),
-                &format!("add a line such as {key} = \"{example}\""),
+                format!("`{}` is no regular expression: {error}", shown(key)),
+                r"to match one of ( ) [ ] { } + * ? . itself, put \ before it, within single quotes: '\+slave'",
             ),
         }
     }
 
-    pub(super) fn flag(&self, key: &str) -> Result<bool> {
-        let flag = self.find(key, ("true or false", "true"), Value::as_bool)?;
-        Ok(flag.unwrap_or(false))
+    pub(super) fn find_section(&self, key: &str) -> Option<Self> {
+        Some(Self {
+            table: self.find(key)?.as_table()?,
+            form: self.declaration(key).form,
+            path: self.path_of(key),
+            title: format!("[{key}]"),
+        })
     }
 
-    /// Returns a number from 1 to `most`, which is 1 by default.
-    pub(super) fn count(&self, key: &str, most: u16) -> Result<u16> {
-        let convert = |value: &Value| {
-            u16::try_from(value.as_integer()?)
-                .ok()
-                .filter(|it| (1..=most).contains(it))
-        };
-        let count = self.find(key, (&format!("one number from 1 to {most}"), "3"), convert)?;
-        Ok(count.unwrap_or(1))
-    }
-
-    /// Returns the key `name`.
-    pub(super) fn name(&self, example: &str) -> Result<String> {
-        let name = self.text("name", example)?;
-        self.check_name("name", name)?;
-        Ok(name.to_owned())
+    /// Returns each `[[key]]`.
+    pub(super) fn list_sections(&self, key: &str) -> Vec<Self> {
+        let items = self.find(key).and_then(Value::as_array).into_iter().flatten();
+        let sections = items
+            .filter_map(Value::as_table)
+            .enumerate()
+            .map(|(index, table)| Self {
+                table,
+                form: self.declaration(key).form,
+                path: self.path_of(&format!("{key}.{index}")),
+                title: format!("[[{key}]]"),
+            });
+        sections.collect()
     }
 
     /// Names become host names, and parts of signatures and of paths.
@@ -143,50 +147,130 @@ impl<'a> Section<'a> {
         self.refuse(key, format!("\"{}\" cannot be a name", shown(name)), &remedy)
     }
 
-    pub(super) fn find_pattern(&self, key: &str) -> Result<Option<Regex>> {
-        let Some(pattern) = self.find_text(key, "became leader")? else {
-            return Ok(None);
+    fn find(&self, key: &str) -> Option<&'a Value> {
+        self.declaration(key);
+        self.table.get(key)
+    }
+
+    fn declaration(&self, name: &str) -> &'static Key {
+        if let Form::Entries(each) = self.form {
+            return each;
+        }
+        let found = self.list_keys().iter().find(|key| key.name == name);
+        found.unwrap_or_else(|| panic!("`{name}` is not declared for {}", self.title))
+    }
+
+    fn list_keys(&self) -> &'static [Key] {
+        match self.form {
+            Form::Section(keys) | Form::Sections(keys) | Form::OfScenario(keys) => keys,
+            _ => &[],
+        }
+    }
+}
+
+// The checks that follow from the declarations alone.
+impl Section<'_> {
+    fn check(&self) -> Result<()> {
+        match self.form {
+            Form::Entries(each) => {
+                for (name, value) in self.table {
+                    self.check_value(name, each, value)?;
+                }
+            }
+            // The reader of scenarios knows its other keys.
+            Form::OfScenario(_) => {}
+            _ => self.refuse_unknown()?,
+        }
+        self.list_keys().iter().try_for_each(|key| self.check_key(key))
+    }
+
+    fn refuse_unknown(&self) -> Result<()> {
+        let known: Vec<&str> = self.list_keys().iter().map(|key| key.name).collect();
+        let Some(key) = self.table.keys().find(|key| !known.contains(&key.as_str())) else {
+            return Ok(());
         };
-        match RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build() {
-            Ok(regex) => Ok(Some(regex)),
-            Err(error) => self.refuse(
-                key,
-                format!("`{}` is no regular expression: {error}", shown(key)),
-                r"to match one of ( ) [ ] { } + * ? . itself, put \ before it, within single quotes: '\+slave'",
-            ),
+        let remedy = match nearest(key, &known) {
+            Some(meant) => format!("did you mean `{meant}`?"),
+            None => format!("its keys are {}", known.join(", ")),
+        };
+        self.refuse(key, format!("{} has no key `{}`", self.title, shown(key)), &remedy)
+    }
+
+    fn check_key(&self, key: &Key) -> Result<()> {
+        let Key { name, example, .. } = key;
+        match self.table.get(*name) {
+            Some(value) => self.check_value(name, key, value),
+            None if key.is_required => {
+                let what = format!("{} lacks `{name}`", self.title);
+                self.refuse(name, what, &format!("add a line such as {name} = {example}"))
+            }
+            None => Ok(()),
         }
     }
 
-    pub(super) fn find_section(&self, key: &str, example: &str) -> Result<Option<Self>> {
-        let table = self.find(key, ("a table", example), Value::as_table)?;
-        Ok(table.map(|table| Self {
-            table,
-            path: self.path_of(key),
-            title: format!("[{key}]"),
-        }))
+    /// Checks a value, and all within it. `name` is the key's own, unless the user has named an entry.
+    fn check_value(&self, name: &str, key: &Key, value: &Value) -> Result<()> {
+        let name_shown = shown(name);
+        // Linux would end a word at a zero.
+        let text = value.as_str().filter(|text| !text.contains('\0'));
+        let expected = match (key.form, text, value) {
+            (Form::Name, Some(text), _) => return self.check_name(name, text),
+            (Form::Word(words), Some(text), _) if !words.contains(&text) => {
+                let what = format!("there is no {name} \"{}\"", shown(text));
+                return self.refuse(name, what, &format!("write {}", join_with_or(words)));
+            }
+            (Form::Text | Form::Word(_) | Form::Pattern | Form::Variable | Form::Content, Some(_), _) => return Ok(()),
+            (Form::Variable, _, Value::Integer(_) | Value::Boolean(_)) => return Ok(()),
+            // TOML takes `files.app.conf` for a table `app`.
+            (Form::Content, _, Value::Table(_)) => {
+                let what = format!("the file \"{name_shown}\" has a table in place of a text");
+                return self.refuse(name, what, "put a path with a dot in quotes, as in files.\"app.conf\"");
+            }
+            (Form::Text | Form::Word(_) | Form::Name | Form::Pattern | Form::Variable | Form::Content, None, _) => {
+                "a text".to_owned()
+            }
+
+            (Form::Flag, _, Value::Boolean(_)) => return Ok(()),
+            (Form::Flag, ..) => "true or false".to_owned(),
+
+            (Form::Count(most), _, Value::Integer(count)) if (1..=most.into()).contains(count) => return Ok(()),
+            (Form::Count(most), ..) => format!("one number from 1 to {most}"),
+
+            (Form::Nodes, _, Value::Array(nodes)) if !nodes.is_empty() && nodes.iter().all(Value::is_str) => {
+                return Ok(());
+            }
+            (Form::Nodes, ..) => "a list of nodes".to_owned(),
+
+            (Form::Entries(_) | Form::Section(_) | Form::OfScenario(_), ..) => match self.find_section(name) {
+                Some(section) => return section.check(),
+                None => "a table".to_owned(),
+            },
+            (Form::Sections(_), ..) => return self.check_sections(name, value),
+        };
+        let what = format!("`{name_shown}` must be {expected}, not {}", shown(&value.to_string()));
+        self.refuse(name, what, &format!("write it as in {name_shown} = {}", key.example))
     }
 
-    /// Returns each `[[key]]`.
-    pub(super) fn list_sections(&self, key: &str, most: usize) -> Result<Vec<Self>> {
-        let title = format!("[[{key}]]");
-        let tables = match self.table.get(key) {
-            None => Some(Vec::new()),
-            Some(Value::Array(items)) => items.iter().map(Value::as_table).collect(),
-            Some(_) => None,
-        };
-        let Some(tables) = tables else {
+    fn check_sections(&self, key: &str, value: &Value) -> Result<()> {
+        if !value.as_array().is_some_and(|items| items.iter().all(Value::is_table)) {
             let what = format!("`{key}` must be a list of tables");
-            return self.refuse(key, what, &format!("begin each with {title}, in double brackets"));
-        };
-        if tables.len() > most {
-            let what = format!("there are {} of {title}", tables.len());
-            return self.refuse(&format!("{key}.{most}"), what, &format!("keep at most {most}"));
+            return self.refuse(key, what, &format!("begin each with [[{key}]], in double brackets"));
         }
-        let sections = tables.into_iter().enumerate().map(|(index, table)| Self {
-            table,
-            path: format!("{key}.{index}"),
-            title: title.clone(),
-        });
-        Ok(sections.collect())
+        let sections = self.list_sections(key);
+        if sections.len() > SECTIONS_MAX {
+            let what = format!("there are {} of [[{key}]]", sections.len());
+            let first_too_many = format!("{key}.{SECTIONS_MAX}");
+            return self.refuse(&first_too_many, what, &format!("keep at most {SECTIONS_MAX}"));
+        }
+        sections.iter().try_for_each(Self::check)
+    }
+}
+
+/// Returns a text such as `"a", "b" or "c"`.
+fn join_with_or(words: &[&str]) -> String {
+    let quoted: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
+    match quoted.split_last() {
+        Some((last, others)) if !others.is_empty() => format!("{} or {last}", others.join(", ")),
+        _ => quoted.concat(),
     }
 }

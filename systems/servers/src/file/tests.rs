@@ -1,0 +1,272 @@
+//! A mistake in the file gets its line and a remedy, and the declared keys are those of the schema and the manual.
+
+use super::keys::{Form, Key, TOP};
+use super::{File, Phase, json_schema, read};
+use crate::settings::KNOWN;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
+
+const HEAD: &str = "schema = \"squall-system/1\"\nname = \"store\"\n";
+/// After [`HEAD`], it has the lines 3 to 5.
+pub(crate) const SERVER: &str = "[[process]]\nname = \"store\"\ncommand = \"true\"\n";
+const CLIENT: &str = "[system]\nworkload = \"g-set\"\n[client]\ncommand = \"true\"\n";
+const TEST: &str = "[[test]]\nname = 'a'\ncommand = 'true'\n";
+
+/// Reads a file that has `text` after its schema and its name.
+pub(crate) fn read_valid(text: &str) -> File {
+    read("system.toml", &format!("{HEAD}{text}")).unwrap_or_else(|error| panic!("{error}"))
+}
+
+#[track_caller]
+fn assert_refused(path: &str, text: &str, line: usize, advice: &str) {
+    let error = read(path, text).err().unwrap_or_else(|| panic!("accepted:\n{text}"));
+    assert!(error.starts_with(&format!("{path}:{line}:")), "{error}");
+    assert!(error.contains(advice), "no `{advice}` in:\n{error}");
+}
+
+#[test]
+fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
+    let with_command = |command: &str| SERVER.replace("true", command);
+    let after_server = |rest: &str| format!("{SERVER}{rest}\n");
+    for (text, line, advice) in [
+        (after_server("redy = 'x'"), 6, "did you mean `ready`?"),
+        (after_server("xyz = 'x'"), 6, "its keys are name, command, nodes,"),
+        (after_server("ready = '('"), 6, "within single quotes"),
+        (after_server("ready = 7"), 6, "ready = \""),
+        (after_server("supervised = 'yes'"), 6, "must be true or false"),
+        (after_server("nodes = ['n1']"), 6, "raise `cluster.nodes`"),
+        (after_server("nodes = []"), 6, "must be a list of nodes"),
+        (after_server("env = { A = [] }"), 6, "A = \"value\""),
+        (after_server("env = { A = \"\\u0000\" }"), 6, "must be a text"),
+        (after_server("files.a.conf = 'x'"), 6, "in quotes"),
+        (after_server("files.'/proc/x' = 'x'"), 6, "outside /dev"),
+        (after_server("situations = { 'a b' = 'x' }"), 6, "cannot be a name"),
+        (after_server("ready = 'x"), 6, ""),
+        (after_server(SERVER), 7, "other names"),
+        (after_server("[[fault]]\nkind = 'crash'"), 6, "scenario file"),
+        (after_server("[cluster]\nnodes = [3, 5]"), 7, "one number from 1 to 64"),
+        (after_server("[cluster]\nspares = 1"), 7, "cannot set `cluster.spares`"),
+        (after_server(TEST), 6, "such as phase = \"faults\""),
+        (
+            after_server(&format!("{TEST}phase = 'later'")),
+            9,
+            "write \"setup\", \"faults\" or \"end\"",
+        ),
+        (
+            after_server(&format!("{TEST}phase = 'end'\ncopies = 2")),
+            10,
+            "change `phase`",
+        ),
+        (
+            after_server(&format!("{TEST}phase = 'faults'\ncopies = 0")),
+            10,
+            "from 1 to 64",
+        ),
+        (SERVER.replace("[[process]]", "[process]"), 3, "in double brackets"),
+        (SERVER.replace("store", "9 lives"), 4, "cannot be a name"),
+        (SERVER.repeat(65), 3 + 64 * 3, "keep at most 64"),
+        (with_command("no-such-program"), 5, "install"),
+        (with_command("true {nod}"), 5, "did you mean {node}?"),
+        (with_command("true 'open"), 5, "quot"),
+        (
+            CLIENT.replace("workload", "worklaod") + SERVER,
+            4,
+            "did you mean `workload`?",
+        ),
+    ] {
+        assert_refused("system.toml", &format!("{HEAD}{text}"), line, advice);
+    }
+}
+
+#[test]
+fn a_file_of_another_format_is_named_as_such_whatever_keys_it_has() {
+    for (schema, advice) in [
+        ("'squall-scenario/1'", "this is a scenario"),
+        ("'squall-system/2'", "this version reads"),
+        ("1", "schema = \"squall-system/1\""),
+    ] {
+        assert_refused("system.toml", &format!("schema = {schema}\nother = 1\n"), 1, advice);
+    }
+}
+
+#[test]
+fn each_declared_phase_is_read() {
+    let phases = &json_schema(&KNOWN)["properties"]["test"]["items"]["properties"]["phase"]["enum"];
+    let read_phase = |phase| read_valid(&format!("{SERVER}{TEST}phase = {phase}")).tests[0].phase;
+    let phases: Vec<Phase> = phases.as_array().unwrap().iter().map(read_phase).collect();
+    assert_eq!(phases, [Phase::Setup, Phase::Faults, Phase::End]);
+}
+
+#[test]
+fn the_line_ends_of_windows_do_not_reach_a_script() {
+    let file = read_valid(&format!("{SERVER}files.start = '''\n#!/bin/sh\nsleep 9\n'''\n").replace('\n', "\r\n"));
+    assert_eq!(file.processes[0].command.files[0].1, "#!/bin/sh\nsleep 9\n");
+}
+
+const FLAWED_SCRIPTS: [(&str, &str); 8] = [
+    ("  #!/bin/bash\n", "remove the spaces"),
+    ("\n#!/bin/bash\n", "empty lines"),
+    ("\u{feff}#!/bin/bash\n", "byte order mark"),
+    ("import time\n", "begin it with a line such as #!/bin/sh"),
+    ("#!/bin/sh\r\n", "not with CRLF"),
+    ("#!\n", "names no interpreter"),
+    ("#!/bin/no-such-shell\n", "the interpreter \"/bin/no-such-shell\""),
+    ("#!/usr/bin/env no-such-shell\n", "the interpreter \"no-such-shell\""),
+];
+
+#[test]
+fn a_script_in_files_that_cannot_start_is_a_mistake() {
+    let server = SERVER.replace("true", "./start.sh");
+    for (script, remedy) in FLAWED_SCRIPTS {
+        let text = format!("{HEAD}{server}files.other = ''\nfiles.'start.sh' = {}\n", json!(script));
+        assert_refused("system.toml", &text, 7, remedy);
+    }
+}
+
+#[test]
+fn a_real_script_that_cannot_start_is_a_mistake() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("system.toml");
+    let path = path.to_str().unwrap();
+    let script = folder.path().join("start.py");
+    let text = format!("{HEAD}{}", SERVER.replace("true", "{here}/start.py"));
+    std::fs::write(&script, "#!/bin/sh\n").unwrap();
+    assert_refused(path, &text, 5, "chmod +x");
+    std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).unwrap();
+    for (flawed, remedy) in FLAWED_SCRIPTS {
+        std::fs::write(&script, flawed).unwrap();
+        assert_refused(path, &text, 5, remedy);
+    }
+}
+
+/// Returns the warnings for a server with these further arguments and keys. Its keys begin in line 8.
+fn list_warnings(arguments: &str, keys: &str) -> Vec<String> {
+    let command = json!(format!("sh -c 'exec sleep 999' {arguments}"));
+    let server = format!("[[process]]\nname = 'app'\nready = ''\ncommand = {command}\n{keys}\n");
+    let file = read_valid(&format!("system.choices = 'snapshots=7'\n{server}"));
+    file.list_stray_names()
+        .into_iter()
+        .map(|(_, warning)| warning)
+        .collect()
+}
+
+#[test]
+fn a_name_that_nothing_replaces_gets_a_warning_with_the_right_one() {
+    let keys = r#"env = { PEER = "{adress}", KEY = "secret" }
+files."a.conf" = "host = {host}"
+files."b.conf" = "id = {nmber}\ncount = {snapshot}"
+files."c.py" = "addr = '{addr}'\nprint(addr)""#;
+    let warnings = list_warnings("--listen {ip}:80 --data /data/{node_id}", keys);
+    let expected = [
+        (7, "ip", "address"),
+        (7, "node_id", "number"),
+        (8, "adress", "address"),
+        (9, "host", "node"),
+        (10, "nmber", "number"),
+        (10, "snapshot", "snapshots"),
+        (11, "addr", "address"),
+    ];
+    assert_eq!(warnings.len(), expected.len(), "{warnings:#?}");
+    for (warning, (line, name, meant)) in warnings.iter().zip(expected) {
+        let parts = [
+            format!("system.toml:{line}:"),
+            format!("replaces {{{name}}}"),
+            format!("mean {{{meant}}}?"),
+        ];
+        assert!(parts.iter().all(|part| warning.contains(part)), "{warning}");
+        assert!(!warning.contains("secret"), "{warning}");
+    }
+}
+
+#[test]
+fn the_braces_of_a_program_get_no_warning() {
+    let keys = r#"env = { JSON = '{"id": 1, "host": {}}', TEMPLATE = "{{.host}} {{id}} %{ip} {mode}" }
+files."a.sh" = "echo ${host} ${id}; jq '{id}' x; awk '{print}' y; xargs -I{ip} ping {ip}"
+files."b.py" = """
+@app.get("/user/{id}")
+def get(ip): return f"{hostname}:{ip}" + "{addr}".format(addr=1)
+"""
+files."c.js" = "const {host} = options; send({id})"
+files."d.yaml" = "/users/{id}: get""#;
+    let warnings = list_warnings(r#"python3 -c 'host = 1; print(f"{host}")'"#, keys);
+    assert!(warnings.is_empty(), "{warnings:#?}");
+}
+
+#[test]
+fn the_schema_has_the_files_own_keys_and_those_of_a_scenario_that_it_may_set() {
+    let schema = json_schema(&KNOWN);
+    let find = |path: &str| schema.pointer(&format!("/properties/{}", path.replace('.', "/properties/")));
+    for path in [
+        "process/items.ready",
+        "client.env",
+        "system.workload",
+        "system.cores",
+        "workload.mix.read",
+    ] {
+        assert!(find(path).is_some_and(|key| key["description"].is_string()), "{path}");
+    }
+    for path in [
+        "fault",
+        "swarm",
+        "system.name",
+        "system.file",
+        "cluster.spares",
+        "client.ready",
+    ] {
+        assert_eq!(find(path), None, "{path}");
+    }
+    for path in ["process/items", "test/items", "client", "cluster", "system", "expect"] {
+        assert_eq!(find(path).unwrap()["additionalProperties"], false, "{path}");
+    }
+    assert_eq!(
+        find("test/items").unwrap()["required"],
+        json!(["name", "phase", "command"])
+    );
+    // A scenario may have a list here, and its default is 3.
+    assert_eq!(find("cluster.nodes").unwrap()["type"], "integer");
+    assert!(!find("cluster.election").unwrap().to_string().contains("default"));
+}
+
+const MANUAL: &str = include_str!("../../../../docs/reference/system-file.md");
+
+/// Returns what the manual has under a heading.
+fn find_chapter(heading: &str) -> &'static str {
+    let (_, rest) = MANUAL.split_once(&format!("\n## {heading}\n")).expect(heading);
+    rest.split("\n## ").next().unwrap()
+}
+
+/// Returns the keys in the first column of a chapter's table of keys, if it has one.
+fn list_documented(heading: &str) -> BTreeSet<&'static str> {
+    let table = find_chapter(heading)
+        .lines()
+        .skip_while(|line| *line != "| key | meaning |");
+    let cells = table.map_while(|row| row.strip_prefix("| ").or(row.strip_prefix("|-"))?.split(" | ").next());
+    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect()
+}
+
+#[test]
+fn the_manual_has_exactly_the_declared_keys() {
+    let assert_documented = |heading: &str, keys: &[Key]| {
+        let documented = &list_documented(heading) | &list_documented("Commands");
+        assert_eq!(documented, keys.iter().map(|key| key.name).collect(), "{heading}");
+    };
+    let top = "The top of the file";
+    let mut plain = BTreeSet::new();
+    for Key { name, form, .. } in TOP {
+        match form {
+            Form::Section(keys) => assert_documented(&format!("`[{name}]`"), keys),
+            Form::Sections(keys) => assert_documented(&format!("`[[{name}]]`"), keys),
+            Form::OfScenario(_) => assert!(find_chapter(top).contains(&format!("`[{name}]`")), "{name}"),
+            _ => plain.extend([*name]),
+        }
+    }
+    let schema = json_schema(&KNOWN);
+    for path in list_documented(top) {
+        match path.split_once('.') {
+            Some((section, key)) => assert!(schema["properties"][section]["properties"][key].is_object(), "{path}"),
+            None => assert!(plain.remove(path), "{path} is not declared"),
+        }
+    }
+    assert!(plain.is_empty(), "the manual lacks {plain:?}");
+}

@@ -1,0 +1,300 @@
+//! Fits the built-in scenarios to a system file.
+//!
+//! They were written for nodes that elect a leader within 300 ms and answer in microseconds of real time. A real server
+//! notices no fault that short, and each of its requests costs milliseconds. So faults get longer with the file's
+//! `cluster.election`, and clients fewer and slower. The engine then fits the size of the cluster.
+
+#[cfg(test)]
+mod tests;
+
+use crate::file::{self, File};
+use crate::settings::KNOWN;
+use squall_engine::scenario::{
+    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Fires, Scenario, Target, Trigger, When,
+};
+use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
+use squall_scenario::fitting::{Fitting, list_paces, may_restart_nodes};
+use toml::Value;
+
+/// All durations here are in nanoseconds, as in a scenario.
+const MILLISECOND: u64 = 1_000_000;
+const SECOND: u64 = 1_000 * MILLISECOND;
+
+/// The election timeout of a file that names none. A single server has no election, so its faults keep their length.
+const ELECTION_OF_CLUSTER: DurationRange = millis(1_000, 2_000);
+const ELECTION_OF_SINGLE: DurationRange = millis(300, 600);
+/// With this election timeout, faults keep their length. It is twice the generic one, so that runs stay short.
+const ELECTION_UNSCALED: u64 = 600 * MILLISECOND;
+const CLIENTS: u32 = file::CLIENTS as u32;
+/// About how many operations the clients of one run begin together.
+const OPERATIONS: u32 = 300;
+/// Real servers are busy even when they are idle.
+const EVENTS_MAX: i64 = 5_000_000;
+
+const LEADER_PAUSES: (&str, &str) = ("leader-pauses", include_str!("../../scenarios/leader-pauses.toml"));
+const SITUATIONS: (&str, &str) = ("situations", include_str!("../../scenarios/situations.toml"));
+const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../../scenarios/first-boot.toml"));
+
+/// They need an operator's commands, or a promise that a system file cannot make.
+const UNFIT: [&str; 3] = ["steady", "steady-operator", "pairwise"];
+
+#[derive(Default)]
+pub(crate) struct Catalogue {
+    /// The name and text of each scenario.
+    pub fitted: Vec<(&'static str, &'static str)>,
+    /// Those of them that have no fault but restarts.
+    pub restarting: Vec<&'static str>,
+}
+
+/// The times of a system file, by which its scenarios are scaled.
+struct Pace {
+    /// The longest election timeout.
+    election: u64,
+    /// `time.chaos`, if the file sets it.
+    chaos: Option<u64>,
+}
+
+impl Pace {
+    fn of(file: &File) -> Self {
+        let election = find_longest(file, "cluster.election", |read| read.cluster.election.max_ns);
+        Self {
+            election: election.unwrap_or(find_usual_election(file).max_ns),
+            chaos: find_longest(file, "time.chaos", |read| read.time.chaos_ns),
+        }
+    }
+
+    /// Returns the longest fault phase, unless the file sets one: time for ten elections.
+    fn chaos_max(&self) -> u64 {
+        (10 * self.election).max(10 * SECOND)
+    }
+
+    /// Makes a duration as much longer as elections are. None gets shorter.
+    fn lengthen(&self, duration: u64) -> u64 {
+        scale(duration, self.election.max(ELECTION_UNSCALED), ELECTION_UNSCALED)
+    }
+}
+
+/// Returns the file's values for the keys of a scenario, with those that any real server needs where it has none.
+pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
+    let pace = Pace::of(file);
+    // All test programs share one machine.
+    let clients = if file.client.is_some() { CLIENTS } else { 1 };
+    let usual = [
+        ("cluster.election", write_range(find_usual_election(file))),
+        ("time.settle", write_duration((10 * pace.election).max(60 * SECOND))),
+        ("time.max_events", EVENTS_MAX.into()),
+        ("workload.clients", clients.into()),
+        ("workload.think", write_range(find_think(pace.chaos_max()))),
+        ("workload.timeout", write_duration((pace.election / 2).max(SECOND))),
+    ];
+    let usual = usual.into_iter().filter(|(path, _)| file.find_default(path).is_none());
+    let usual = usual.map(|(path, value)| (path.to_owned(), value));
+    let mut defaults: Vec<_> = usual.chain(file.defaults.iter().cloned()).collect();
+    // Squall's own deadlines leave a system as much time as it may need. Those of the user hold.
+    let firm = DEADLINES.iter().filter(|path| file.find_default(path).is_some());
+    let firm: Vec<&str> = firm.copied().collect();
+    if !firm.is_empty() && file.find_default("recovery.firm").is_none() {
+        defaults.push(("recovery.firm".to_owned(), firm.into()));
+    }
+    defaults
+}
+
+pub(crate) fn fit(file: &File) -> Catalogue {
+    let pace = Pace::of(file);
+    let is_durable = file.find_default("system.durable") == Some(&true.into());
+    let mut overrides = list_defaults(file);
+    // With the size that it was written for, the engine can tell which of a scenario's faults name too many nodes.
+    overrides.retain(|(path, _)| path != "cluster.nodes");
+    if file.find_default("workload.think").is_none() {
+        // `slow_down` fits it to each scenario's own fault phase.
+        overrides.retain(|(path, _)| path != "workload.think");
+    }
+
+    let mut catalogue = Catalogue::default();
+    for (name, text) in list_builtins(file) {
+        let mut fitting = Fitting::read(name, text, &KNOWN).expect("a built-in scenario is valid");
+        aim(&mut fitting.scenario, file);
+        let faults = &fitting.scenario.faults;
+        let restarts = faults.iter().filter(|fault| may_restart_nodes(&fault.kind)).count();
+        if restarts > 0 && restarts == faults.len() {
+            // Nothing would be left of it. So it stays whole, for a user who asks for it by name.
+            catalogue.restarting.push(name);
+        } else if restarts > 0 && !is_durable {
+            remove_restarts(&mut fitting);
+        }
+        slow_down(&mut fitting, &pace);
+        remove_demands(&mut fitting.scenario);
+        if fitting.scenario.swarm.is_some() {
+            // Only this edition leaves restarts out for a system that is not durable.
+            fitting.set_swarm_edition(3);
+        }
+        if name == "calm" && file.nodes == 1 {
+            // Its text speaks of partial reads and writes, which a system file has only on request.
+            fitting.scenario.about = "Nothing goes wrong.".to_owned();
+        }
+        catalogue.fitted.push((name, fitting.write(&overrides).leak()));
+    }
+    catalogue
+}
+
+/// Returns the name and text of each scenario that can test this file.
+fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
+    let mut builtins = if file.nodes == 1 {
+        OF_SINGLE.to_vec()
+    } else {
+        [FOR_ANY_SYSTEM, OF_CLUSTER, &[LEADER_PAUSES]].concat()
+    };
+    builtins.retain(|(name, _)| !UNFIT.contains(name));
+    if !file.list_situations().is_empty() {
+        builtins.push(SITUATIONS);
+    }
+    if file.find_default("system.first_boot_faults") != Some(&false.into()) {
+        builtins.push(FIRST_BOOT);
+    }
+    builtins
+}
+
+/// Aims faults by what the file's patterns tell of its servers.
+fn aim(scenario: &mut Scenario, file: &File) {
+    if file.processes.iter().all(|process| process.leader.is_none()) {
+        for fault in &mut scenario.faults {
+            if fault.kind.target() == Some(Target::Leader) {
+                fault.kind = fault.kind.aimed(Target::Any);
+            }
+        }
+    }
+    if scenario.name == SITUATIONS.0 {
+        for situation in file.list_situations() {
+            let crash = FaultKind::Crash {
+                target: Target::Observed,
+                lasts: millis(20, 600),
+                max_down: None,
+            };
+            let pause = FaultKind::Pause {
+                target: Target::Observed,
+                lasts: millis(300, 1_000),
+            };
+            scenario.faults.push(strike_after(situation.name, crash, 300_000));
+            scenario.faults.push(strike_after(situation.name, pause, 150_000));
+        }
+    }
+}
+
+/// Returns a fault that may strike when a node has just logged a situation.
+fn strike_after(situation: &'static str, kind: FaultKind, probability_ppm: u32) -> Fault {
+    Fault {
+        when: When::Reached(Trigger {
+            situation,
+            probability_ppm,
+            after: millis(0, 20),
+            limit: 4,
+        }),
+        kind,
+        // No run may ever reach the situation.
+        fires: Fires::Off,
+        until: None,
+    }
+}
+
+/// Removes the faults that restart nodes, and what the scenario says of unsynced writes in a crash.
+fn remove_restarts(fitting: &mut Fitting) {
+    fitting.retain_faults(|fault| !may_restart_nodes(&fault.kind));
+    let usual = read_overrides(&[]).expect("the defaults are valid").disk;
+    let disk = &mut fitting.scenario.disk;
+    disk.lost_ppm = usual.lost_ppm;
+    disk.torn_ppm = usual.torn_ppm;
+    disk.reorder_ppm = usual.reorder_ppm;
+}
+
+/// Makes the fault phase and the faults as much longer as elections are, and spreads the operations over that time.
+fn slow_down(fitting: &mut Fitting, pace: &Pace) {
+    let scenario = &mut fitting.scenario;
+    let scaled_chaos = pace.lengthen(scenario.time.chaos_ns).min(pace.chaos_max());
+    let chaos = pace.chaos.unwrap_or(scaled_chaos);
+    scenario.time.chaos_ns = chaos;
+    for range in scenario.faults.iter_mut().flat_map(list_paces) {
+        // A fault must still strike twice in most runs.
+        let longest = pace.lengthen(range.max_ns).min(chaos / 2);
+        *range = DurationRange {
+            min_ns: scale(range.min_ns, longest, range.max_ns),
+            max_ns: round(longest),
+        };
+    }
+    scenario.workload.think = find_think(chaos);
+    if scenario.swarm.is_some() {
+        // A swarm paces its own clients, so only this limits their operations.
+        scenario.workload.operations = Choice::one(OPERATIONS / CLIENTS);
+    }
+    fitting.drop_list("time.chaos");
+    fitting.drop_list("workload.think");
+}
+
+/// Removes the operator, whose commands no real server gets, and what the scenario expects to happen. That assumes
+/// thousands of runs, and that no call fails without a fault.
+fn remove_demands(scenario: &mut Scenario) {
+    scenario.operator = None;
+    scenario.expect.fired = None;
+    scenario.expect.reach.clear();
+    scenario.expect.never.clear();
+}
+
+fn find_usual_election(file: &File) -> DurationRange {
+    if file.nodes == 1 {
+        ELECTION_OF_SINGLE
+    } else {
+        ELECTION_OF_CLUSTER
+    }
+}
+
+/// Returns the pause between a client's operations with which all clients begin about [`OPERATIONS`] within `chaos`.
+fn find_think(chaos: u64) -> DurationRange {
+    let longest = (2 * u64::from(CLIENTS) * chaos / u64::from(OPERATIONS)).min(60 * SECOND);
+    DurationRange {
+        min_ns: round(longest / 20),
+        max_ns: round(longest),
+    }
+}
+
+/// Returns the duration that the file gives a key, or the longest in a list. `field` takes it out of a scenario.
+fn find_longest(file: &File, path: &str, field: fn(&Scenario) -> u64) -> Option<u64> {
+    let options = match file.find_default(path)? {
+        Value::Array(options) => options,
+        one => std::slice::from_ref(one),
+    };
+    // A mistake in the file is reported later, with its line, when the system is registered.
+    let read = options
+        .iter()
+        .filter_map(|option| read_overrides(&[(path.to_owned(), option.to_string())]));
+    read.map(|scenario| field(&scenario)).max()
+}
+
+/// Returns the scenario that has only these keys, if it is valid.
+fn read_overrides(overrides: &[(String, String)]) -> Option<Scenario> {
+    let empty = format!("schema = \"{}\"\nname = \"defaults\"\n", scenario::SCHEMA);
+    scenario::parse("defaults", &empty, overrides, &KNOWN).ok()
+}
+
+const fn millis(min: u64, max: u64) -> DurationRange {
+    DurationRange {
+        min_ns: min * MILLISECOND,
+        max_ns: max * MILLISECOND,
+    }
+}
+
+fn scale(duration: u64, numerator: u64, denominator: u64) -> u64 {
+    let scaled = u128::from(duration) * u128::from(round(numerator)) / u128::from(round(denominator));
+    round(scaled as u64)
+}
+
+/// Rounds down to whole milliseconds, which are easier to read, but not to zero.
+fn round(duration: u64) -> u64 {
+    (duration / MILLISECOND).max(1) * MILLISECOND
+}
+
+fn write_duration(duration: u64) -> Value {
+    format!("{}ms", duration / MILLISECOND).into()
+}
+
+fn write_range(range: DurationRange) -> Value {
+    format!("{}ms..{}ms", range.min_ns / MILLISECOND, range.max_ns / MILLISECOND).into()
+}

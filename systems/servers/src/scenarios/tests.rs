@@ -1,0 +1,159 @@
+use super::*;
+use crate::file::tests::{SERVER, read_valid};
+
+const DURABLE: &str = "system.durable = true\n";
+const CLUSTER: &str = "cluster.nodes = 3\n";
+
+/// Fits the scenarios to a file that has these dotted keys, and one server.
+fn fit_to(keys: &str) -> Catalogue {
+    fit(&read_valid(&format!("{keys}\n{SERVER}")))
+}
+
+fn list_names(catalogue: &Catalogue) -> Vec<&'static str> {
+    catalogue.fitted.iter().map(|(name, _)| *name).collect()
+}
+
+fn try_load(catalogue: &Catalogue, name: &str, set: &[(&str, &str)]) -> Result<Scenario, String> {
+    let (_, text) = catalogue.fitted.iter().find(|(known, _)| *known == name).unwrap();
+    let set: Vec<_> = set.iter().map(|&(path, value)| (path.into(), value.into())).collect();
+    let mut known = *KNOWN;
+    known.situations = [known.situations, &["failover"]].concat().leak();
+    scenario::parse(name, text, &set, &known).map_err(|error| error.to_string())
+}
+
+fn load(catalogue: &Catalogue, name: &str) -> Scenario {
+    try_load(catalogue, name, &[]).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn list_kinds(scenario: &Scenario) -> Vec<&'static str> {
+    scenario.faults.iter().map(|fault| fault.kind.name()).collect()
+}
+
+#[test]
+fn every_fitted_scenario_is_valid_and_demands_nothing_of_the_runs() {
+    for keys in [
+        "",
+        DURABLE,
+        CLUSTER,
+        "cluster = { nodes = 5, election = '1m' }\nsystem.durable = true",
+    ] {
+        let catalogue = fit_to(keys);
+        for name in list_names(&catalogue) {
+            let fitted = load(&catalogue, name);
+            assert!(fitted.is_generic() && fitted.operator.is_none(), "{name}");
+            let expect = fitted.expect;
+            assert!(
+                expect.fired.is_none() && expect.reach.is_empty() && expect.never.is_empty(),
+                "{name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_file_gets_only_the_scenarios_that_can_test_it() {
+    let single = list_names(&fit_to(""));
+    assert!(single.contains(&"first-boot") && !single.contains(&"partitions") && !single.contains(&"situations"));
+    let cluster = list_names(&fit_to(CLUSTER));
+    assert!(cluster.contains(&"partitions") && cluster.contains(&"leader-pauses") && !cluster.contains(&"steady"));
+    assert!(!list_names(&fit_to("system.first_boot_faults = false")).contains(&"first-boot"));
+}
+
+#[test]
+fn a_single_server_is_not_promised_partial_reads() {
+    assert_eq!(load(&fit_to(""), "calm").about, "Nothing goes wrong.");
+}
+
+#[test]
+fn faults_get_longer_with_elections_but_still_strike_twice() {
+    let fit_partitions = |keys: &str| load(&fit_to(&format!("{CLUSTER}{keys}")), "partitions");
+    // It was written with `every = "1s..2500ms"` and `for = "300ms..2s"`.
+    for keys in ["cluster.election = '1s..1200ms'", "cluster.election = ['1s', '1200ms']"] {
+        let doubled = fit_partitions(keys);
+        assert_eq!(doubled.time.chaos_ns, 12 * SECOND);
+        assert_eq!(doubled.faults[0].when, When::Every(millis(2_000, 5_000)));
+        assert_eq!(doubled.faults[0].kind.lasts(), Some(millis(600, 4_000)));
+        assert_eq!(doubled.workload.think, millis(12, 240));
+    }
+    let short = fit_partitions("time.chaos = '2s'");
+    assert_eq!(short.faults[0].when, When::Every(millis(400, 1_000)));
+    assert_eq!(short.faults[0].kind.lasts(), Some(millis(150, 1_000)));
+    assert_eq!(short.workload.think, millis(2, 40));
+
+    let rolling = load(
+        &fit_to("cluster = { nodes = 3, election = '1200ms' }"),
+        "rolling-restart",
+    );
+    assert!(matches!(rolling.faults[0].kind, FaultKind::RollingRestart { gap, .. } if gap == millis(100, 1_000)));
+}
+
+#[test]
+fn only_servers_that_claim_to_be_durable_are_restarted_among_other_faults() {
+    let durable = fit_to(&format!("{CLUSTER}{DURABLE}"));
+    assert_eq!(list_kinds(&load(&durable, "halves")), ["partition", "crash"]);
+    assert_eq!(load(&durable, "storm").disk.torn_ppm, 250_000);
+
+    let volatile = fit_to(CLUSTER);
+    assert_eq!(list_kinds(&load(&volatile, "halves")), ["partition"]);
+    assert_eq!(list_kinds(&load(&volatile, "failing-disks")), ["disk-stall"]);
+    assert_eq!(load(&volatile, "storm").disk.torn_ppm, 0);
+    assert_eq!(load(&volatile, "swarm").swarm_edition(), 3);
+    assert_eq!(list_kinds(&load(&volatile, "crashes")), ["crash"]);
+    assert!(volatile.restarting.contains(&"crashes") && !volatile.restarting.contains(&"calm"));
+}
+
+#[test]
+fn a_fault_keeps_its_list_when_those_before_it_are_removed() {
+    let first_boot = load(&fit_to(""), "first-boot");
+    assert_eq!(list_kinds(&first_boot), ["pause"]);
+    let [list] = &first_boot.alternatives[..] else {
+        panic!("{:?}", first_boot.alternatives);
+    };
+    assert_eq!((list.path.as_str(), list.options.len()), ("fault.0.at", 3));
+}
+
+#[test]
+fn faults_are_aimed_by_the_patterns_of_the_file() {
+    let target = |catalogue: &Catalogue| load(catalogue, "leader-pauses").faults[0].kind.target();
+    assert_eq!(target(&fit_to(CLUSTER)), Some(Target::Any));
+
+    let patterns = "leader = 'leads'\nsituations = { failover = 'switch' }";
+    let catalogue = fit(&read_valid(&format!("{CLUSTER}{DURABLE}{SERVER}{patterns}")));
+    assert_eq!(target(&catalogue), Some(Target::Leader));
+    let situations = load(&catalogue, "situations");
+    assert_eq!(list_kinds(&situations), ["crash", "crash", "pause"]);
+    for fault in &situations.faults[1..] {
+        assert!(matches!(fault.when, When::Reached(trigger) if trigger.situation == "failover"));
+    }
+}
+
+#[test]
+fn the_file_wins_over_a_scenario_and_its_deadlines_are_firm() {
+    let keys = "disk.sync = '7ms'\nworkload.think = '3ms'\ntime.settle = '30s'";
+    let crashes = load(&fit_to(keys), "crashes");
+    assert_eq!(crashes.disk.sync, millis(7, 7));
+    assert_eq!(crashes.workload.think, millis(3, 3));
+    assert_eq!(crashes.firm_deadlines(), ["time.settle"]);
+}
+
+#[test]
+fn a_default_that_derives_from_another_key_follows_an_override() {
+    let slow = try_load(&fit_to(""), "calm", &[("disk.sync", "1s")]).unwrap();
+    assert_eq!(slow.disk.slow_max_ns, 10 * SECOND);
+}
+
+#[test]
+fn a_key_that_contradicts_one_scenario_leaves_the_others_valid() {
+    let catalogue = fit_to("system.durable = true\ndisk.torn = '45%'");
+    assert_eq!(load(&catalogue, "crashes").disk.torn_ppm, 450_000);
+    let error = try_load(&catalogue, "unsynced-names", &[]).unwrap_err();
+    assert!(error.contains("add up to more than 100%"), "{error}");
+}
+
+#[test]
+fn a_wrong_duration_is_left_to_the_reader_of_scenarios() {
+    for keys in ["cluster.election = 'soon'", "time.chaos = 7", "time.chaos = []"] {
+        let error = try_load(&fit_to(keys), "calm", &[]).unwrap_err();
+        assert!(error.contains(keys.split(' ').next().unwrap()), "{error}");
+    }
+}
