@@ -5,7 +5,7 @@ use super::command::{Command, check_names};
 use super::keys::{Form, RESERVED, SCHEMA, SITUATIONS_MAX, TOP};
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Process, Readiness, Test};
-use simulator::NodeId;
+use simulator::{DiskEffect, NodeId};
 use squall_base::names::intern;
 use squall_engine::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use squall_engine::situations::{Situation, Sometimes};
@@ -242,7 +242,8 @@ fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes,
     let mut situations = Vec::new();
     for name in listed.table.keys() {
         listed.check_name(name, name)?;
-        if Situation::from_name(name).is_some() {
+        // A name that another system has declared is free, since two files may describe versions of one server.
+        if Situation::NAMES.contains(&name.as_str()) || DiskEffect::ALL.iter().any(|effect| effect.name() == name) {
             return listed.refuse(
                 name,
                 format!("Squall has a situation `{name}` of its own"),

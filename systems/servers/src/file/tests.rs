@@ -42,6 +42,8 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
         (after_server("files.a.conf = 'x'"), 6, "in quotes"),
         (after_server("files.'/proc/x' = 'x'"), 6, "outside /dev"),
         (after_server("situations = { 'a b' = 'x' }"), 6, "cannot be a name"),
+        (after_server("situations.quorum-lost = 'x'"), 6, "of its own"),
+        (after_server("situations.phantom-write = 'x'"), 6, "of its own"),
         (after_server("ready = 'x"), 6, ""),
         (after_server(SERVER), 7, "other names"),
         (after_server("[[fault]]\nkind = 'crash'"), 6, "scenario file"),
