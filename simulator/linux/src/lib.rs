@@ -8,16 +8,16 @@
 //! that reads the processes' memory, and it has the same sockets and disk as the simulated Tokio. The price is two
 //! switches between processes at each stop. Other ways to stop a process were not much faster.
 //!
-//! A call goes from `turn`, which runs a thread, through `syscall::table` to a handler. That decodes and checks its
-//! arguments, and works on the objects of the other modules, which know no registers. It ends in an `outcome`.
+//! A call goes from the `scheduler`, which runs a thread, through `syscall::table` to a handler. The handler checks its
+//! arguments, and reaches the objects of the other modules only through `syscall::caller`. It ends in an `outcome`.
 //!
 //! | module | what it owns |
 //! |---|---|
 //! | `kernel` | one boot of a node, and its events. `launcher` starts its first process |
 //! | `job` | the programs that a host starts side by side, in place of one first process |
 //! | `process`, `exit` | a process, its family, and its end |
-//! | `thread`, `scheduler`, `turn` | what a thread waits for, who runs next, and running one until it waits |
-//! | `signal`, `timer`, `clock`, `futex` | those things |
+//! | `thread`, `scheduler` | what a thread waits for, who runs next, and running one until it waits |
+//! | `signal`, `timer`, `clock`, `futex` | signals, timers, clocks and futexes |
 //! | `fd` | the table of descriptors, and each kind of open file |
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
@@ -64,5 +64,5 @@ pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
 pub use report::WaitingThread;
-pub use squall_tracer::{Memory, exchange, hides_processor, make_probe};
+pub use squall_tracer::{Memory, exchange, hides_processor};
 pub use syscall::reference::write_reference;

@@ -5,7 +5,7 @@
 //!
 //! | module | what it owns |
 //! |---|---|
-//! | `template` | the process of which all others of a run are copies |
+//! | `template`, `confinement` | the process of which all others of a run are copies, and what cuts it off |
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
@@ -21,6 +21,7 @@
 #![deny(unsafe_op_in_unsafe_fn)]
 
 mod affinity;
+mod confinement;
 mod copy;
 mod filter;
 mod guest;
@@ -34,7 +35,7 @@ mod vdso;
 
 pub use copy::copy_process;
 pub use filter::Unseen;
-pub use guest::{MESSAGE, exchange, make_probe};
+pub use guest::{MESSAGE, exchange};
 pub use injection::SIGNAL_INFO_BYTES;
 pub use memory::Memory;
 pub use processor::hides_processor;

@@ -3,11 +3,12 @@
 //! It is made before a run's code has touched a static. So each boot of a node begins as a new process would.
 
 use crate::affinity::{self, Binding};
-use crate::filter::{self, Unseen};
+use crate::confinement::{confine, list_descriptors};
+use crate::filter::Unseen;
 use crate::guest::{MESSAGE, exchange};
 use crate::tracee::{Call, Stop, Tracee};
-use crate::{SHARED_FILE, SHARED_FILE_READ_ONLY, check, processor, vdso};
-use libc::{c_int, pid_t, rlimit};
+use crate::{check, vdso};
+use libc::{c_int, pid_t};
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
@@ -113,7 +114,7 @@ impl Template {
         self.run_until_idle().map(drop)
     }
 
-    /// Returns a file in memory that each copy has as [`SHARED_FILE`]. It begins with the page of the clock.
+    /// Returns a file in memory that each copy has as [`SHARED_FILE`](crate::SHARED_FILE). It begins with the page of the clock.
     pub fn shared_file(&self) -> &File {
         &self.shared_file
     }
@@ -220,7 +221,7 @@ fn is_wait(operation: c_int) -> bool {
 
 /// It is `extern`, so that a panic aborts instead of unwinding into the parent's code.
 extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
-    if let Err(error) = confine(task) {
+    if let Err(error) = confine(task.parent, task.shared_file, task.unseen) {
         // SAFETY: It takes only a number.
         unsafe { libc::_exit(error.raw_os_error().unwrap_or(libc::EINVAL)) };
     }
@@ -242,86 +243,5 @@ extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
                 libc::_exit(0);
             }
         }
-    }
-}
-
-/// Cuts the calling process off from the real machine, and hands it to its parent.
-fn confine(task: &Task<'_>) -> io::Result<()> {
-    // SAFETY: These take only numbers and limits. The page of the clock lies where nothing else does.
-    unsafe {
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as usize);
-        // If the parent has died before that, no signal will come.
-        if libc::getppid() != task.parent {
-            return Err(io::Error::from_raw_os_error(libc::ESRCH));
-        }
-        // Signals are blocked only in the tracer's books, since its own must always arrive.
-        let none = 0_u64;
-        check(libc::syscall(
-            libc::SYS_rt_sigprocmask,
-            libc::SIG_SETMASK,
-            &raw const none,
-            0_usize,
-            8_usize,
-        ))?;
-        // The terminal's signals are for the parent.
-        libc::setpgid(0, 0);
-        libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
-        check(libc::dup2(task.shared_file, SHARED_FILE))?;
-        let read_only = libc::open(c"/proc/self/fd/255".as_ptr(), libc::O_RDONLY);
-        check(libc::dup2(read_only, SHARED_FILE_READ_ONLY))?;
-        check(libc::fcntl(SHARED_FILE, libc::F_SETFD, 0))?;
-        blank_descriptors()?;
-        let [address, len, access, flags, file, offset] = vdso::MAP_CLOCK_PAGE.arguments;
-        check(libc::syscall(libc::SYS_mmap, address, len, access, flags, file, offset))?;
-        // A core dump would be a real file. This size is too small for one, and also keeps it from a helper program.
-        set_limit(libc::RLIMIT_CORE, 1);
-        // The addresses in a new program depend on it.
-        set_limit(libc::RLIMIT_STACK, 8 << 20);
-        // A node has the memory that the simulation gives it, as far as the hard limits allow.
-        set_limit(libc::RLIMIT_AS, libc::RLIM_INFINITY);
-        set_limit(libc::RLIMIT_DATA, libc::RLIM_INFINITY);
-        check(libc::ptrace(libc::PTRACE_TRACEME, 0, 0_usize, 0_usize))?;
-        libc::raise(libc::SIGSTOP);
-        // Reading the processor's counter is a fault from now on, which the tracer answers.
-        check(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as usize))?;
-        libc::syscall(processor::HIDE.number, processor::HIDE.arguments[0], 0_usize);
-    }
-    filter::install(task.unseen)
-}
-
-fn list_descriptors(folder: &str) -> io::Result<Vec<c_int>> {
-    let mut descriptors = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
-        descriptors.extend(entry?.file_name().to_str().and_then(|name| name.parse::<c_int>().ok()));
-    }
-    Ok(descriptors)
-}
-
-/// Replaces each inherited descriptor by one that allows nothing. Its number stays taken, since a value may own it.
-fn blank_descriptors() -> io::Result<()> {
-    let inherited = list_descriptors("/proc/self/fd")?;
-    // SAFETY: The path is a C string. The owners of the descriptors get errors from now on, and nothing worse.
-    unsafe {
-        let blank = libc::open(c"/dev/null".as_ptr(), libc::O_PATH | libc::O_CLOEXEC);
-        check(blank)?;
-        for descriptor in inherited {
-            if ![SHARED_FILE, SHARED_FILE_READ_ONLY].contains(&descriptor) {
-                libc::dup3(blank, descriptor, libc::O_CLOEXEC);
-            }
-        }
-    }
-    Ok(())
-}
-
-fn set_limit(resource: libc::__rlimit_resource_t, value: u64) {
-    let mut limit = rlimit {
-        rlim_cur: 0,
-        rlim_max: 0,
-    };
-    // SAFETY: They read and write one limit.
-    unsafe {
-        libc::getrlimit(resource, &raw mut limit);
-        limit.rlim_cur = value.min(limit.rlim_max);
-        libc::setrlimit(resource, &raw const limit);
     }
 }

@@ -262,7 +262,7 @@ impl Tracee {
     }
 
     pub(crate) fn wait(&mut self) -> io::Result<c_int> {
-        self.wait_with(std::ptr::null_mut())
+        self.wait_with(None)
     }
 
     /// Waits for a thread that has been killed, and notes the CPU time of its process. Asking for that at every stop
@@ -270,15 +270,16 @@ impl Tracee {
     fn wait_for_end(&mut self) {
         // SAFETY: It has only numbers.
         let mut usage: libc::rusage = unsafe { std::mem::zeroed() };
-        while self.ended.is_none() && self.wait_with(&raw mut usage).is_ok() {}
+        while self.ended.is_none() && self.wait_with(Some(&mut usage)).is_ok() {}
         let times = [usage.ru_utime, usage.ru_stime];
         let microseconds: i64 = times.iter().map(|time| time.tv_sec * 1_000_000 + time.tv_usec).sum();
         self.ended = Some(Duration::from_micros(microseconds.unsigned_abs()));
     }
 
-    fn wait_with(&mut self, usage: *mut libc::rusage) -> io::Result<c_int> {
+    fn wait_with(&mut self, usage: Option<&mut libc::rusage>) -> io::Result<c_int> {
+        let usage = usage.map_or(std::ptr::null_mut(), std::ptr::from_mut);
         let mut status = 0;
-        // SAFETY: It writes the status, and the usage unless that is null. Both callers pass one that is valid.
+        // SAFETY: `wait4` writes the status, and the usage unless that is null. Both are borrowed for this function.
         while unsafe { libc::wait4(self.id, &raw mut status, libc::__WALL, usage) } == -1 {
             let error = io::Error::last_os_error();
             if error.kind() != io::ErrorKind::Interrupted {

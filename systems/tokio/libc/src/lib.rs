@@ -11,6 +11,7 @@
 
 mod clock_page;
 mod futex;
+mod probe;
 mod raw;
 mod thread;
 
@@ -36,6 +37,7 @@ cfg_select! {
 
 pub use clock_page::ClockPage;
 pub use futex::{Futex, SharedFutex};
+pub use probe::make_probe;
 pub use system::{Child, fix_addresses, fork, is_available, on_frozen_thread, set_hash_keys};
 pub use thread::{enter_thread, inside, leave_thread, outside};
 

@@ -48,7 +48,7 @@ thread_local! {
 
 /// Polls a task by `poll`, and returns each thing that it waits for.
 pub(super) fn find_waits(poll: &mut dyn FnMut(&mut Context<'_>)) -> Vec<String> {
-    let probe = squall_linux::make_probe(|| {
+    let probe = squall_libc::make_probe(|| {
         FOUND.with_borrow_mut(|found| {
             if found.len() < WAITS_MAX {
                 found.push((Backtrace::force_capture(), own_process::describe_socket()));

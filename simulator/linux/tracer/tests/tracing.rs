@@ -1,0 +1,134 @@
+//! Traces copies of this very program, without a simulated kernel.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the traced code reads the clock that the tracer shows"
+)]
+
+use squall_tracer::{Call, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, encode_clock_page, exchange};
+use std::io::{ErrorKind, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, SystemTime};
+
+/// A process that calls `main`, and is killed with this value.
+struct Guest {
+    tracee: Tracee,
+    template: Template,
+}
+
+impl Guest {
+    fn start(main: fn()) -> Self {
+        // Another test may hold a lock of `std` at the instant of the fork.
+        let mut tries = std::iter::repeat_with(|| Template::start(&[], &[], main)).take(1_000);
+        let started = tries.find(|it| !it.as_ref().is_err_and(|error| error.kind() == ErrorKind::Deadlock));
+        let mut template = started.unwrap().unwrap();
+        let tracee = template.spawn().unwrap().tracee;
+        Self { tracee, template }
+    }
+}
+
+impl Drop for Guest {
+    fn drop(&mut self) {
+        self.tracee.kill(std::iter::empty());
+    }
+}
+
+/// Runs to the next stop that does not depend on the speed of the machine.
+fn run(tracee: &mut Tracee) -> Stop {
+    loop {
+        match tracee.resume().unwrap() {
+            Stop::Computing => {}
+            stop => return stop,
+        }
+    }
+}
+
+fn run_to_call(tracee: &mut Tracee, number: i64) -> Call {
+    match run(tracee) {
+        Stop::Call(call) if call.number == number => call,
+        stop => panic!("it has stopped at {stop:?}"),
+    }
+}
+
+fn report(number: u64) {
+    exchange(&number.to_ne_bytes(), &mut []);
+}
+
+/// Runs to the next [`report`], and returns its number.
+fn take_report(tracee: &mut Tracee) -> u64 {
+    let call = run_to_call(tracee, MESSAGE);
+    let mut bytes = [0; 8];
+    tracee.memory().read(call.arguments[0], &mut bytes).unwrap();
+    tracee.answer(0);
+    u64::from_ne_bytes(bytes)
+}
+
+#[test]
+fn a_call_gets_the_answer_of_the_tracer_even_after_an_injected_one() {
+    let mut guest = Guest::start(|| report(std::process::id().into()));
+    run_to_call(&mut guest.tracee, libc::SYS_getpid);
+    let real = guest.tracee.inject(Call::new(libc::SYS_getpid, &[])).unwrap();
+    assert_eq!(real, i64::from(guest.tracee.id()));
+    guest.tracee.answer(42);
+    assert_eq!(take_report(&mut guest.tracee), 42);
+}
+
+#[test]
+fn the_clock_and_the_counter_show_what_the_tracer_says() {
+    let mut guest = Guest::start(|| {
+        report(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs());
+        // SAFETY: Every processor of x86-64 has this instruction.
+        report(unsafe { std::arch::x86_64::_rdtsc() });
+    });
+    let page = encode_clock_page(Duration::ZERO, Duration::from_secs(1_234), 10);
+    guest.template.shared_file().write_all_at(&page, 0).unwrap();
+    assert_eq!(take_report(&mut guest.tracee), 1_234);
+    assert!(matches!(run(&mut guest.tracee), Stop::Counter));
+    guest.tracee.answer_counter(5 << 32 | 6);
+    assert_eq!(take_report(&mut guest.tracee), 5 << 32 | 6);
+}
+
+#[test]
+fn a_spin_loop_stops_until_its_flag_changes() {
+    static IS_SET: AtomicBool = AtomicBool::new(false);
+    let mut guest = Guest::start(|| {
+        while !IS_SET.load(Relaxed) {
+            std::hint::spin_loop();
+        }
+        report(1);
+    });
+    let Stop::Spinning(first) = run(&mut guest.tracee) else {
+        panic!("it does not spin");
+    };
+    assert!(matches!(run(&mut guest.tracee), Stop::Spinning(second) if second == first));
+    // A fork has the same addresses.
+    guest.tracee.memory().write(IS_SET.as_ptr() as u64, &[1]).unwrap();
+    assert_eq!(take_report(&mut guest.tracee), 1);
+}
+
+#[test]
+fn a_copy_and_its_original_go_on_apart_from_the_same_call() {
+    let mut guest = Guest::start(|| report(std::process::id().into()));
+    run_to_call(&mut guest.tracee, libc::SYS_getpid);
+    let mut copy = copy_process(&mut [&mut guest.tracee]).unwrap().remove(0);
+    copy.answer(1);
+    guest.tracee.answer(2);
+    assert_eq!([take_report(&mut copy), take_report(&mut guest.tracee)], [1, 2]);
+    copy.kill(std::iter::empty());
+    // The ID of a dead process may be another's by now.
+    assert!(copy.memory().read(SCRATCH, &mut [0]).is_err());
+}
+
+#[test]
+fn an_inherited_descriptor_allows_nothing() {
+    let (_reader, mut writer) = std::io::pipe().unwrap();
+    let mut guest = Guest::start(|| report(0));
+    assert!(guest.template.inherited_descriptors().contains(&writer.as_raw_fd()));
+    take_report(&mut guest.tracee);
+    let write = Call::new(libc::SYS_write, &[writer.as_raw_fd() as u64, SCRATCH, 1]);
+    assert_eq!(guest.tracee.inject(write).unwrap(), -i64::from(libc::EBADF));
+    writer.write_all(b"ours still works").unwrap();
+}
