@@ -29,6 +29,17 @@ const BINARY: &str = env!("CARGO_BIN_EXE_kv-server");
 /// Two crowds at once would need more than the 1,024 files that a process may have open by default.
 static CROWD: Mutex<()> = Mutex::new(());
 
+/// Asks `is_done` until it agrees, and returns whether it has. The bound only keeps a failure from hanging.
+fn wait_until(mut is_done: impl FnMut() -> bool) -> bool {
+    for _ in 0..12_000 {
+        if is_done() {
+            return true;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    false
+}
+
 struct Cluster {
     binary: &'static str,
     folder: tempfile::TempDir,
@@ -58,9 +69,8 @@ impl Cluster {
     /// A listener that this process has closed lives on in a child that another test is starting, until its `exec`.
     fn wait_for_free_ports(&self) {
         for port in &self.ports {
-            while TcpStream::connect(("127.0.0.1", *port)).is_ok() {
-                std::thread::sleep(Duration::from_millis(1));
-            }
+            let is_free = wait_until(|| TcpStream::connect(("127.0.0.1", *port)).is_err());
+            assert!(is_free, "something still listens on the port {port}");
         }
     }
 
@@ -116,19 +126,17 @@ impl Cluster {
         self.assert_logged_by(1, text);
     }
 
-    /// Waits until node `id` has logged `text`, however long that takes. Fails if the node ends without it.
+    /// Waits until node `id` has logged `text`. Fails at once if the node ends without it.
     #[track_caller]
     fn assert_logged_by(&mut self, id: usize, text: &str) {
-        loop {
+        let mut log = String::new();
+        wait_until(|| {
             // Ask first: a server may log the text and end in the next moment.
             let has_ended = self.running[id].as_mut().unwrap().try_wait().unwrap().is_some();
-            let log = fs::read_to_string(self.path(&format!("{id}.err"))).unwrap_or_default();
-            if log.contains(text) {
-                return;
-            }
-            assert!(!has_ended, "{text:?} is missing in\n{log}");
-            std::thread::sleep(Duration::from_millis(10));
-        }
+            log = fs::read_to_string(self.path(&format!("{id}.err"))).unwrap_or_default();
+            has_ended || log.contains(text)
+        });
+        assert!(log.contains(text), "{text:?} is missing in\n{log}");
     }
 
     /// Waits until `status --json` says something, and returns it. The bound only keeps a failure from hanging.

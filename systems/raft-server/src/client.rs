@@ -5,6 +5,7 @@
 
 use crate::options::{Addresses, Mistake};
 use crate::protocol::{Answer, Command, Mode, Request, Response, Upkeep, read_line, write_line};
+use crate::refusal;
 use raft_core::{Members, NodeId};
 use serde::Serialize;
 use std::io::{self, Error, ErrorKind};
@@ -191,7 +192,7 @@ impl Drop for Client {
 
 pub(crate) fn to_error(answer: Answer) -> Error {
     match answer {
-        Answer::Plain(Response::Refused(why)) => Error::new(ErrorKind::InvalidInput, why),
+        Answer::Plain(Response::Refused(why)) => refusal::decode(why),
         Answer::Plain(Response::Expired) => {
             Error::other("the session has expired, and the write may or may not have taken effect")
         }

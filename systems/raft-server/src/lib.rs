@@ -23,6 +23,7 @@
 //! | `options`, `node` | the settings, and the start of the tasks |
 //! | `greeting`, `roster` | how nodes learn each other's addresses and versions, and who belongs to the cluster |
 //! | `version`, `report` | the name of a build, and what a node tells `status` |
+//! | `refusal` | the refusal of a member whose address the leader lacks |
 //! | `recover` | a new cluster from one node's files |
 //!
 //! The server has no authentication and no encryption. Whoever reaches its port can read, write, and pose as a peer.
@@ -45,6 +46,7 @@ mod peers;
 mod places;
 pub mod protocol;
 mod recover;
+mod refusal;
 mod report;
 mod roster;
 mod store;

@@ -155,9 +155,10 @@ impl Cluster {
     pub(super) fn wait_until_acquainted(&self, nodes: &[usize], other: usize) {
         for node in nodes {
             let path = self.path(&format!("{node}/peers"));
-            while !fs::read_to_string(&path).is_ok_and(|text| text.contains(&format!("\"{other}\":"))) {
-                std::thread::sleep(std::time::Duration::from_millis(10));
-            }
+            let knows = super::wait_until(|| {
+                fs::read_to_string(&path).is_ok_and(|text| text.contains(&format!("\"{other}\":")))
+            });
+            assert!(knows, "node {node} has not heard of node {other}");
         }
     }
 }

@@ -5,6 +5,7 @@ use super::{logger, status};
 use crate::client::Client;
 use crate::dialect::Dialect;
 use crate::options::Addresses;
+use crate::refusal::UnknownAddress;
 use crate::version;
 use raft_core::{Machine, Members, NodeId};
 use std::io::{self, Error, Write};
@@ -94,7 +95,7 @@ async fn set_voters(addresses: Addresses, voters: Vec<u64>) -> io::Result<()> {
         // A node that was started a moment ago has not yet told the others its address.
         for _ in 0..20 {
             match client.set_members(members.clone()).await {
-                Err(error) if error.to_string().contains("has no address of") => sleep(PAUSE).await,
+                Err(error) if UnknownAddress::has_caused(&error) => sleep(PAUSE).await,
                 ended => return ended,
             }
         }

@@ -8,6 +8,7 @@
 use super::Driver;
 use crate::dialect::Dialect;
 use crate::protocol::Response;
+use crate::refusal::UnknownAddress;
 use raft_core::replica::Request;
 use raft_core::{Configuration, Machine, Members, NodeId, RequestId, Role, Time};
 use std::collections::VecDeque;
@@ -39,9 +40,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
         let own = self.raft().config().id;
         let mut all = members.voters.iter().chain(&members.learners);
         if let Some(stranger) = all.find(|node| **node != own && !self.links.peers.knows(**node)) {
-            return Err(format!(
-                "this node has no address of {stranger}: start {stranger} with all addresses, and try again"
-            ));
+            return Err(UnknownAddress::of(*stranger).to_string());
         }
         self.changes.queue.push_back((id, members, self.now()));
         Ok(())
