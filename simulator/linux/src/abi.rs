@@ -53,6 +53,7 @@ structures! {
     }
     struct Mmsghdr { header: Msghdr, len: u32, padding: u32 }
     struct Cmsghdr { len: usize, level: i32, kind: i32 }
+    struct Linger { is_on: i32, seconds: i32 }
     struct Ucred { pid: i32, user: u32, group: u32 }
     struct Ifreq { name: [u8; 16], value: [u8; 24] }
     struct Ifconf { len: i32, padding: u32, address: u64 }

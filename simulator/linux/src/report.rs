@@ -9,8 +9,29 @@ use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use rustix::io::Errno;
 use squall_tracer::Memory;
 
-const PARKED: &str = "is parked: idle, or waiting for a channel or a lock";
-const POLLS: &str = "waits for its sockets";
+/// What a thread waits for, as far as the kernel can tell.
+enum Reason {
+    /// A futex of which nothing is known. Idle workers wait so, but also those that wait for a channel or a lock.
+    Parked,
+    /// Descriptors, as an event loop does that has nothing to do.
+    Polling,
+    /// Anything else, in words such as "sleeps".
+    Other(String),
+}
+
+impl Reason {
+    fn is_idle(&self) -> bool {
+        matches!(self, Self::Parked | Self::Polling)
+    }
+
+    fn words(&self) -> &str {
+        match self {
+            Self::Parked => "is parked: idle, or waiting for a channel or a lock",
+            Self::Polling => "waits for its sockets",
+            Self::Other(words) => words,
+        }
+    }
+}
 
 /// A thread that waits.
 #[derive(Debug)]
@@ -45,22 +66,22 @@ impl Kernel {
     pub fn list_waiting_threads(&self) -> Vec<WaitingThread> {
         let mut waiting = Vec::new();
         for (id, thread) in self.threads.list() {
-            let words = match thread.schedule.state() {
+            let reason = match thread.schedule.state() {
                 State::Waiting(wait) => self.describe_wait(thread, wait),
-                State::Stopped(_) => "is stopped by a signal".to_owned(),
+                State::Stopped(_) => Reason::Other("is stopped by a signal".to_owned()),
                 _ => continue,
             };
             waiting.push(WaitingThread {
                 name: thread.name.clone(),
                 is_main: id == 0,
-                is_idle: words == PARKED || words == POLLS,
-                line: format!("{} {words}", self.threads.describe(id)),
+                is_idle: reason.is_idle(),
+                line: format!("{} {}", self.threads.describe(id), reason.words()),
             });
         }
         waiting
     }
 
-    fn describe_wait(&self, thread: &Thread, wait: &Wait) -> String {
+    fn describe_wait(&self, thread: &Thread, wait: &Wait) -> Reason {
         let words = match wait {
             Wait::Futex {
                 key: FutexKey::Private { address, .. },
@@ -71,7 +92,7 @@ impl Kernel {
             Wait::Events(files) => match &files[..] {
                 [(open, OUT)] if is_pipe(open) => "waits for room in a pipe",
                 [(open, _)] if is_pipe(open) => "waits for bytes from a pipe",
-                _ => POLLS,
+                _ => return Reason::Polling,
             },
             Wait::Signal(_) => "waits for a signal",
             Wait::Child | Wait::Vfork => "waits for a child process",
@@ -80,27 +101,27 @@ impl Kernel {
             Wait::Disk => "waits for a sync of the disk",
             Wait::Memory => "spins in a loop that no other thread ends",
         };
-        words.to_owned()
+        Reason::Other(words.to_owned())
     }
 
     /// Linux cannot tell a lock from a channel or an idle worker, but a mutex of C knows its owner.
-    fn describe_futex(&self, thread: &Thread, address: u64) -> String {
+    fn describe_futex(&self, thread: &Thread, address: u64) -> Reason {
         const CONTENDED: i32 = 2;
         let mut siblings = self.threads.list_of(thread.pid);
         if let Some((other, _)) = siblings.find(|(_, other)| other.exit_word == address) {
-            return format!("waits for the end of {}", self.threads.describe(other));
+            return Reason::Other(format!("waits for the end of {}", self.threads.describe(other)));
         }
         let mut words = [0_i32; 3];
         let memory = thread.tracee.memory();
         if memory.read(address, bytemuck::bytes_of_mut(&mut words)).is_ok()
             && let [CONTENDED, _, owner] = words
         {
-            return match self.threads.find(crate::process::Pid(owner)) {
+            return Reason::Other(match self.threads.find(crate::process::Pid(owner)) {
                 Some(other) => format!("waits for a mutex that {} holds", self.threads.describe(other)),
                 None => "waits for a mutex".to_owned(),
-            };
+            });
         }
-        PARKED.to_owned()
+        Reason::Parked
     }
 
     /// Says what each socket of the Internet is, such as "the port 7000 (1 not accepted)".

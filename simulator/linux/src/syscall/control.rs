@@ -67,7 +67,7 @@ pub(super) fn store(
             control.add_destination(to, &socket.options);
         }
         if let Some(sender) = received.sender
-            && socket.options.is_on(libc::SOL_SOCKET, libc::SO_PASSCRED)
+            && socket.options.wants_credentials
         {
             let credentials = Ucred {
                 pid: sender.0,
@@ -111,7 +111,7 @@ impl Control {
     /// Says to which address and interface a datagram has come, in each form that the socket has asked for.
     fn add_destination(&mut self, to: IpAddr, options: &Options) {
         let interface = if to.is_loopback() { LOOPBACK } else { ETHERNET }.to_ne_bytes();
-        if options.is_on(libc::IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) {
+        if options.wants_v6_packet_info {
             let address = match to {
                 IpAddr::V4(to) => to.to_ipv6_mapped(),
                 IpAddr::V6(to) => to,
@@ -120,7 +120,7 @@ impl Control {
             self.add(libc::IPPROTO_IPV6, libc::IPV6_PKTINFO, &in6_pktinfo);
         }
         if let IpAddr::V4(to) = to
-            && options.is_on(libc::IPPROTO_IP, libc::IP_PKTINFO)
+            && options.wants_v4_packet_info
         {
             let in_pktinfo = [interface, to.octets(), to.octets()].concat();
             self.add(libc::IPPROTO_IP, libc::IP_PKTINFO, &in_pktinfo);

@@ -1,6 +1,6 @@
 //! The calls that read and write any kind of file.
 
-use super::arguments::{Flags, Ptr};
+use super::arguments::{Argument, Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller, measure, to_iovecs};
 use super::messages::{self, Envelope};
 use super::signals;
@@ -12,33 +12,93 @@ use crate::outcome::{Outcome, SyscallError, fail, require};
 use rustix::io::Errno;
 use squall_fs::Extent;
 use std::ops::Range;
+use std::rc::Rc;
 
 /// With `O_DIRECT`, each buffer, length and offset is a multiple of this.
 const SECTOR_BYTES: u64 = 512;
 
 type VectorFlags = Flags<{ libc::RWF_HIPRI | libc::RWF_DSYNC | libc::RWF_SYNC | libc::RWF_NOWAIT | libc::RWF_APPEND }>;
 
+/// What a call of the families of `read` and `write` asks for.
+struct Request {
+    fd: Fd,
+    buffers: Vec<Iovec>,
+    /// `None` stands for the file's own position.
+    offset: Option<u64>,
+    flags: VectorFlags,
+}
+
+impl Request {
+    fn of_buffer(fd: Fd, buffer: Ptr<u8>, len: usize, offset: Option<i64>) -> Outcome<Self> {
+        Ok(Self {
+            fd,
+            buffers: to_iovecs(buffer, len).to_vec(),
+            offset: offset.map(check_offset).transpose()?,
+            flags: Flags(0),
+        })
+    }
+
+    fn of_vector(fd: Fd, buffers: Vec<Iovec>, offset: i64, flags: i32) -> Outcome<Self> {
+        Ok(Self {
+            fd,
+            buffers,
+            // preadv2(2): an offset of -1 means the file's own position.
+            offset: (offset != -1).then(|| check_offset(offset)).transpose()?,
+            // preadv2(2): an unknown flag gives `EOPNOTSUPP`, where other calls have `EINVAL`.
+            flags: Argument::decode(flags as u64).or(fail(Errno::OPNOTSUPP))?,
+        })
+    }
+
+    /// Returns the file, if it `allows` the access and can have an offset where the call has one.
+    fn find_file(&self, caller: &mut Caller<'_>, allows: fn(&OpenFile) -> bool) -> Outcome<Rc<OpenFile>> {
+        let open = caller.file(self.fd)?;
+        let has_position = matches!(
+            *open.file.borrow(),
+            File::Regular(_) | File::Directory(_) | File::Device(_)
+        );
+        // pread(2): the file must be capable of seeking.
+        require(self.offset.is_none() || has_position, Errno::SPIPE)?;
+        require(allows(&open), Errno::BADF)?;
+        Ok(open)
+    }
+
+    fn blocks(&self, open: &OpenFile) -> bool {
+        open.blocks() && !self.flags.has(libc::RWF_NOWAIT)
+    }
+}
+
 pub(super) fn read(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize) -> Outcome {
-    read_into(caller, fd, &to_iovecs(buffer, len), None, Flags(0))
+    read_into(caller, &Request::of_buffer(fd, buffer, len, None)?)
+}
+
+pub(super) fn write(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize) -> Outcome {
+    write_from(caller, &Request::of_buffer(fd, buffer, len, None)?)
 }
 
 pub(super) fn pread64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize, offset: i64) -> Outcome {
-    read_into(
-        caller,
-        fd,
-        &to_iovecs(buffer, len),
-        Some(check_offset(offset)?),
-        Flags(0),
-    )
+    read_into(caller, &Request::of_buffer(fd, buffer, len, Some(offset))?)
+}
+
+pub(super) fn pwrite64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize, offset: i64) -> Outcome {
+    write_from(caller, &Request::of_buffer(fd, buffer, len, Some(offset))?)
 }
 
 pub(super) fn readv(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize) -> Outcome {
     preadv2(caller, fd, iovecs, count, -1, 0, 0)
 }
 
+pub(super) fn writev(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize) -> Outcome {
+    pwritev2(caller, fd, iovecs, count, -1, 0, 0)
+}
+
 pub(super) fn preadv(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize, offset: i64) -> Outcome {
     check_offset(offset)?;
     preadv2(caller, fd, iovecs, count, offset, 0, 0)
+}
+
+pub(super) fn pwritev(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize, offset: i64) -> Outcome {
+    check_offset(offset)?;
+    pwritev2(caller, fd, iovecs, count, offset, 0, 0)
 }
 
 pub(super) fn preadv2(
@@ -51,30 +111,7 @@ pub(super) fn preadv2(
     flags: i32,
 ) -> Outcome {
     let iovecs = caller.load_iovecs(iovecs, count)?;
-    read_into(caller, fd, &iovecs, check_optional_offset(offset)?, check_flags(flags)?)
-}
-
-pub(super) fn write(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize) -> Outcome {
-    write_from(caller, fd, &to_iovecs(buffer, len), None, Flags(0))
-}
-
-pub(super) fn pwrite64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, len: usize, offset: i64) -> Outcome {
-    write_from(
-        caller,
-        fd,
-        &to_iovecs(buffer, len),
-        Some(check_offset(offset)?),
-        Flags(0),
-    )
-}
-
-pub(super) fn writev(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize) -> Outcome {
-    pwritev2(caller, fd, iovecs, count, -1, 0, 0)
-}
-
-pub(super) fn pwritev(caller: &mut Caller<'_>, fd: Fd, iovecs: Ptr<Iovec>, count: usize, offset: i64) -> Outcome {
-    check_offset(offset)?;
-    pwritev2(caller, fd, iovecs, count, offset, 0, 0)
+    read_into(caller, &Request::of_vector(fd, iovecs, offset, flags)?)
 }
 
 pub(super) fn pwritev2(
@@ -91,21 +128,11 @@ pub(super) fn pwritev2(
     if measure(&iovecs) == 0 {
         return require(caller.file(fd)?.is_writable(), Errno::BADF).map(|()| 0);
     }
-    write_from(caller, fd, &iovecs, check_optional_offset(offset)?, check_flags(flags)?)
+    write_from(caller, &Request::of_vector(fd, iovecs, offset, flags)?)
 }
 
 pub(super) fn check_offset(offset: i64) -> Outcome<u64> {
     offset.try_into().or(fail(Errno::INVAL))
-}
-
-/// An offset of -1 stands for the file's own position.
-fn check_optional_offset(offset: i64) -> Outcome<Option<u64>> {
-    (offset != -1).then(|| check_offset(offset)).transpose()
-}
-
-/// These calls have another error for an unknown flag than all others.
-fn check_flags(flags: i32) -> Outcome<VectorFlags> {
-    super::arguments::Argument::decode(flags as u64).or(fail(Errno::OPNOTSUPP))
 }
 
 fn check_alignment(open: &OpenFile, regular: &Regular, iovecs: &[Iovec], start: u64) -> Outcome<()> {
@@ -114,16 +141,12 @@ fn check_alignment(open: &OpenFile, regular: &Regular, iovecs: &[Iovec], start: 
     require(!is_direct || bits.is_multiple_of(SECTOR_BYTES), Errno::INVAL)
 }
 
-fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u64>, flags: VectorFlags) -> Outcome {
-    let open = caller.file(fd)?;
-    let has_position = matches!(
-        *open.file.borrow(),
-        File::Regular(_) | File::Directory(_) | File::Device(_)
-    );
-    require(offset.is_none() || has_position, Errno::SPIPE)?;
-    require(open.is_readable(), Errno::BADF)?;
+fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
+    let open = request.find_file(caller, OpenFile::is_readable)?;
+    let Request { fd, offset, .. } = *request;
+    let iovecs = &request.buffers;
     let room = measure(iovecs);
-    let blocks = open.blocks() && !flags.has(libc::RWF_NOWAIT);
+    let blocks = request.blocks(&open);
     let mut file = open.file.borrow_mut();
     let bytes = match &mut *file {
         File::Regular(regular) => {
@@ -171,11 +194,11 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
     }
 }
 
-fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u64>, flags: VectorFlags) -> Outcome {
-    let is_watched = may_get_crash_reports(caller, fd)?;
-    let written = write_to_file(caller, fd, iovecs, offset, flags)?;
+fn write_from(caller: &mut Caller<'_>, request: &Request) -> Outcome {
+    let is_watched = may_get_crash_reports(caller, request.fd)?;
+    let written = write_to_file(caller, request)?;
     if is_watched {
-        let bytes = caller.gather(iovecs, written as usize)?;
+        let bytes = caller.gather(&request.buffers, written as usize)?;
         caller.announce_redirected_output(&bytes);
     }
     Ok(written)
@@ -200,29 +223,23 @@ fn may_get_crash_reports(caller: &mut Caller<'_>, fd: Fd) -> Outcome<bool> {
     })
 }
 
-fn write_to_file(
-    caller: &mut Caller<'_>,
-    fd: Fd,
-    iovecs: &[Iovec],
-    offset: Option<u64>,
-    flags: VectorFlags,
-) -> Outcome {
-    let open = caller.file(fd)?;
-    let has_position = matches!(
-        *open.file.borrow(),
-        File::Regular(_) | File::Directory(_) | File::Device(_)
-    );
-    require(offset.is_none() || has_position, Errno::SPIPE)?;
-    require(open.is_writable(), Errno::BADF)?;
-    let blocks = open.blocks() && !flags.has(libc::RWF_NOWAIT);
+fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
+    let open = request.find_file(caller, OpenFile::is_writable)?;
+    let Request { fd, offset, .. } = *request;
+    let iovecs = &request.buffers;
+    let blocks = request.blocks(&open);
     let mut file = open.file.borrow_mut();
     match &mut *file {
         File::Regular(regular) => {
             check_alignment(&open, regular, iovecs, offset.unwrap_or(regular.position))?;
             let bytes = caller.gather(iovecs, BYTES_MAX)?;
             let mut mode = open.flags.get();
-            mode |= if flags.has(libc::RWF_APPEND) { libc::O_APPEND } else { 0 };
-            mode |= if flags.has(libc::RWF_DSYNC | libc::RWF_SYNC) {
+            mode |= if request.flags.has(libc::RWF_APPEND) {
+                libc::O_APPEND
+            } else {
+                0
+            };
+            mode |= if request.flags.has(libc::RWF_DSYNC | libc::RWF_SYNC) {
                 libc::O_DSYNC
             } else {
                 0

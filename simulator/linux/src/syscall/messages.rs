@@ -71,8 +71,8 @@ pub(super) fn conclude(
     blocks: bool,
 ) -> Outcome {
     let timeout = match &*open.file.borrow() {
-        File::Socket(socket) if events == IN => socket.options.timeout(libc::SO_RCVTIMEO),
-        File::Socket(socket) => socket.options.timeout(libc::SO_SNDTIMEO),
+        File::Socket(socket) if events == IN => socket.options.receive_timeout(),
+        File::Socket(socket) => socket.options.send_timeout(),
         _ => None,
     };
     let result = match result {

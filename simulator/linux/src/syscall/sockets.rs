@@ -244,7 +244,7 @@ pub(super) fn accept4(
     };
     let (protocol, peer) = match accepted {
         Err(SyscallError::Failed(Errno::AGAIN)) if open.blocks() => {
-            return caller.block_on(fd, &open, IN, listener.options.timeout(libc::SO_RCVTIMEO));
+            return caller.block_on(fd, &open, IN, listener.options.receive_timeout());
         }
         accepted => accepted?,
     };
@@ -261,7 +261,7 @@ pub(super) fn accept4(
 pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) -> Outcome {
     let open = find_socket(caller, fd)?;
     let family = borrow_socket(&open).family;
-    let timeout = borrow_socket(&open).options.timeout(libc::SO_SNDTIMEO);
+    let timeout = borrow_socket(&open).options.send_timeout();
     if borrow_socket(&open).kind == SOCK_STREAM {
         check_family(caller, family, address, len)?;
     }

@@ -19,6 +19,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 pub const SECOND: u64 = 1_000_000_000;
+/// What stands among the calls of a record where a packet has left.
+pub const PACKET: &str = "a packet leaves";
 
 /// Compiles a file of `programs` into `folder`.
 pub fn compile(name: &str, folder: &Path, options: &[&str]) -> PathBuf {
@@ -248,6 +250,7 @@ struct LabHost<'a, 'c> {
 
 impl Host for LabHost<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
+        self.record.calls.push(PACKET.to_owned());
         self.ctx.send(to.node().unwrap(), packet);
     }
 

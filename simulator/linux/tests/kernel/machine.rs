@@ -1,6 +1,6 @@
 //! What the real kernel has no answer to: runs repeat, faults act, limits hold, and gaps are named.
 
-use crate::lab::{Record, Run, SECOND, compile};
+use crate::lab::{PACKET, Record, Run, SECOND, compile};
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Target, Time};
 use squall_linux::End;
 use std::fs;
@@ -284,5 +284,22 @@ fn a_missing_file_of_the_kernel_is_a_gap_only_if_linux_has_it() {
         "/sys/devices/system/cpu/cpu77/online",
     ] {
         assert!(!names(path), "{path}");
+    }
+}
+
+/// Otherwise a cut of the power at that operation would lose the reply too, and hide an early acknowledgement.
+#[test]
+fn a_reply_leaves_before_the_next_change_of_the_disk() {
+    let run = Run {
+        nodes: 2,
+        traces_calls: true,
+        ..case("replies_first")
+    };
+    let calls = run.run().calls;
+    let replies: Vec<&[String]> = calls.windows(3).filter(|it| it[0].contains("sendto(")).collect();
+    assert_eq!(replies.len(), 7, "{calls:#?}");
+    for reply in replies {
+        // A call is traced when it is over.
+        assert_eq!(reply[1], PACKET, "{reply:#?}");
     }
 }

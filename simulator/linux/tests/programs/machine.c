@@ -166,9 +166,28 @@ static void family(void) {
     for (;;) pause();
 }
 
+#define AFTER_REPLY(call) (MUST(send_to(sender, "reply", peer)), MUST(call))
+
+/* Each change of the disk follows a datagram that has not left yet. */
+static void replies_first(void) {
+    char name[8];
+    MUST(gethostname(name, sizeof name));
+    if (strcmp(name, "n0") != 0) pause();
+    int sender = make_socket(AF_INET, SOCK_DGRAM);
+    struct address peer = address_of("198.18.0.2", 9);
+    int fd = AFTER_REPLY(open("log", O_CREAT | O_RDWR, 0600));
+    AFTER_REPLY(pwrite(fd, "entry", 5, 0));
+    AFTER_REPLY(ftruncate(fd, 2));
+    AFTER_REPLY(fallocate(fd, 0, 0, PAGE));
+    AFTER_REPLY(fchmod(fd, 0400));
+    AFTER_REPLY(rename("log", "old"));
+    AFTER_REPLY(fsync(fd));
+}
+
 static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
+    CASE(replies_first),
 };
 
 int main(int argc, char **argv) {

@@ -1,8 +1,9 @@
 //! The options of a socket: which exist, their defaults, and which have an effect. Each reads back as it was set.
 
 use super::NO_GROUPS;
-use crate::abi::Timeval;
+use crate::abi::{Linger, Timeval};
 use crate::outcome::{Outcome, fail, refuse, require, unsupported};
+use bytemuck::Zeroable;
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_NETLINK, SOL_SOCKET};
 use rustix::io::Errno;
 use squall_net::connection::KeepAlive;
@@ -19,23 +20,10 @@ pub(crate) const BUFFER_BYTES_MAX: i32 = 208 << 10;
 fn measure(name: Name) -> usize {
     match name {
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => size_of::<Timeval>(),
-        (SOL_SOCKET, libc::SO_LINGER) => size_of::<libc::linger>(),
+        (SOL_SOCKET, libc::SO_LINGER) => size_of::<Linger>(),
         (SOL_SOCKET, libc::SO_BINDTODEVICE) | (IPPROTO_IP, libc::IP_OPTIONS) => 0,
         _ => size_of::<i32>(),
     }
-}
-
-/// Returns whether an option reads back as 0 or 1.
-fn is_switch(name: Name) -> bool {
-    use libc::{SO_BROADCAST, SO_KEEPALIVE, SO_OOBINLINE, SO_PASSCRED, SO_REUSEADDR, SO_REUSEPORT};
-    matches!(
-        name,
-        (
-            SOL_SOCKET,
-            SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST | SO_OOBINLINE | SO_PASSCRED
-        ) | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK)
-            | (IPPROTO_IPV6, libc::IPV6_V6ONLY)
-    )
 }
 
 pub(crate) fn find_default(name: Name) -> i32 {
@@ -92,8 +80,50 @@ pub(crate) fn describe_ignored(name: Name) -> Option<&'static str> {
     })
 }
 
-#[derive(Clone, Default)]
-pub(crate) struct Options(BTreeMap<Name, Vec<u8>>);
+/// The options of one socket. Each that has an effect is a field.
+#[derive(Clone)]
+pub(crate) struct Options {
+    pub reuses_address: bool,
+    pub reuses_port: bool,
+    pub is_only_v6: bool,
+    /// Which control messages a receiver wants: `SO_PASSCRED`, `IP_PKTINFO` and `IPV6_RECVPKTINFO`.
+    pub wants_credentials: bool,
+    pub wants_v4_packet_info: bool,
+    pub wants_v6_packet_info: bool,
+    receive_timeout: Timeval,
+    send_timeout: Timeval,
+    linger: Linger,
+    keeps_alive: bool,
+    keep_alive_idle: Duration,
+    keep_alive_interval: Duration,
+    keep_alive_probes: u32,
+    /// Zero leaves it to TCP when to give up.
+    user_timeout: Duration,
+    /// The options without an effect that the program has set, as `getsockopt` returns them. Nothing else reads these.
+    inert: BTreeMap<Name, Vec<u8>>,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            reuses_address: false,
+            reuses_port: false,
+            is_only_v6: false,
+            wants_credentials: false,
+            wants_v4_packet_info: false,
+            wants_v6_packet_info: false,
+            receive_timeout: Timeval::zeroed(),
+            send_timeout: Timeval::zeroed(),
+            linger: Linger::zeroed(),
+            keeps_alive: false,
+            keep_alive_idle: Duration::from_secs(find_default((IPPROTO_TCP, libc::TCP_KEEPIDLE)) as u64),
+            keep_alive_interval: Duration::from_secs(find_default((IPPROTO_TCP, libc::TCP_KEEPINTVL)) as u64),
+            keep_alive_probes: find_default((IPPROTO_TCP, libc::TCP_KEEPCNT)) as u32,
+            user_timeout: Duration::ZERO,
+            inert: BTreeMap::new(),
+        }
+    }
+}
 
 impl Options {
     pub(crate) fn set(&mut self, name: Name, mut value: Vec<u8>) -> Outcome<()> {
@@ -103,95 +133,135 @@ impl Options {
         }
         require(value.len() >= measure(name), Errno::INVAL)?;
         let number = value.first_chunk().map_or(0, |first| i32::from_ne_bytes(*first));
-        let kept = match name {
-            (IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::IP_ADD_SOURCE_MEMBERSHIP | libc::MCAST_JOIN_GROUP)
-            | (IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::MCAST_JOIN_GROUP) => return refuse(NO_GROUPS),
-            (IPPROTO_UDP, libc::UDP_SEGMENT | libc::UDP_GRO) => {
-                return unsupported(Errno::NOPROTOOPT, "datagrams are neither split nor joined");
+        match name {
+            (SOL_SOCKET, libc::SO_REUSEADDR) => self.reuses_address = number != 0,
+            (SOL_SOCKET, libc::SO_REUSEPORT) => self.reuses_port = number != 0,
+            (SOL_SOCKET, libc::SO_PASSCRED) => self.wants_credentials = number != 0,
+            (SOL_SOCKET, libc::SO_KEEPALIVE) => self.keeps_alive = number != 0,
+            (SOL_SOCKET, libc::SO_RCVTIMEO) => self.receive_timeout = decode_timeout(&value)?,
+            (SOL_SOCKET, libc::SO_SNDTIMEO) => self.send_timeout = decode_timeout(&value)?,
+            (SOL_SOCKET, libc::SO_LINGER) => self.linger = bytemuck::pod_read_unaligned(&value[..size_of::<Linger>()]),
+            (IPPROTO_IP, libc::IP_PKTINFO) => self.wants_v4_packet_info = number != 0,
+            (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) => self.wants_v6_packet_info = number != 0,
+            (IPPROTO_IPV6, libc::IPV6_V6ONLY) => self.is_only_v6 = number != 0,
+            (IPPROTO_TCP, libc::TCP_KEEPIDLE) => self.keep_alive_idle = decode_keep_alive_time(number)?,
+            (IPPROTO_TCP, libc::TCP_KEEPINTVL) => self.keep_alive_interval = decode_keep_alive_time(number)?,
+            (IPPROTO_TCP, libc::TCP_KEEPCNT) => self.keep_alive_probes = check_range(number, 1, 127)? as u32,
+            (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => {
+                self.user_timeout = Duration::from_millis(check_range(number, 0, i32::MAX)? as u64);
             }
-            (SOL_SOCKET, libc::SO_ZEROCOPY) | (IPPROTO_TCP, libc::TCP_ULP) => {
-                return unsupported(
-                    Errno::NOPROTOOPT,
-                    "the kernel neither encrypts, nor sends without a copy",
-                );
+            _ => {
+                let adjusted = adjust_inert(name, number)?;
+                self.inert
+                    .insert(name, adjusted.map_or(value, |number| number.to_ne_bytes().to_vec()));
             }
-            (
-                SOL_SOCKET,
-                libc::SO_TYPE | libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_DOMAIN | libc::SO_PROTOCOL,
-            ) => {
-                return fail(Errno::NOPROTOOPT);
-            }
-            (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => {
-                let time: Timeval = bytemuck::pod_read_unaligned(&value[..size_of::<Timeval>()]);
-                require((0..1_000_000).contains(&time.microseconds), Errno::DOM)?;
-                None
-            }
-            (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => Some(2 * number.clamp(2_304, BUFFER_BYTES_MAX)),
-            (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) => Some(check_range(number, 1, 32_767)?),
-            (IPPROTO_TCP, libc::TCP_KEEPCNT) => Some(check_range(number, 1, 127)?),
-            (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => Some(check_range(number, 0, i32::MAX)?),
-            (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) if number == -1 => Some(64),
-            (IPPROTO_IP, libc::IP_TTL) => Some(check_range(number, 1, 255)?),
-            (IPPROTO_IP, libc::IP_MULTICAST_TTL)
-            | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS | libc::IPV6_MULTICAST_HOPS) => {
-                Some(check_range(number, -1, 255)?)
-            }
-            _ if is_switch(name) => Some((number != 0).into()),
-            _ => None,
-        };
-        self.0
-            .insert(name, kept.map_or(value, |kept| kept.to_ne_bytes().to_vec()));
+        }
         Ok(())
     }
 
+    /// Returns an option as `getsockopt` does.
     pub(crate) fn get(&self, name: Name) -> Vec<u8> {
-        if let Some(value) = self.0.get(&name) {
-            return value.clone();
-        } else if name == (IPPROTO_TCP, libc::TCP_CONGESTION) {
-            return b"cubic\0".to_vec();
-        }
-        // The options that are structures are all zeros by default.
-        let mut value = find_default(name).to_ne_bytes().to_vec();
-        value.resize(measure(name), 0);
-        value
+        let number = match name {
+            (SOL_SOCKET, libc::SO_REUSEADDR) => self.reuses_address.into(),
+            (SOL_SOCKET, libc::SO_REUSEPORT) => self.reuses_port.into(),
+            (SOL_SOCKET, libc::SO_PASSCRED) => self.wants_credentials.into(),
+            (SOL_SOCKET, libc::SO_KEEPALIVE) => self.keeps_alive.into(),
+            (SOL_SOCKET, libc::SO_RCVTIMEO) => return bytemuck::bytes_of(&self.receive_timeout).to_vec(),
+            (SOL_SOCKET, libc::SO_SNDTIMEO) => return bytemuck::bytes_of(&self.send_timeout).to_vec(),
+            (SOL_SOCKET, libc::SO_LINGER) => return bytemuck::bytes_of(&self.linger).to_vec(),
+            (IPPROTO_IP, libc::IP_PKTINFO) => self.wants_v4_packet_info.into(),
+            (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) => self.wants_v6_packet_info.into(),
+            (IPPROTO_IPV6, libc::IPV6_V6ONLY) => self.is_only_v6.into(),
+            (IPPROTO_TCP, libc::TCP_KEEPIDLE) => self.keep_alive_idle.as_secs() as i32,
+            (IPPROTO_TCP, libc::TCP_KEEPINTVL) => self.keep_alive_interval.as_secs() as i32,
+            (IPPROTO_TCP, libc::TCP_KEEPCNT) => self.keep_alive_probes as i32,
+            (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => self.user_timeout.as_millis() as i32,
+            _ if let Some(value) = self.inert.get(&name) => return value.clone(),
+            (IPPROTO_TCP, libc::TCP_CONGESTION) => return b"cubic\0".to_vec(),
+            _ => find_default(name),
+        };
+        // An option of variable length is empty by default.
+        number.to_ne_bytes()[..measure(name)].to_vec()
     }
 
-    fn get_number(&self, level: i32, name: i32) -> u32 {
-        let value = self.0.get(&(level, name)).and_then(|value| value.first_chunk());
-        value.map_or(find_default((level, name)) as u32, |first| u32::from_ne_bytes(*first))
+    pub(crate) fn receive_timeout(&self) -> Option<Duration> {
+        to_timeout(self.receive_timeout)
     }
 
-    pub(crate) fn is_on(&self, level: i32, name: i32) -> bool {
-        self.get_number(level, name) != 0
-    }
-
-    /// Returns the value of `SO_RCVTIMEO` or `SO_SNDTIMEO`.
-    pub(crate) fn timeout(&self, name: i32) -> Option<Duration> {
-        let value = self.0.get(&(SOL_SOCKET, name))?;
-        let time: Timeval = bytemuck::pod_read_unaligned(&value[..size_of::<Timeval>()]);
-        // A negative one is over at once, and zero is none.
-        time.to_duration()
-            .map_or(Some(Duration::ZERO), |time| Some(time).filter(|time| !time.is_zero()))
+    pub(crate) fn send_timeout(&self) -> Option<Duration> {
+        to_timeout(self.send_timeout)
     }
 
     pub(super) fn user_timeout(&self) -> Option<Duration> {
-        let milliseconds = self.get_number(IPPROTO_TCP, libc::TCP_USER_TIMEOUT);
-        (milliseconds != 0).then(|| Duration::from_millis(milliseconds.into()))
+        Some(self.user_timeout).filter(|timeout| !timeout.is_zero())
     }
 
     pub(super) fn keep_alive(&self) -> Option<KeepAlive> {
-        let nanoseconds = |name: i32| u64::from(self.get_number(IPPROTO_TCP, name)) * 1_000_000_000;
-        self.is_on(SOL_SOCKET, libc::SO_KEEPALIVE).then(|| KeepAlive {
-            idle: nanoseconds(libc::TCP_KEEPIDLE),
-            interval: nanoseconds(libc::TCP_KEEPINTVL),
-            probes_max: self.get_number(IPPROTO_TCP, libc::TCP_KEEPCNT),
+        self.keeps_alive.then_some(KeepAlive {
+            idle: self.keep_alive_idle.as_nanos() as u64,
+            interval: self.keep_alive_interval.as_nanos() as u64,
+            probes_max: self.keep_alive_probes,
         })
     }
 
+    /// Returns whether `close` resets the connection, as it does with a linger time of zero.
     pub(super) fn resets_on_close(&self) -> bool {
-        let linger = self.0.get(&(SOL_SOCKET, libc::SO_LINGER));
-        matches!(linger.map(|it| it.as_chunks::<4>().0), Some([is_on, [0, 0, 0, 0], ..]) if *is_on != [0; 4])
+        self.linger.is_on != 0 && self.linger.seconds == 0
     }
+}
+
+/// Checks an option without an effect. Returns the number that reads back, unless that is simply what was given.
+fn adjust_inert(name: Name, number: i32) -> Outcome<Option<i32>> {
+    Ok(Some(match name {
+        // A program that joins a group would wait for ever for its peers, and be blamed for that.
+        (IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::IP_ADD_SOURCE_MEMBERSHIP | libc::MCAST_JOIN_GROUP)
+        | (IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::MCAST_JOIN_GROUP) => return refuse(NO_GROUPS),
+        (IPPROTO_UDP, libc::UDP_SEGMENT | libc::UDP_GRO) => {
+            return unsupported(Errno::NOPROTOOPT, "datagrams are neither split nor joined");
+        }
+        (SOL_SOCKET, libc::SO_ZEROCOPY) | (IPPROTO_TCP, libc::TCP_ULP) => {
+            return unsupported(
+                Errno::NOPROTOOPT,
+                "the kernel neither encrypts, nor sends without a copy",
+            );
+        }
+        // socket(7): these options are read-only.
+        (SOL_SOCKET, libc::SO_TYPE | libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_DOMAIN | libc::SO_PROTOCOL) => {
+            return fail(Errno::NOPROTOOPT);
+        }
+        // socket(7): Linux doubles the size, and `getsockopt` returns the doubled value.
+        (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => 2 * number.clamp(2_304, BUFFER_BYTES_MAX),
+        // ipv6(7): -1 asks for the default.
+        (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) if number == -1 => find_default(name),
+        (IPPROTO_IP, libc::IP_TTL) => check_range(number, 1, 255)?,
+        (IPPROTO_IP, libc::IP_MULTICAST_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS | libc::IPV6_MULTICAST_HOPS) => {
+            check_range(number, -1, 255)?
+        }
+        // A switch reads back as 0 or 1.
+        (SOL_SOCKET, libc::SO_BROADCAST | libc::SO_OOBINLINE) | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK) => {
+            (number != 0).into()
+        }
+        _ => return Ok(None),
+    }))
+}
+
+fn decode_timeout(value: &[u8]) -> Outcome<Timeval> {
+    let time: Timeval = bytemuck::pod_read_unaligned(&value[..size_of::<Timeval>()]);
+    require((0..1_000_000).contains(&time.microseconds), Errno::DOM)?;
+    Ok(time)
+}
+
+fn to_timeout(time: Timeval) -> Option<Duration> {
+    match time.to_duration() {
+        // socket(7): with a timeout of zero, the call never times out.
+        Ok(time) => Some(time).filter(|time| !time.is_zero()),
+        // A negative timeout is over at once.
+        Err(_) => Some(Duration::ZERO),
+    }
+}
+
+fn decode_keep_alive_time(seconds: i32) -> Outcome<Duration> {
+    Ok(Duration::from_secs(check_range(seconds, 1, 32_767)? as u64))
 }
 
 fn check_range(number: i32, least: i32, most: i32) -> Outcome<i32> {

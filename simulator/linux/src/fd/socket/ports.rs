@@ -78,9 +78,9 @@ impl Network {
             id: self.ports.made,
             is_tcp,
             address: wanted,
-            is_only_v6: options.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY),
-            reuses_address: options.is_on(libc::SOL_SOCKET, libc::SO_REUSEADDR),
-            reuses_port: options.is_on(libc::SOL_SOCKET, libc::SO_REUSEPORT),
+            is_only_v6: options.is_only_v6,
+            reuses_address: options.reuses_address,
+            reuses_port: options.reuses_port,
         };
         require(!binding.is_only_v6 || wanted.is_ipv6(), Errno::INVAL)?;
         // Each try gets the next port, and only the sockets that exist can be in the way.

@@ -186,7 +186,7 @@ impl Tcp {
             State::Listening(_) | State::Connected(_) => return fail(Errno::ISCONN),
             State::Connecting(key) => key,
             State::Closed => {
-                check_route(to, options.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY))?;
+                check_route(to, options.is_only_v6)?;
                 let port = self.binding.map_or(0, |binding| binding.address.port());
                 self.state = State::Connecting(sockets.connect(port, to)?);
                 self.apply(options, sockets);
