@@ -120,6 +120,7 @@ impl Clock {
     pub(crate) fn follow(&mut self, reading: Reading) -> i64 {
         let before = std::mem::replace(&mut self.reading, reading);
         self.now.0 += reading.without_steps().saturating_sub(before.without_steps());
+        // The host has caught up with what the programs have seen, so a spin on the clock is over.
         if self.now > self.seen {
             self.seen = self.now;
             self.spins = 0;
@@ -208,6 +209,7 @@ impl Clock {
 
     /// Shows the time on the page from which the programs read it. All processes of a run share that page.
     pub(crate) fn publish(&self, shared: &File) {
+        // While code spins, each reading must be a system call, since only that can move the clock.
         let readings = if self.spins == 0 { SPIN_READINGS } else { 0 };
         let page = encode_clock_page(self.read(Timeline::Monotonic), self.read(Timeline::Wall), readings);
         shared.write_all_at(&page, 0).expect("the page is in memory");

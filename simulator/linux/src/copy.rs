@@ -42,6 +42,7 @@ impl Copier<'_> {
             return Rc::clone(known).downcast().expect("an address has one object");
         }
         let copy = Rc::new(make(self));
+        // The copy is known before it is filled, so that a cycle of references ends here.
         self.objects.insert(address, Rc::clone(&copy) as Rc<dyn Any>);
         fill(self, &copy);
         copy
@@ -112,11 +113,14 @@ impl Kernel {
     }
 
     fn check_can_be_copied(&mut self) -> io::Result<()> {
+        // A closed file that waits in the queue is in no table, and the copy would never release it.
         self.release_files();
+        // A sync is a future with an event in the simulator's queue, and neither can be copied.
         if self.files.is_syncing() {
             return Err(io::Error::other("a sync is under way"));
         }
         for process in self.processes.list() {
+            // Each real process is forked by itself, so a child of `vfork` would stop sharing its parent's memory.
             if Rc::strong_count(&process.space) > 1 {
                 return Err(io::Error::other("two processes share all their memory"));
             }
@@ -137,6 +141,7 @@ impl Kernel {
             match copy_process(&mut tracees) {
                 Ok(copies) => copied.push((ids, copies)),
                 Err(error) => {
+                    // No kernel owns these processes yet, so nothing else would kill them.
                     for (_, mut copies) in copied {
                         let (first, others) = copies.split_first_mut().expect("a process has a thread");
                         first.kill(others.iter_mut());

@@ -26,13 +26,15 @@ impl Kernel {
             return self.exit_process(pid, Exit::Code(code), host);
         }
         self.examine_abandoned_handler(id, host);
+        // `pthread_join` waits on a futex, which must be woken while the thread's memory can still be written.
         self.release_futexes(id);
         if id == self.processes[pid].leader {
+            // The ID of the first thread is that of the process, so the real thread must stay until all have ended.
             self.threads.make_zombie(id);
         } else {
             self.threads.remove(id).tracee.end_thread().map_err(lose_control)?;
         }
-        // It may have been chosen for a signal that another thread must take now.
+        // The thread may have been chosen for a signal, which another must take now.
         self.wake_for_signals(pid);
         Ok(())
     }
@@ -41,6 +43,7 @@ impl Kernel {
     /// that job ends.
     pub(crate) fn exit_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) -> Result<(), End> {
         let end = match exit {
+            // _exit(2): the parent gets only the low eight bits.
             Exit::Code(code) => End::Exited(code & 0xff),
             Exit::Signal(signal) => End::Killed(signal),
         };
@@ -65,11 +68,13 @@ impl Kernel {
         self.release_vfork_parent(pid);
         self.threads.kill_process(pid);
         self.timers.remove_all(pid);
+        // fcntl(2): classic locks end with their process. The other kinds end with their open file.
         if self.files.locks.release_process(pid, None) {
             self.threads.wake_for_files();
         }
         self.give_away_children(pid);
         let process = self.processes.remove(pid);
+        // This is the encoding that the macros of wait(2) take apart.
         let status = match exit {
             Exit::Code(code) => (code & 0xff) << 8,
             Exit::Signal(signal) => signal,
@@ -88,7 +93,7 @@ impl Kernel {
             status,
             cpu_time: process.cpu_time + process.children_cpu_time,
         };
-        // Its files are closed before its parent can know of its end.
+        // The files are closed before the parent can learn that the process has ended.
         drop(process);
         self.release_files();
         self.hand_to_parent(zombie);
@@ -111,6 +116,7 @@ impl Kernel {
         let mut signals = Vec::new();
         for child in self.processes.list_mut().filter(|it| it.family.parent == pid) {
             child.family.parent = reaper;
+            // Linux resets the signal, so that a reaper gets none that it does not expect.
             child.family.exit_signal = libc::SIGCHLD;
             if child.death_signal != 0 {
                 signals.push((child.pid, child.death_signal));
@@ -119,6 +125,7 @@ impl Kernel {
         for (child, signal) in signals {
             self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid));
         }
+        // Children that have ended already go to the reaper too, which is told of each.
         let zombies = &mut self.processes.zombies;
         let orphans: Vec<Zombie> = zombies.extract_if(.., |it| it.family.parent == pid).collect();
         for mut orphan in orphans {
@@ -129,6 +136,7 @@ impl Kernel {
 
     fn hand_to_parent(&mut self, zombie: Zombie) {
         let parent = zombie.family.parent;
+        // Init is no process here, and reaps its children at once.
         let Some(process) = self.processes.find(parent) else {
             return;
         };
@@ -136,6 +144,7 @@ impl Kernel {
             signal: zombie.family.exit_signal,
             ..Siginfo::of_child(zombie.pid, zombie.status)
         };
+        // wait(2): a parent that ignores `SIGCHLD`, or has set `SA_NOCLDWAIT`, gets no zombies.
         if process.actions.keeps_zombies() {
             self.processes.zombies.push(zombie);
         }

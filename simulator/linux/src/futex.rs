@@ -28,6 +28,8 @@ impl Kernel {
     pub(crate) fn find_futex(&self, id: ThreadId, address: u64, may_be_shared: bool) -> FutexKey {
         let thread = &self.threads[id];
         let space = &self.processes[thread.pid].space;
+        // futex(2): processes may map one word at different addresses. Without the private flag, a word in private
+        // memory is still private.
         if may_be_shared && let Some((inode, offset)) = space.locate_shared(&thread.tracee, address) {
             return FutexKey::Shared { inode, offset };
         }
@@ -41,16 +43,19 @@ impl Kernel {
     fn list_waiters(&self, futex: FutexKey, wanted: u32) -> Vec<ThreadId> {
         let mut waiters = Vec::new();
         for (id, thread) in self.threads.list() {
-            if matches!(*thread.schedule.state(), State::Waiting(Wait::Futex { key, bits }) if key == futex && bits & wanted != 0)
+            if let State::Waiting(Wait::Futex { key, bits }) = *thread.schedule.state()
+                && key == futex
+                && bits & wanted != 0
             {
                 waiters.push(id);
             }
         }
+        // Linux promises no order. First come, first served keeps any waiter from starving.
         waiters.sort_unstable_by_key(|id| self.threads[*id].schedule.ticket());
         waiters
     }
 
-    /// Wakes up to `most` of them, and returns how many there were.
+    /// Wakes up to `most` waiters of a futex, and returns how many there were.
     pub(crate) fn wake_futex(&mut self, futex: FutexKey, wanted: u32, most: usize) -> usize {
         let mut waiters = self.list_waiters(futex, wanted);
         waiters.truncate(most);
@@ -83,12 +88,14 @@ impl Kernel {
             let Some(word) = load::<u32>(memory, address) else {
                 continue;
             };
+            // set_robust_list(2): a mutex that the thread still owns is marked, and one waiter gets `EOWNERDEAD`.
             if word & libc::FUTEX_TID_MASK == thread.tid.0 as u32 {
                 let dead = word & libc::FUTEX_WAITERS | libc::FUTEX_OWNER_DIED;
                 _ = memory.write(address, &dead.to_ne_bytes());
                 self.wake_futex(self.find_futex(id, address, true), u32::MAX, 1);
             }
         }
+        // set_tid_address(2): the word is cleared and woken. A bad address is ignored.
         if exit_word != 0 && self.threads[id].tracee.memory().write(exit_word, &[0; 4]).is_ok() {
             self.wake_futex(self.find_futex(id, exit_word, true), u32::MAX, usize::MAX);
         }

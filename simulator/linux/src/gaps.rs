@@ -108,6 +108,7 @@ impl Gaps {
         if has_failed {
             self.add_failed_call(gap.clone(), by);
         }
+        // A known gap moves to the end. Only a new one makes the list longer, and is returned.
         let before = self.met.len();
         self.met.retain(|gap| gap.call != call || gap.why != why);
         self.met.push(gap);
@@ -120,6 +121,7 @@ impl Gaps {
             .iter()
             .position(|it| it.gap == gap && it.occasion.pid == occasion.pid);
         let earlier = earlier.map(|place| calls.remove(place));
+        // The oldest failure is the least likely to explain an end.
         if calls.len() == FAILED_CALLS_MAX {
             calls.remove(0);
         }
@@ -224,6 +226,7 @@ impl FailedCall {
     fn may_explain(&self, suspicion: Suspicion, now: KernelTime, output_tail: &str) -> bool {
         let is_near = match (&self.gap.path, suspicion) {
             (None, _) => self.calls_after <= CALLS_AFTER_MAX,
+            // A program that names the missing file in its last lines has stopped because of it.
             (Some(path), _) if output_tail.contains(path) => suspicion != Suspicion::RuntimeError,
             (Some(_), Suspicion::Exit) => self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
             // As when a program reads from the null pointer that `fopen` has returned.

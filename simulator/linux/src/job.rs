@@ -130,6 +130,7 @@ impl Kernel {
             (Fd(1), File::Device(Device::OfJob(id, Channel::Output)), libc::O_WRONLY),
             (Fd(2), File::Device(Device::OfJob(id, Channel::Errors)), libc::O_WRONLY),
         ];
+        // Without input, the job keeps `/dev/null` as its standard input.
         let mut input = None;
         if command.has_input {
             let pipe = Pipe::new(self.open_files.make_id());

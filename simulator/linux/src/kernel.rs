@@ -38,9 +38,9 @@ pub struct Identity {
     pub epoch: Duration,
     /// The monotonic clock at that time.
     pub uptime: Duration,
-    /// That of its first process.
+    /// The ID of the node's first process.
     pub process_id: u32,
-    /// Linux shows 64 bytes of it.
+    /// The host name, of which Linux shows 64 bytes.
     pub host_name: String,
     /// At least 1.
     pub cores: u16,
@@ -211,6 +211,7 @@ impl Kernel {
     /// Returns when the node next has something to do, on its own clock.
     pub fn deadline(&self) -> Option<LocalTime> {
         let of_programs = [self.threads.deadline(), self.timers.deadline()];
+        // While the node is busy, no deadline of a program can make a thread run earlier.
         let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());
         let of_sockets = self.sockets().deadline().map(KernelTime::from_nanos);
         let next = [of_programs, of_sockets].into_iter().flatten().min()?;
@@ -246,6 +247,7 @@ impl Kernel {
         mut host: &mut dyn Host,
     ) -> Result<(), End> {
         let step = self.clock.follow(reading);
+        // clock_nanosleep(2): a step of the wall clock moves the absolute deadlines on that clock, and no others.
         if step != 0 {
             self.threads.follow_step(step);
             self.timers.follow_step(step);
@@ -282,6 +284,7 @@ impl Kernel {
         if self.events.busy_until.take_if(|until| *until <= now).is_some() {
             disturb(host, "busy-ends", None, &|| "runs its tasks again".to_owned());
         }
+        // A node that is still busy draws no further delay.
         if self.events.busy_until.is_some() {
             return;
         }
@@ -328,18 +331,21 @@ impl Kernel {
             self.expire_timers();
             self.wake_threads();
             if let Some(thread) = self.threads.pick(self.clock.now(), host) {
+                // All nodes share one page of clocks, so another node's time may be on it.
                 if !std::mem::replace(&mut has_run, true) {
                     self.clock.publish(&self.shared);
                 }
                 self.give_turn(thread, host)?;
                 continue;
             }
+            // No thread is ready. A thread that spins may have been waiting for what the others have just done.
             if self.threads.wake_spinners() {
                 continue;
             } else if has_run {
+                // Stores to mappings make no call, so they must be found before a crash can strike.
                 self.write_back_mappings(host);
             }
-            // What it has sent to itself may wake a thread.
+            // A packet that the node has sent to itself may wake a thread.
             if !self.flush_sockets(host) {
                 return Ok(());
             }
@@ -354,6 +360,7 @@ impl Kernel {
     /// Finishes closing the files to which nothing refers any more. That may close others, which were sent to them.
     pub(crate) fn release_files(&mut self) {
         while let Some(ClosedFile { id, file, was_writable }) = self.open_files.take_closed() {
+            // flock(2): the lock ends when the last descriptor of its open file is closed.
             if self.files.locks.release_description(id) {
                 self.threads.wake_for_files();
             }
@@ -367,6 +374,7 @@ impl Kernel {
                 File::Directory(it) => self.files.watchers.announce(&it.folder.path, event | libc::IN_ISDIR),
                 File::Socket(mut socket) => {
                     socket.close(&mut self.network);
+                    // A thread may wait to connect or send to this socket, and must now get its error.
                     self.threads.wake_for_peers();
                 }
                 _ => {}

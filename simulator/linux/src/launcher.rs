@@ -45,19 +45,26 @@ impl Launcher {
         }
         limits::allow_file_size(MAPPED_BYTES)?;
         limits::raise(Resource::Nproc);
+        // Each traced process has the shared file at a fixed, high descriptor.
         if limits::raise(Resource::Nofile) <= SHARED_FILE as u64 {
             return Err(Errno::MFILE.into());
         }
-        let mut unseen = if traces_calls { Vec::new() } else { table::list_unseen() };
+        // A trace is to show every call, also those that Linux could take without a stop.
+        let mut untraced = if traces_calls {
+            Vec::new()
+        } else {
+            table::list_untraced()
+        };
         if limits::find_memory_cap().is_some() {
             // These calls may now fail for the real machine's sake, which the kernel must see.
-            unseen.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_brk].contains(&call.number));
+            untraced.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_brk].contains(&call.number));
         }
         let mut forks = 1;
         let template = loop {
-            match Template::start(&unseen, &unset, main.clone()) {
+            match Template::start(&untraced, &unset, main.clone()) {
                 Err(error) if error.kind() == ErrorKind::Deadlock && forks < FORKS_MAX => {
                     on_held_lock();
+                    // This real pause decides nothing in a run. It lets the other thread release its lock.
                     std::thread::park_timeout(Duration::from_millis(forks.into()));
                     forks += 1;
                 }

@@ -33,6 +33,7 @@ pub(crate) fn explain(error: &io::Error) -> Option<&'static str> {
     match Errno::from_io_error(error)? {
         Errno::FBIG => Some(FILE_SIZE),
         Errno::MFILE | Errno::NFILE => Some(OPEN_FILES),
+        // fork(2) gives `EAGAIN` at any limit on threads or processes.
         Errno::AGAIN => Some(PROCESSES),
         // Squall writes only to files in memory here.
         Errno::NOMEM | Errno::NOSPC => Some(MEMORY),

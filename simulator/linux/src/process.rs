@@ -253,7 +253,7 @@ impl Processes {
         }
     }
 
-    /// Returns an empty one, or a copy of that of the process `parent`.
+    /// Returns an empty address space, or a copy of that of the process `parent`.
     pub(crate) fn make_address_space(&mut self, parent: Option<Pid>) -> Rc<AddressSpace> {
         self.address_spaces += 1;
         let mut space = parent.map_or_else(

@@ -108,9 +108,11 @@ impl Kernel {
     fn describe_futex(&self, thread: &Thread, address: u64) -> Reason {
         const CONTENDED: i32 = 2;
         let mut siblings = self.threads.list_of(thread.pid);
+        // `pthread_join` waits on the word that Linux clears when the other thread ends.
         if let Some((other, _)) = siblings.find(|(_, other)| other.exit_word == address) {
             return Reason::Other(format!("waits for the end of {}", self.threads.describe(other)));
         }
+        // A mutex of glibc begins with its state, its count of recursions and the ID of its owner.
         let mut words = [0_i32; 3];
         let memory = thread.tracee.memory();
         if memory.read(address, bytemuck::bytes_of_mut(&mut words)).is_ok()
@@ -129,6 +131,7 @@ impl Kernel {
         let mut seen = std::collections::BTreeSet::new();
         let mut lines = Vec::new();
         for (_, open) in self.processes.list().flat_map(|process| process.descriptors.list()) {
+            // Several descriptors and processes may have one socket.
             if let File::Socket(socket) = &*open.file.borrow()
                 && seen.insert(open.id)
             {

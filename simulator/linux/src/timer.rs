@@ -51,6 +51,7 @@ impl Timer {
         } else {
             clock.after(value)
         };
+        // timer_settime(2): a value of zero disarms the timer, whether or not the time is absolute.
         self.due = (!value.is_zero()).then_some(due);
     }
 
@@ -68,10 +69,12 @@ impl Timer {
             return 0;
         };
         let interval = u64::try_from(self.interval.as_nanos()).unwrap_or(u64::MAX);
+        // An interval of zero means that the timer expires once.
         let Some(missed) = (now.as_nanos() - due.at.as_nanos()).checked_div(interval) else {
             self.due = None;
             return 1;
         };
+        // The next expiration stays on the timer's own grid, however late this one is noticed.
         due.at = due.at + Duration::from_nanos((missed + 1).saturating_mul(interval));
         missed + 1
     }
@@ -175,6 +178,7 @@ impl Kernel {
     fn send_timer_signal(&mut self, key: (Pid, i32), thread: Option<ThreadId>, mut info: Siginfo, expirations: u32) {
         let (pid, id) = key;
         let pending = match thread {
+            // The thread of `SIGEV_THREAD_ID` may have ended, and then nobody gets the signal.
             Some(thread) if !self.threads.has(thread) => return,
             Some(thread) => &mut self.threads.get(thread).pending,
             None => &mut self.processes.get(pid).pending,
@@ -186,6 +190,7 @@ impl Kernel {
             signalling.overrun = queued.user;
             return;
         }
+        // timer_getoverrun(2): the count leaves out the expiration that has sent the signal. `alarm` has no such count.
         if id != Timers::ALARM {
             signalling.overrun = expirations.saturating_sub(1);
             info.user = signalling.overrun;

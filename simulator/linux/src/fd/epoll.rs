@@ -49,6 +49,8 @@ impl Interest {
     fn find_events(&self, poller: &mut Poller<'_>) -> Option<(u32, Option<u64>)> {
         let file = self.file.upgrade()?;
         let changes = poller.count_changes(&file);
+        // epoll(7): an edge-triggered interest is reported again only after a change. One with `EPOLLONESHOT` needs
+        // `EPOLL_CTL_MOD` first.
         let has_no_edge = self.has_flag(libc::EPOLLET) && changes.is_some() && self.changes.get() == changes;
         if has_no_edge || self.has_flag(libc::EPOLLONESHOT) && self.is_reported.get() {
             return None;
@@ -82,6 +84,7 @@ impl Epoll {
         let Some(interest) = self.interests.get_mut(&(fd, file.id)) else {
             return fail(Errno::NOENT);
         };
+        // `EPOLL_CTL_MOD` rearms the interest, so a file that is ready is reported once more, even without a new edge.
         *interest = Interest::new(file, wanted);
         Ok(())
     }
@@ -108,6 +111,7 @@ impl Epoll {
     /// Returns up to `most` events, which count as reported from now on.
     pub(crate) fn report(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
         let last: Key = (Fd(self.last.get()), u64::MAX);
+        // epoll_wait(2): if more files are ready than fit, successive calls go round through them.
         let later = self.interests.range((Bound::Excluded(last), Bound::Unbounded));
         let mut reported = Vec::new();
         for ((fd, _), interest) in later.chain(self.interests.range(..=last)) {

@@ -38,6 +38,7 @@ impl Inotify {
     pub(crate) fn add_watch(&mut self, path: String, mask: u32) -> Outcome<i32> {
         if let Some((number, watch)) = self.watches.iter_mut().find(|(_, watch)| watch.path == path) {
             require(mask & libc::IN_MASK_CREATE == 0, Errno::EXIST)?;
+            // inotify_add_watch(2): the new mask replaces the old one, unless `IN_MASK_ADD` is set.
             let kept = if mask & libc::IN_MASK_ADD == 0 { 0 } else { watch.mask };
             watch.mask = kept | mask;
             return Ok(*number);
@@ -71,6 +72,7 @@ impl Inotify {
         while let Some(event) = self.events.pop_front_if(|event| bytes.len() + event.len() <= room) {
             bytes.extend(event);
         }
+        // inotify(7): a buffer that is too small for the next event gives `EINVAL`.
         require(!bytes.is_empty(), Errno::INVAL)?;
         Ok(bytes)
     }
@@ -81,6 +83,7 @@ impl Inotify {
             return;
         };
         let is_wanted = watch.mask & event & libc::IN_ALL_EVENTS != 0;
+        // inotify(7): a watch ends with its file, or after one event if it has `IN_ONESHOT`. `IN_IGNORED` follows.
         let is_last = event == IN_DELETE_SELF || is_wanted && watch.mask & libc::IN_ONESHOT != 0;
         if is_wanted {
             self.push(number, event, cookie, name);
@@ -108,6 +111,7 @@ impl Inotify {
     }
 
     fn push(&mut self, number: i32, event: u32, cookie: u32, name: &str) {
+        // inotify(7): a full queue drops events, and says so with the watch descriptor -1.
         let event = if self.events.len() < EVENTS_MAX {
             encode(number, event, cookie, name)
         } else {
@@ -177,6 +181,7 @@ impl Watchers {
     }
 
     pub(crate) fn announce_renaming(&mut self, from: &str, to: &str, kind: u32) {
+        // rename(2) does nothing if both names are the same.
         if from == to {
             return;
         }
@@ -184,6 +189,7 @@ impl Watchers {
         self.tell_each(|inotify| {
             inotify.tell_parent(from, IN_MOVED_FROM | kind, self.last_cookie);
             inotify.tell_parent(to, IN_MOVED_TO | kind, self.last_cookie);
+            // A file that had the new name is gone. Its watch must end before the others move there.
             inotify.tell_of_end(to, kind);
             inotify.tell(from, IN_MOVE_SELF, 0, "");
             for watch in inotify.watches.values_mut() {

@@ -194,7 +194,7 @@ pub(crate) struct OpenFiles {
 }
 
 impl OpenFiles {
-    /// Returns those of a copy of the kernel, which has no file yet.
+    /// Returns the registry for a copy of the kernel, which has no file yet.
     pub(crate) fn begin_copy(&self) -> Self {
         Self {
             ids: self.ids,
@@ -248,12 +248,15 @@ impl<'a> Poller<'a> {
     /// Returns those of the `wanted` events that a file has now. It also asks the sockets to announce the next change.
     pub(crate) fn find_events(&mut self, open: &OpenFile, wanted: u32) -> u32 {
         let events = match &*open.file.borrow() {
+            // The host takes all output at once, so there is always room, and never anything to read.
             File::Device(device) if device.seems_pipe() => OUT,
+            // POSIX: a regular file always polls as ready for reading and writing.
             File::Regular(_) | File::Directory(_) | File::Device(_) => IN | OUT,
             File::Socket(socket) => socket.find_events(self.sockets, &open.waker),
             File::Pipe(end) => end.find_events(),
             File::Eventfd(eventfd) => eventfd.find_events() & PLAIN,
             File::Timerfd(timerfd) => flag(timerfd.expirations > 0, IN & PLAIN),
+            // signalfd(2): the descriptor shows the signals of whichever thread polls it.
             File::Signalfd(signals) => {
                 let pending = self.thread.pending.to_set() | self.processes[self.thread.pid].pending.to_set();
                 flag(!(pending & *signals).is_empty(), IN & PLAIN)
@@ -262,6 +265,7 @@ impl<'a> Poller<'a> {
             File::Inotify(inotify) => flag(inotify.has_events(), IN),
             File::Blank => 0,
         };
+        // poll(2): errors and hang-ups are reported even if nobody has asked for them.
         events & (wanted | ALWAYS)
     }
 

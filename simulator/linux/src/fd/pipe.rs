@@ -72,6 +72,7 @@ impl Pipe {
 
     pub(crate) fn set_capacity(&mut self, bytes: usize) -> Outcome<()> {
         require(bytes <= CAPACITY_MAX, Errno::PERM)?;
+        // fcntl(2): the capacity is rounded up to a power of two of pages, and must hold what is in the pipe.
         let pages = bytes.div_ceil(PAGE_BYTES).next_power_of_two();
         require(pages >= self.pages.len(), Errno::BUSY)?;
         self.pages_max = pages;
@@ -90,6 +91,7 @@ impl Pipe {
 
     /// Returns up to `most` of the first bytes, which stay until they are [consumed](Self::consume).
     pub(crate) fn peek(&self, most: usize) -> Outcome<Vec<u8>> {
+        // pipe(7): an empty pipe without a writer is at its end, and a read returns 0.
         require(!self.pages.is_empty() || self.writers == 0, Errno::AGAIN)?;
         let mut bytes = Vec::new();
         for page in &self.pages {
@@ -117,6 +119,7 @@ impl Pipe {
 
     /// Writes as many of the bytes as there is room for.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Outcome<usize> {
+        // pipe(7): a write without a reader fails. The caller raises `SIGPIPE`.
         require(self.readers > 0, Errno::PIPE)?;
         let mut written = 0;
         // What would not fill a page goes into the last one, but only if all of it fits.
@@ -203,6 +206,7 @@ impl PipeEnd {
         let pipe = self.pipe.borrow();
         let has_ended = pipe.writers == 0 && self.has_met_writer();
         let of_reader = flag(!pipe.pages.is_empty(), IN) | flag(has_ended, HUNG_UP);
+        // poll(2): a writer sees an error when the last reader is gone, and a reader sees a hang-up.
         let of_writer = flag(!pipe.is_full(), OUT) | flag(pipe.readers == 0, ERROR);
         flag(self.reads, of_reader) | flag(self.writes, of_writer)
     }
@@ -213,6 +217,7 @@ impl Drop for PipeEnd {
         let pipe = &mut *self.pipe.borrow_mut();
         pipe.readers -= usize::from(self.reads);
         pipe.writers -= usize::from(self.writes);
+        // The other side now sees the end or an error, and that is an edge.
         if pipe.readers == 0 || pipe.writers == 0 {
             pipe.for_readers.note();
             pipe.for_writers.note();

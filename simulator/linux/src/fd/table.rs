@@ -31,7 +31,7 @@ pub(crate) struct Descriptors {
 }
 
 impl Descriptors {
-    /// Returns those of a copy of the kernel. A mere clone, as after `fork`, shares their files.
+    /// Returns the table for a copy of the kernel. A mere clone, as after `fork`, shares the open files.
     pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
         let mut copy = self.clone();
         for descriptor in copy.open.values_mut() {
@@ -40,7 +40,7 @@ impl Descriptors {
         copy
     }
 
-    /// Returns those of a copy of the run's process, which has `inherited` these numbers.
+    /// Returns the descriptor table of a node's first process, which has `inherited` these numbers from Squall's own.
     pub(crate) fn of_first_process(files: &mut OpenFiles, inherited: &[i32]) -> Self {
         let mut table = Self::default();
         // A value in the copy may own such a number, so it must not be given out again. All low ones are kept back,
@@ -100,6 +100,7 @@ impl Descriptors {
 
     pub(crate) fn remove(&mut self, fd: Fd) -> Option<Rc<OpenFile>> {
         let old = self.open.remove(&fd)?;
+        // POSIX: a new descriptor is always the lowest that is free.
         self.first_free = self.first_free.min(fd.0);
         Some(old.open)
     }

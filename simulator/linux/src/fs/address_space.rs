@@ -130,7 +130,8 @@ impl Kernel {
                 shared_pages = shared.max(shared_pages);
             }
         }
-        // That file has the slots of all nodes of the run.
+        // The shared file has the slots of all nodes of the run.
+        // stat(2): `st_blocks` is in units of 512 bytes, and leaves out the holes.
         let of_slots = self.shared.metadata().map_or(0, |file| 512 * file.blocks());
         let nodes = u64::from(self.sockets().wiring.directory.nodes.max(1));
         let used = PAGE_BYTES * private_pages + (PAGE_BYTES * shared_pages).max(of_slots / nodes);

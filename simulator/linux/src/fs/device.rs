@@ -114,6 +114,7 @@ impl Vfs<'_> {
                     self.effect.raise_to(Effect::Printing);
                 }
             }
+            // full(4): each write fails with `ENOSPC`. The other devices discard the bytes.
             _ => return require(device != Device::Full, Errno::NOSPC),
         }
         Ok(())

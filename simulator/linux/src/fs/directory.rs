@@ -42,6 +42,7 @@ impl Vfs<'_> {
         let files = self.kernel.view_files();
         let on_disk = open.folder.on_disk;
         let find = |name: &str| files.find(on_disk?, name, false).ok();
+        // A listing begins, or begins again after `rewinddir`. A name on the simulated disk hides a real one.
         if open.position == 0 {
             open.others = self.list_beyond_disk(&open.folder.path);
             open.others.retain(|other| find(&other.name).is_none());
@@ -62,6 +63,7 @@ impl Vfs<'_> {
                 number: position + 1,
                 name,
                 inode: show_inode(status.inode),
+                // The constants `DT_*` are the bits of the file's type in a mode.
                 kind: (status.mode >> 12) as u8,
             });
         }

@@ -33,6 +33,7 @@ impl FileSystem {
         if result.is_err() {
             self.controller.failed_at = Some(now);
         }
+        // Only the device that waits for this token takes the result.
         for sync in &self.syncs {
             sync.device.complete(token, result);
         }
@@ -42,6 +43,7 @@ impl FileSystem {
     /// Lets the sync of a thread go on without it. A new program has the first thread of the old one.
     pub(crate) fn abandon_syncs(&mut self, thread: ThreadId) {
         for sync in self.syncs.iter_mut().filter(|sync| sync.thread == thread) {
+            // No thread has this number, so the result will be dropped.
             sync.thread = ThreadId::MAX;
         }
     }
@@ -54,6 +56,7 @@ impl FileSystem {
         host: &mut dyn Host,
     ) -> Option<T> {
         while !host.has_lost_power() {
+            // The future stops at each operation of the device, and the host carries that out. No waker is needed.
             if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
                 return Some(result);
             }
@@ -91,6 +94,7 @@ impl Kernel {
         }
         for mut sync in std::mem::take(&mut self.files.syncs) {
             let answer = match self.files.advance(sync.future.as_mut(), &sync.device, host) {
+                // This sync waits for another token, or has begun its next step.
                 None => {
                     self.files.syncs.push(sync);
                     continue;
@@ -98,7 +102,7 @@ impl Kernel {
                 Some(Err(error)) if !sync.ignores_errors => Err(to_errno(error)),
                 Some(_) => Ok(sync.result),
             };
-            // Its process may have ended meanwhile.
+            // The thread's process may have ended meanwhile.
             if self.threads.has(sync.thread) {
                 self.threads.make_ready(sync.thread, Resumption::Answer(answer));
             }

@@ -27,6 +27,7 @@ impl Lock {
         self.file == other.file
             && match (&self.bytes, &other.bytes) {
                 (Some(one), Some(other)) => one.start < other.end && other.start < one.end,
+                // flock(2): the two kinds of locks do not interact.
                 (one, other) => one == other,
             }
     }
@@ -39,6 +40,7 @@ impl Lock {
         let (Some(own), Some(taken)) = (&self.bytes, &other.bytes) else {
             return Vec::new();
         };
+        // fcntl(2): unlocking the middle of a range splits the lock in two.
         let rests = [own.start..taken.start, taken.end..own.end].into_iter();
         rests
             .filter(|rest| !rest.is_empty())
@@ -89,6 +91,7 @@ impl Locks {
             Owner::Description(_) => None,
         };
         let holders = std::iter::successors(find_holder(wanted), |holder| find_holder(awaited.get(holder)?));
+        // The chain may run into a circle of which the caller is no part.
         holders
             .take(awaited.len() + 1)
             .any(|holder| Owner::Process(holder) == wanted.owner)
@@ -107,6 +110,7 @@ impl Locks {
     /// Takes a lock to which there is no obstacle, in place of what its owner has of those bytes.
     pub(crate) fn lock(&mut self, mut lock: Lock) {
         self.unlock(&lock);
+        // fcntl(2): adjacent locks of one owner and type merge, as `F_GETLK` shows.
         self.held.retain(|held| !lock.absorb(held));
         self.held.push(lock);
     }

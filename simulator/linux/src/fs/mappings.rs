@@ -84,6 +84,7 @@ impl Mappings {
             return refuse("in one boot, a node can map or share 262,144 files. Have the program reuse them");
         }
         limits::allow_file_size(SHARED_BYTES).map_err(limits::pass_on)?;
+        // The file is sparse, so its length costs nothing. It grows only when needed, as `ulimit -f` may forbid that.
         self.shared.set_len(SHARED_BYTES).map_err(limits::pass_on)?;
         self.made += 1;
         Ok(self.start + SLOT_BYTES * (self.made - 1))
@@ -153,6 +154,7 @@ impl Slot {
             {
                 if page != self.known.get(&offset).map_or(&[0; PAGE_BYTES], |known| &**known) {
                     self.known.insert(offset, Box::new(*page));
+                    // mmap(2): stores beyond the end of the file, in its last page, are never written out.
                     changes.push((offset, page[..PAGE_BYTES.min((len - offset) as usize)].to_vec()));
                 }
             }
@@ -205,6 +207,7 @@ impl Kernel {
 
     /// Makes a part of a file zeros in its mappings.
     pub(super) fn clear_mapping(&mut self, file: &Handle, range: Range<u64>, host: &mut dyn Host) {
+        // Stores that are not yet on the disk go there first, in the order in which the program has acted.
         self.write_back(file, host);
         let range = range.start..range.end.min(SLOT_BYTES);
         let slot = self.files.mappings.slots.get_mut(&file.inode());
@@ -221,10 +224,12 @@ impl Kernel {
 
     /// Frees the slots that no process needs any more. Each would take memory, and be compared after every event.
     pub(super) fn free_unmapped_slots(&mut self, host: &mut dyn Host) {
+        // The list of all files in memory holds one reference itself.
         let is_unused = |file: &Rc<_>| Rc::strong_count(file) == 1;
         if self.files.mappings.slots.is_empty() && !self.files.memory.all.iter().any(is_unused) {
             return;
         }
+        // `munmap` passes unseen, so a slot may have stores although nothing maps it any more.
         self.write_back_mappings(host);
         let mut mappings = Vec::new();
         for process in self.processes.list() {

@@ -52,6 +52,7 @@ impl MemoryFile {
         if len > SLOT_BYTES {
             return refuse("a file in memory holds at most 4 GiB. Have the program share less");
         } else if len < self.len.replace(len) {
+            // What is cut off must read as zeros if the file grows again.
             clear(shared, self.start + len..self.start + SLOT_BYTES);
         }
         Ok(())

@@ -42,11 +42,13 @@ impl Vfs<'_> {
         } else {
             self.change_disk(open)
         };
+        // Unless the simulated disk lacks the name or its folder, its answer is final.
         if !matches!(opened, Err(SyscallError::Failed(Errno::NOENT))) {
             return Ok(self.note_opening(opened?, place, is_new));
         }
         match self.look_beyond_disk(place, true) {
             Err(SyscallError::Failed(Errno::NOENT)) if how.creates => {}
+            // open(2): with `O_EXCL`, any file of that name is in the way, also one that is not on the disk.
             Ok(_) if how.creates && how.is_exclusive => return fail(Errno::EXIST),
             Ok(Found {
                 node: Node::File(Content::Real(_)),
@@ -64,6 +66,7 @@ impl Vfs<'_> {
             }
             found => return Ok((found?, false)),
         }
+        // Only a regular file in `/dev/shm` lies in memory. A FIFO or a socket there needs an inode of the disk.
         let Some(name) = MemoryFiles::name_of(&place.absolute).filter(|_| mode & libc::S_IFMT == libc::S_IFREG) else {
             let entry = self.create_on_disk(place, open)?;
             return Ok(self.note_opening(entry, place, true));

@@ -24,6 +24,7 @@ pub(crate) struct Place {
 impl Place {
     /// `folder` is where `path` starts if it is relative.
     pub(crate) fn new(folder: &Folder, path: &str) -> Outcome<Self> {
+        // path_resolution(7): an empty path gives `ENOENT`.
         require(!path.is_empty(), Errno::NOENT)?;
         let is_given_absolute = path.starts_with('/');
         let spelled = if is_given_absolute {
@@ -99,6 +100,7 @@ impl Vfs<'_> {
 
     /// Finds what a thread sees at a place. Unless it `follows` links, the last name may be one.
     pub(crate) fn look_up(&mut self, place: &Place, follows: bool) -> Outcome<Found> {
+        // path_resolution(7): a final slash makes a link be followed, and demands a directory.
         let place = &self.expand(place.clone(), follows || place.spelled.ends_with('/'))?;
         if let Some(found) = self.find_on_disk(place).transpose() {
             self.effect.raise_to(Effect::SeenByOthers);
@@ -167,6 +169,7 @@ impl Vfs<'_> {
             result => return result,
         }
         let parent = Place::new(&Folder::root(), place.parent())?;
+        // If the disk has the folder after all, something else was missing, such as the source of a link.
         require(self.find_on_disk(&parent)?.is_none(), Errno::NOENT)?;
         let found = self.look_beyond_disk(&parent, true)?;
         require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;

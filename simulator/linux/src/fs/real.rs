@@ -138,6 +138,7 @@ impl RealFiles {
             );
         }
         entries.retain(|(_, metadata)| metadata.is_file() || metadata.is_dir() || metadata.is_symlink());
+        // The real order depends on the real file system.
         entries.sort_by(|(one, _), (other, _)| one.cmp(other));
         let described = entries.into_iter();
         described
@@ -146,6 +147,7 @@ impl RealFiles {
     }
 
     pub(crate) fn number(&mut self, metadata: &Metadata) -> u64 {
+        // The C library takes the inode 0 for a removed entry, and 1 is that of the files which the kernel makes up.
         let next = self.inodes.len() as u64 + 2;
         *self.inodes.entry((metadata.dev(), metadata.ino())).or_insert(next)
     }

@@ -54,6 +54,7 @@ impl Vfs<'_> {
         if let Content::Disk(handle) = content {
             // Another thread could change the file, so it matters who runs next.
             self.effect.raise_to(Effect::SeenByOthers);
+            // A read must see the stores to a shared mapping, since Linux has one page cache for both.
             self.kernel.write_back(handle, self.host);
         }
         if len == 0 {
@@ -177,6 +178,7 @@ impl Vfs<'_> {
     fn resize(&mut self, content: &Content, len: u64) -> Outcome<()> {
         match content {
             Content::Disk(handle) => {
+                // What is cut off must read as zeros in a mapping if the file grows again.
                 self.kernel.clear_mapping(handle, len..u64::MAX, self.host);
                 self.kernel
                     .on_disk(self.host, async |files| files.resize(handle, len).await)
@@ -202,7 +204,7 @@ impl Content {
         match self {
             Self::Disk(handle) => Self::Disk(copier.volume.copy_handle(handle)),
             Self::Memory(file) => Self::Memory(MemoryFile::copy(file, copier)),
-            // These never change.
+            // Real files and made-up texts never change, so the copy can share them.
             Self::Real(_) | Self::Text(_) => self.clone(),
         }
     }

@@ -165,7 +165,7 @@ impl Vfs<'_> {
         let facts = self.kernel.view_files().status(entry);
         let to_wall = |time: FileTime| match time {
             FileTime::Set(time) => time,
-            // That of a directory which the disk has had from the start.
+            // The time of a directory that the disk has had from the start.
             FileTime::Local(LocalTime::ZERO) => self.kernel.identity.epoch,
             FileTime::Local(time) => self.kernel.clock.to_wall(time),
         };
@@ -184,7 +184,9 @@ impl Vfs<'_> {
             inode: self.kernel.files.real.number(metadata),
         };
         status.mode = metadata.mode();
+        // Who owns a real file differs between machines, so all seem to be root's.
         status.user = 0;
+        // The size of a real folder depends on its file system and its history.
         status.len = if metadata.is_dir() { PAGE_BYTES } else { metadata.len() };
         // Python and Java compare this time with the one in their caches. That of a folder says nothing of the kind.
         if metadata.is_file() {

@@ -221,7 +221,9 @@ impl Threads {
 
     /// Makes the first thread of a process go on in place of another, with that one's signals.
     pub(crate) fn replace_leader(&mut self, leader: ThreadId, other: ThreadId) {
+        // The leader runs from now on, and a running thread must not be in the queue.
         self.ready.retain(|ready| *ready != leader);
+        // execve(2): the new program keeps the mask and the pending signals of the thread that has called.
         let mask = self[other].mask;
         let pending = std::mem::take(&mut self.get(other).pending);
         let thread = self.get(leader);
@@ -235,6 +237,7 @@ impl Threads {
     pub(crate) fn kill_process(&mut self, pid: Pid) {
         let ids: Vec<ThreadId> = self.list_of(pid).map(|(id, _)| id).collect();
         let mut threads: Vec<Thread> = ids.into_iter().map(|id| self.remove(id)).collect();
+        // The first thread is the oldest, and Linux reports the end of the process by its ID.
         if let [first, others @ ..] = &mut threads[..] {
             add_delegated_time(first.tracee.kill(others.iter_mut().map(|other| &mut other.tracee)));
         }
@@ -264,6 +267,7 @@ impl Threads {
         let deadlines = self.all.values().filter_map(|thread| match thread.schedule.state {
             State::Ready(_) => Some(KernelTime::BOOT),
             State::Late(until, _) => Some(until),
+            // A wait without a deadline ends only by another event.
             State::Waiting(_) => Some(thread.progress.deadline?.at),
             State::Running | State::Stopped(_) | State::Zombie => None,
         });
@@ -340,6 +344,7 @@ impl Threads {
                 && is_meant(thread, wait)
             {
                 thread.schedule.state = State::Ready(match wait {
+                    // A thread that spins has no call that could be made again.
                     Wait::Memory => Resumption::Plain,
                     _ => Resumption::Retry,
                 });
@@ -351,6 +356,7 @@ impl Threads {
     /// Takes the thread whose turn it is.
     pub(crate) fn pick(&mut self, now: KernelTime, host: &mut dyn Host) -> Option<ThreadId> {
         loop {
+            // Place 0 is the default, the thread that has been ready for longest. An empty queue has no such place.
             let place = self.delays.draw_place(self.ready.len(), host.stream());
             let id = self.ready.remove(place)?;
             let State::Ready(resumption) = self[id].schedule.state else {
@@ -374,6 +380,7 @@ impl Threads {
         let Some(delay) = self.next_delay.as_mut().filter(|delay| delay.moment == moment) else {
             return false;
         };
+        // A delay lets a drawn number of moments pass first, so that it can hit in the middle of a piece of work.
         if delay.steps > 0 {
             delay.steps -= 1;
             return false;

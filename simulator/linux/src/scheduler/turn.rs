@@ -74,16 +74,19 @@ impl Kernel {
             };
         }
         while next == Next::GoesOn && !host.has_lost_power() {
+            // The last call may have closed a file. Its peer must be able to see that before any more code runs.
             self.release_files();
             if self.events.is_cut_short() {
                 self.threads.make_ready(id, Resumption::Plain);
                 break;
             }
+            // signal(7): handlers start whenever a thread returns to user mode.
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
             next = match self.resume(id)? {
                 Stop::Call(call) => {
+                    // A call is progress, so the same loop afterwards counts as a new one.
                     last_spin = None;
                     self.threads.get(id).call = Some(call);
                     self.handle_call(id, host)?
@@ -110,6 +113,7 @@ impl Kernel {
             };
         }
         self.release_files();
+        // The turn may have changed memory on which another thread spins.
         self.threads.has_progressed = true;
         Ok(())
     }
@@ -123,6 +127,7 @@ impl Kernel {
         let mut cpu_at_start = None;
         loop {
             match self.threads.get(id).tracee.resume().map_err(lose_control)? {
+                // The real machine decides when this stop comes, so it may end the run, but must change nothing in it.
                 Stop::Computing => {
                     self.check_memory()?;
                     self.check_computing(id, &mut cpu_at_start)?;
@@ -147,7 +152,7 @@ impl Kernel {
         // The processor runs at one gigahertz.
         let count = self.clock.read(Timeline::Monotonic).as_nanos() as u64;
         self.threads.get(id).tracee.answer_counter(count);
-        // It may be waiting for the counter to move.
+        // The thread may be spinning until the counter moves, so a reading counts like a call.
         self.threads.calls += 1;
         let Some(until) = self.find_throttle(id) else {
             return Next::GoesOn;
@@ -157,12 +162,14 @@ impl Kernel {
     }
 
     fn answer(&mut self, id: ThreadId, result: Answer) -> Next {
+        // A host excuses a job that stops soon after an error of the disk, so the time is kept.
         if matches!(result, Err(Errno::IO | Errno::NOSPC)) {
             self.note_disk_error(self.threads[id].pid);
         }
         let thread = self.threads.get(id);
         thread.progress = Progress::default();
         thread.tracee.answer(encode_answer(result));
+        // ppoll(2): the call's own mask holds only until it returns.
         self.restore_mask(id);
         Next::GoesOn
     }
@@ -185,6 +192,7 @@ impl Kernel {
             Err(SyscallError::Unsupported(..) | SyscallError::Refused(_)) => {
                 unreachable!("`dispatch` turns those into others")
             }
+            // The thread goes on without an answer: Linux carries out its call, or its registers are set already.
             Err(SyscallError::Native | SyscallError::RegistersReplaced) => return Ok(Next::GoesOn),
             Err(SyscallError::Exited) => return Ok(Next::GivesWay),
             Err(SyscallError::Blocked(wait)) => {
@@ -196,6 +204,7 @@ impl Kernel {
                     self.examine_abandoned_handler(id, host);
                 }
                 let thread = self.threads.get(id);
+                // A thread that waits is in no busy loop, so its counts begin anew.
                 thread.schedule.busy_calls = 0;
                 thread.schedule.cpu_readings = 0;
                 thread.schedule.idle_calls = 0;
@@ -212,9 +221,11 @@ impl Kernel {
             self.gaps.note_work(id);
             self.threads.get(id).schedule.idle_calls = 0;
         }
+        // A private call must draw no decision: their number would then depend on the real machine.
         if effect == Effect::Private {
             return Ok(self.answer(id, result));
         }
+        // The call has had its effect. Only its return is put off.
         if let Some(until) = self.find_throttle(id) {
             return Ok(self.hold(id, until, result));
         }
@@ -242,6 +253,7 @@ impl Kernel {
             .is_none_or(|action| restart == Restart::IfAsked && action.has_flag(libc::SA_RESTART));
         let thread = self.threads.get(id);
         thread.progress = Progress::default();
+        // signal(7): with `SA_RESTART` the call is made again after the handler, and otherwise it fails with `EINTR`.
         if restarts {
             thread.tracee.restart(call.number);
         } else {
@@ -292,6 +304,7 @@ impl Kernel {
     fn give_way(&mut self, id: ThreadId, result: Answer) -> Next {
         let thread = self.threads.get(id);
         thread.schedule.idle_calls = thread.schedule.idle_calls.saturating_add(1);
+        // The pauses grow, so that a long wait by polling takes few events.
         if let Some(doublings) = thread.schedule.idle_calls.checked_sub(IDLE_CALLS_MAX) {
             let pause = IDLE_TIME * (1 << doublings.min(IDLE_DOUBLINGS_MAX));
             return self.hold(id, self.clock.now() + pause, result);
@@ -308,8 +321,11 @@ impl Kernel {
             let is_due = thread.progress.deadline.is_some_and(|deadline| deadline.at <= now);
             let resumption = match &thread.schedule.state() {
                 State::Late(until, resumption) if *until <= now => *resumption,
+                // These two have their answer without another try. A futex call that was made again would compare its
+                // word again.
                 State::Waiting(Wait::Futex { .. }) if is_due => Resumption::Answer(Err(Errno::TIMEDOUT)),
                 State::Waiting(Wait::Time) if is_due => Resumption::Answer(Ok(0)),
+                // Any other handler finds out by itself that its deadline has passed.
                 State::Waiting(wait) if is_due && wait.is_interruptible() => Resumption::Retry,
                 State::Waiting(Wait::Events(wanted))
                     if Poller::new(&mut self.network.sockets, &self.processes, thread).has_any(wanted) =>
@@ -318,6 +334,7 @@ impl Kernel {
                 }
                 _ => continue,
             };
+            // A thread that has slept or waited for input has survived the calls that failed before.
             if matches!(thread.schedule.state(), State::Waiting(Wait::Time | Wait::Events(_))) {
                 self.gaps.note_woken(id);
             }

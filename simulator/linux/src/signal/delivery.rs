@@ -38,7 +38,7 @@ impl Kernel {
 
     pub(crate) fn signal_thread(&mut self, id: ThreadId, info: Siginfo) {
         let pid = self.threads[id].pid;
-        // These act on the whole process, even if the thread itself cannot run.
+        // `SIGKILL` and `SIGSTOP` act on the whole process, even if the thread itself cannot run.
         if SignalSet::UNBLOCKABLE.has(info.signal) {
             self.signal_process(pid, info);
         } else if self.admit_signal(id, &info) {
@@ -53,14 +53,18 @@ impl Kernel {
         let signal = info.signal;
         self.note_sender(pid, info);
         self.processes.signals_sent += 1;
+        // POSIX: `SIGCONT` continues a process when it is sent, even if it is blocked or ignored, and drops pending
+        // stops.
         if signal == libc::SIGCONT {
             self.discard_signals(pid, SignalSet::STOPPING);
             if self.continue_process(pid) {
                 self.report_change(pid, CONTINUED);
             }
         } else if signal == libc::SIGKILL {
+            // A stopped process must get a turn in order to die. Its parent is told of no continuation.
             self.continue_process(pid);
         } else if SignalSet::STOPPING.has(signal) {
+            // POSIX: a stop signal drops a pending `SIGCONT`.
             self.discard_signals(pid, SignalSet::of(&[libc::SIGCONT]));
         }
         // A blocked signal is kept even if it is ignored: it may be waited for, or have a handler by then.
@@ -79,6 +83,7 @@ impl Kernel {
     pub(crate) fn wake_for_signals(&mut self, pid: Pid) {
         let shared = self.processes[pid].pending.to_set();
         for signal in shared.list() {
+            // signal(7): a signal for a process goes to any one thread that does not block it.
             let mut willing = self
                 .threads
                 .list_of(pid)
@@ -94,6 +99,7 @@ impl Kernel {
         }
         self.threads.wake_all(|thread, wait| {
             let own = thread.pending.to_set();
+            // sigtimedwait(2) takes a signal although it is blocked.
             let is_awaited = matches!(wait, Wait::Signal(wanted) if !((own | shared) & *wanted).is_empty());
             let offered = if thread.is_signalled { own | shared } else { own };
             thread.pid == pid && wait.is_interruptible() && (is_awaited || !(offered - thread.mask).is_empty())
@@ -126,6 +132,7 @@ impl Kernel {
 
     pub(crate) fn set_mask(&mut self, id: ThreadId, mask: SignalSet) {
         let thread = self.threads.get(id);
+        // sigprocmask(2): attempts to block `SIGKILL` or `SIGSTOP` are silently ignored.
         thread.mask = mask - SignalSet::UNBLOCKABLE;
         let pid = thread.pid;
         let shared = self.processes[pid].pending.to_set();
@@ -154,6 +161,7 @@ impl Kernel {
         let pid = self.threads[id].pid;
         loop {
             let process = &self.processes[pid];
+            // Each thread of a stopped process stops when its turn comes. A thread that waits goes on waiting.
             if process.is_stopped {
                 self.threads.stop(id, later);
                 return Ok(Next::GivesWay);
@@ -171,7 +179,7 @@ impl Kernel {
                 if which == Signals::All {
                     self.threads.get(id).is_signalled = false;
                     if self.threads[id].saved_mask.is_some() {
-                        // Its own mask may let other signals through.
+                        // The thread's own mask may let other signals through.
                         self.restore_mask(id);
                         continue;
                     }
@@ -183,6 +191,7 @@ impl Kernel {
                 .dequeue_signal(id, SignalSet::of(&[signal]))
                 .expect("it is pending");
             match disposition {
+                // The signal was blocked when it was sent, or its action has changed since.
                 Disposition::Ignore => {}
                 Disposition::Stop => {
                     self.processes.get(pid).is_stopped = true;
@@ -192,6 +201,7 @@ impl Kernel {
                 Disposition::Handle => {
                     let tracee = &mut self.threads.get(id).tracee;
                     let has_frame = tracee.handle_signal(signal, &bytemuck::cast(info));
+                    // The stack has no room for the handler's frame. Linux then kills the process with `SIGSEGV`.
                     if !has_frame.map_err(lose_control)? {
                         return self.terminate(pid, libc::SIGSEGV, host);
                     }
@@ -206,6 +216,8 @@ impl Kernel {
         let thread = self.threads.get(id);
         let pid = thread.pid;
         thread.note_fault(signal);
+        // Linux kills a process that blocks or ignores the signal of a fault, since the instruction would only fault
+        // again.
         if thread.mask.has(signal) || !self.processes[pid].actions.get(signal).has_handler() {
             return self.terminate(pid, signal, host);
         }
@@ -226,10 +238,13 @@ impl Kernel {
         self.note_handler(id, signal);
         let thread = self.threads.get(id);
         let action = self.processes.get(thread.pid).actions.get_mut(signal);
+        // sigsuspend(2): after the handler, the thread gets the mask from before its call.
         let restored = thread.saved_mask.take().unwrap_or(thread.mask);
         let address = thread.tracee.stack_pointer() + CONTEXT_IN_FRAME + MASK_IN_CONTEXT;
         let memory = thread.tracee.memory();
         memory.write(address, &restored.0.to_ne_bytes()).map_err(lose_control)?;
+        // sigaction(2): during a handler, `sa_mask` is blocked too, and so is the signal itself unless `SA_NODEFER` is
+        // set.
         let mut mask = thread.mask | SignalSet(action.mask);
         if !action.has_flag(libc::SA_NODEFER) {
             mask = mask | SignalSet::of(&[signal]);
@@ -261,6 +276,7 @@ impl Kernel {
         process.unreported = Some(status);
         let parent = process.family.parent;
         if let Some(process) = self.processes.find(parent) {
+            // sigaction(2): `SA_NOCLDSTOP` keeps back the signal, but `wait` still reports the change.
             let wants_signal = !process.actions.get(libc::SIGCHLD).has_flag(libc::SA_NOCLDSTOP);
             self.tell_parent(parent, wants_signal.then(|| Siginfo::of_child(pid, status)));
         }

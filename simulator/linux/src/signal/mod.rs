@@ -45,7 +45,7 @@ impl SignalSet {
         self.0 == 0
     }
 
-    /// Returns them from the lowest number on, which is the order in which they are taken.
+    /// Returns the signals from the lowest number on, which is the order in which they are taken.
     pub(crate) fn list(self) -> impl Iterator<Item = i32> {
         (1..=SIGNALS).filter(move |signal| self.has(*signal))
     }
@@ -127,7 +127,7 @@ pub(crate) enum Disposition {
 pub(crate) struct Actions(Box<[Sigaction; SIGNALS as usize]>);
 
 impl Actions {
-    /// Returns those with which a Rust program's `main` begins, given those of the real process that it is a copy of.
+    /// Returns the actions with which a Rust program's `main` begins. `read_real` gives those of Squall's own process.
     pub(crate) fn of_first_process(read_real: impl Fn(i32) -> [u64; 4]) -> Self {
         let mut actions = Self(Box::new(Zeroable::zeroed()));
         // `std` reports overflows of a stack with the first two, and the C library has the next two for itself. What
@@ -138,6 +138,7 @@ impl Actions {
                 *actions.get_mut(signal) = action;
             }
         }
+        // Rust's runtime ignores `SIGPIPE` before it calls `main`.
         actions.get_mut(libc::SIGPIPE).handler = libc::SIG_IGN as u64;
         actions
     }
@@ -152,6 +153,7 @@ impl Actions {
 
     pub(crate) fn find_disposition(&self, signal: i32) -> Disposition {
         match (self.get(signal).handler as usize, signal) {
+            // The default actions are those of signal(7). `SIGCONT` has done its work when it was sent.
             (libc::SIG_IGN, _) | (libc::SIG_DFL, libc::SIGCHLD | libc::SIGCONT | libc::SIGURG | libc::SIGWINCH) => {
                 Disposition::Ignore
             }
@@ -197,6 +199,7 @@ impl Pending {
     }
 
     fn add(&mut self, info: Siginfo) {
+        // signal(7): standard signals do not queue, but real-time signals do.
         if !self.to_set().has(info.signal) || info.signal >= FIRST_REAL_TIME && !self.is_full() {
             self.0.push(info);
         }

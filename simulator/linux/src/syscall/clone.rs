@@ -45,6 +45,7 @@ pub(super) fn clone(
     tls: Ptr<u8>,
 ) -> Outcome {
     let request = CloneArgs {
+        // clone(2): the low byte of the flags is the signal that the parent gets when the child ends.
         flags: u64::from(flags & !(libc::CSIGNAL as u32)),
         exit_signal: u64::from(flags & libc::CSIGNAL as u32),
         stack: stack.0,
@@ -66,6 +67,8 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     let flags = request.flags as i32;
     let is_thread = flags & CLONE_THREAD != 0;
     require(request.exit_signal <= SIGNALS as u64, Errno::INVAL)?;
+    // clone(2): namespaces need a privilege, so programs expect `EPERM`. The higher flags begin with
+    // `CLONE_INTO_CGROUP`.
     if flags & NAMESPACES != 0 || request.flags >> 33 != 0 {
         return unsupported(
             Errno::PERM,
@@ -89,10 +92,12 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
         libc::CLONE_PARENT | libc::SIGCHLD
     };
     let real_flags = flags & (SHARING | CLONE_SETTLS) | family;
+    // `clone3` gives the lowest address of a stack and its size, but `clone` takes the top.
     let stack = request.stack.wrapping_add(request.stack_size);
     let call = Call::new(libc::SYS_clone, &[real_flags as u64, stack, 0, 0, request.tls]);
     let tracee = match caller.thread().tracee.spawn(call).map_err(lose_control)? {
         Ok(tracee) => tracee,
+        // Only bad flags are the program's fault. Any other error comes from a limit of the real machine.
         Err(result) if decode_answer(result) == Err(Errno::INVAL) => return fail(Errno::INVAL),
         Err(result) => {
             let error = std::io::Error::from_raw_os_error(-result as i32);
@@ -120,6 +125,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     child.vfork_parent = (flags & CLONE_VFORK != 0).then_some(parent_thread);
     let waits = child.vfork_parent.is_some();
     caller.add_process(child);
+    // vfork(2): the parent waits until the child starts a program or ends.
     if waits {
         Err(SyscallError::Blocked(Wait::Vfork))
     } else {
@@ -134,6 +140,7 @@ fn set_up_thread(caller: &mut Caller<'_>, id: ThreadId, request: &CloneArgs) -> 
     let scheduling = caller.thread().scheduling.clone();
     let thread = caller.thread_by_id(id);
     let tid = thread.tid;
+    // pthread_create(3): a new thread inherits the mask and the affinity, but no pending signal.
     thread.mask = mask;
     thread.scheduling = scheduling;
     if flags & libc::CLONE_CHILD_CLEARTID != 0 {

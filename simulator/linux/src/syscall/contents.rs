@@ -46,9 +46,12 @@ pub(super) fn sync_file_range(
 ) -> Outcome {
     let node = Found::of(&*caller.file(fd)?).node;
     require(start >= 0 && len >= 0 && start.checked_add(len).is_some(), Errno::INVAL)?;
+    // sync_file_range(2): anything but a file or a directory gives `ESPIPE`.
     require(matches!(node, Node::File(_) | Node::Directory(_)), Errno::SPIPE)?;
     match node {
+        // Only a call that both starts the writing and waits for it tells the program anything about the disk.
         Node::File(Content::Disk(file)) if flags.has(WRITE) && flags.has(WAIT_AFTER) => {
+            // sync_file_range(2): a length of zero reaches to the end of the file.
             let end = if len == 0 { i64::MAX } else { start + len };
             let extent = Extent::WriteOut(file, start as u64..end as u64);
             caller.vfs().sync(extent, 0)
@@ -64,6 +67,7 @@ pub(super) fn fadvise64(caller: &mut Caller<'_>, fd: Fd, _start: i64, len: i64, 
         len >= 0 && (libc::POSIX_FADV_NORMAL..=libc::POSIX_FADV_NOREUSE).contains(&advice),
         Errno::INVAL,
     )?;
+    // The other advice concerns only speed. After this one, a read shows what is really on the disk.
     if let (Node::File(Content::Disk(handle)), libc::POSIX_FADV_DONTNEED) = (node, advice) {
         caller.vfs().drop_cache(&handle)?;
     }
@@ -76,6 +80,7 @@ pub(super) fn ftruncate(caller: &mut Caller<'_>, fd: Fd, len: i64) -> Outcome {
     match node {
         Node::File(content) if open.is_writable() => resize(caller, &content, &path, len),
         Node::Device(device) if device.stands_for_file() => Ok(0),
+        // ftruncate(2): Linux gives `EINVAL`, and not `EBADF`, for a file that is not open for writing.
         _ => fail(Errno::INVAL),
     }
 }
@@ -105,6 +110,7 @@ pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, 
     require(start >= 0 && len > 0, Errno::INVAL)?;
     require(open.is_writable(), Errno::BADF)?;
     let Found { node, path } = Found::of(&open);
+    // fallocate(2): a pipe gives `ESPIPE`, and anything else that is no regular file `ENODEV`.
     let content = match node {
         Node::File(content) => content,
         Node::Pipe(_) => return fail(Errno::SPIPE),

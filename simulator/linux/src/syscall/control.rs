@@ -44,6 +44,7 @@ pub(super) fn load_rights(caller: &mut Caller<'_>, header: &Msghdr) -> Outcome<V
             }
             _ => caller.note_ignored("a control message cannot set the options of one datagram"),
         }
+        // cmsg(3): each message is padded to the alignment of a `size_t`. The last may lack its padding.
         rest = rest.get(len.next_multiple_of(8)..).unwrap_or_default();
     }
     require(rights.len() <= RIGHTS_MAX, Errno::INVAL)?;
@@ -84,6 +85,7 @@ pub(super) fn store(
     let rights = std::mem::take(&mut received.rights);
     control.add_rights(caller, rights, header.flags & libc::MSG_CMSG_CLOEXEC != 0);
     header.control_len = caller.store_bytes(Ptr::new(header.control), &control.bytes)? as usize;
+    // recvmsg(2): `MSG_CTRUNC` says that control data was dropped for lack of room.
     header.flags |= if control.is_cut { libc::MSG_CTRUNC } else { 0 };
     Ok(())
 }
@@ -100,6 +102,7 @@ impl Control {
     fn add(&mut self, level: i32, kind: i32, data: &[u8]) {
         let len = (HEADER_BYTES + data.len()).min(self.room - self.bytes.len());
         self.is_cut |= len < HEADER_BYTES + data.len();
+        // A message that does not fit is cut, as long as its header fits.
         if len >= HEADER_BYTES {
             self.bytes.extend(bytemuck::bytes_of(&Cmsghdr { len, level, kind }));
             self.bytes.extend(&data[..len - HEADER_BYTES]);
@@ -112,6 +115,7 @@ impl Control {
     fn add_destination(&mut self, to: IpAddr, options: &Options) {
         let interface = if to.is_loopback() { LOOPBACK } else { ETHERNET }.to_ne_bytes();
         if options.wants_v6_packet_info {
+            // A socket of IPv6 sees an address of IPv4 in its mapped form.
             let address = match to {
                 IpAddr::V4(to) => to.to_ipv6_mapped(),
                 IpAddr::V6(to) => to,
@@ -122,6 +126,7 @@ impl Control {
         if let IpAddr::V4(to) = to
             && options.wants_v4_packet_info
         {
+            // ip(7): the interface, the local address, and the destination in the packet's header.
             let in_pktinfo = [interface, to.octets(), to.octets()].concat();
             self.add(libc::IPPROTO_IP, libc::IP_PKTINFO, &in_pktinfo);
         }

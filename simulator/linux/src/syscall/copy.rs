@@ -3,7 +3,7 @@
 use super::arguments::{Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller};
 use super::io::{check_offset, sync_if_asked, write_regular};
-use super::messages::{self, Envelope};
+use super::messages::{self, SendOptions};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::outcome::{Outcome, SyscallError, fail, require};
@@ -23,6 +23,7 @@ impl Side {
     fn new(caller: &mut Caller<'_>, fd: Fd, offset_at: Ptr<i64>) -> Outcome<Self> {
         let open = caller.file(fd)?;
         let offset = caller.load_unless_null(offset_at)?.map(check_offset).transpose()?;
+        // splice(2): an offset for a file that cannot seek gives `ESPIPE`.
         require(
             offset.is_none() || matches!(*open.file.borrow(), File::Regular(_) | File::Device(_)),
             Errno::SPIPE,
@@ -60,6 +61,7 @@ impl Side {
 
     fn advance(&self, caller: &mut Caller<'_>, len: usize) -> Outcome<()> {
         match (&mut *self.open.file.borrow_mut(), self.offset) {
+            // sendfile(2): with an offset, that is updated, and the file's own position stays.
             (_, Some(offset)) => _ = caller.store(self.offset_at, (offset + len as u64) as i64)?,
             (File::Regular(regular), None) => regular.position += len as u64,
             (File::Pipe(end), _) => end.pipe.borrow_mut().consume(len),
@@ -74,6 +76,7 @@ pub(super) fn sendfile(caller: &mut Caller<'_>, to: Fd, from: Fd, offset: Ptr<i6
     let from = Side::new(caller, from, offset)?;
     let to = Side::new(caller, to, Ptr::NULL)?;
     require(from.open.is_readable() && to.open.is_writable(), Errno::BADF)?;
+    // sendfile(2): the source must be like a file unless the target is a pipe, and the target must not append.
     let has_pages = matches!(*from.open.file.borrow(), File::Regular(_) | File::Device(_));
     require(
         (has_pages || to.is_pipe()) && !to.open.has_flag(libc::O_APPEND),
@@ -100,6 +103,7 @@ pub(super) fn splice(
     let from = Side::new(caller, from, from_offset)?;
     let to = Side::new(caller, to, to_offset)?;
     require(from.open.is_readable() && to.open.is_writable(), Errno::BADF)?;
+    // splice(2): one side must be a pipe, and the target must not append.
     require(
         (from.is_pipe() || to.is_pipe()) && !to.open.has_flag(libc::O_APPEND),
         Errno::INVAL,
@@ -119,6 +123,7 @@ pub(super) fn copy_file_range(
     let from = Side::new(caller, from, from_offset)?;
     let to = Side::new(caller, to, to_offset)?;
     require(from.is_regular() && to.is_regular(), Errno::INVAL)?;
+    // copy_file_range(2): here `O_APPEND` gives `EBADF`.
     require(
         from.open.is_readable() && to.open.is_writable() && !to.open.has_flag(libc::O_APPEND),
         Errno::BADF,
@@ -135,6 +140,7 @@ fn copy(caller: &mut Caller<'_>, from: &Side, to: &Side, len: usize, blocks: boo
         messages::WRITE_BYTES_MAX
     };
     let wanted = len - moved;
+    // The bytes are only peeked, because the target may take fewer, and the rest must stay in the source.
     let bytes = match from.peek(caller, wanted.min(most)) {
         Err(SyscallError::Failed(Errno::AGAIN)) if blocks && from.open.blocks() => {
             return caller.block_on(from.fd, &from.open, IN, None);
@@ -148,8 +154,8 @@ fn copy(caller: &mut Caller<'_>, from: &Side, to: &Side, len: usize, blocks: boo
         return copy_to_regular(caller, from, to, bytes);
     }
     let blocks = blocks && to.open.blocks();
-    let envelope = Envelope::plain(if blocks { 0 } else { libc::MSG_DONTWAIT });
-    let result = messages::put(caller, &to.open, &bytes, bytes.len(), &envelope);
+    let options = SendOptions::plain(if blocks { 0 } else { libc::MSG_DONTWAIT });
+    let result = messages::put(caller, &to.open, &bytes, bytes.len(), &options);
     if let Ok(len) = result {
         from.advance(caller, len)?;
     }
@@ -175,6 +181,7 @@ fn copy_to_regular(caller: &mut Caller<'_>, from: &Side, to: &Side, bytes: Vec<u
     };
     let len = (written.end - written.start) as i64;
     from.advance(caller, len as usize)?;
+    // Without an offset, the write has moved the file's own position already.
     if to.offset.is_some() {
         to.advance(caller, len as usize)?;
     }

@@ -57,6 +57,7 @@ pub(super) fn eventfd2(
 }
 
 pub(super) fn close(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
+    // close(2): a descriptor that is not open gives `EBADF`.
     caller.any_file(fd)?;
     caller.close(fd);
     Ok(0)
@@ -72,6 +73,7 @@ pub(super) fn close_range(
     flags: Flags<{ CLOSE_RANGE_CLOEXEC | CLOSE_RANGE_UNSHARE }>,
 ) -> Outcome {
     require(first <= last, Errno::INVAL)?;
+    // With only one thread there is nothing to unshare, so the flag can be honoured.
     if flags.has(CLOSE_RANGE_UNSHARE) && caller.threads().list_of(caller.pid).count() > 1 {
         return unsupported(Errno::INVAL, "all threads of a process have the same descriptors");
     }
@@ -95,6 +97,7 @@ pub(super) fn dup(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
 }
 
 pub(super) fn dup2(caller: &mut Caller<'_>, old: Fd, new: Fd) -> Outcome {
+    // dup2(2): equal numbers do nothing but check the descriptor. `dup3` refuses them.
     if old == new {
         return caller.any_file(old).map(|_| new.0.into());
     }
@@ -107,6 +110,7 @@ pub(super) fn dup3(caller: &mut Caller<'_>, old: Fd, new: Fd, flags: Flags<O_CLO
         u64::from(new.0 as u32) < caller.process().limit(libc::RLIMIT_NOFILE),
         Errno::BADF,
     )?;
+    // dup2(2): if the old descriptor is bad, the new one is not closed.
     let open = caller.any_file(old)?;
     caller.close(new);
     caller.process().descriptors.replace(new, open, flags.has(O_CLOEXEC));
@@ -117,6 +121,7 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
     let open = caller.any_file(fd)?;
     let number = argument as i32;
     match command {
+        // fcntl(2): a number beyond the limit gives `EINVAL` here, and `EBADF` in `dup2`.
         libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => {
             require(
                 u64::from(number as u32) < caller.process().limit(libc::RLIMIT_NOFILE),
@@ -127,7 +132,9 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
         libc::F_GETFD => Ok(caller.process().descriptors.get(fd)?.closes_on_exec.into()),
         libc::F_SETFD => set_close_on_exec(caller, fd, number & libc::FD_CLOEXEC != 0),
         libc::F_GETFL => Ok(open.flags.get().into()),
+        // open(2): a descriptor of `O_PATH` allows only the commands above.
         _ if open.has_flag(libc::O_PATH) => fail(Errno::BADF),
+        // fcntl(2): the access mode and the flags of creation are ignored.
         libc::F_SETFL => set_flags(caller, &open, CHANGEABLE, number),
         libc::F_GETLK..=libc::F_SETLKW | libc::F_OFD_GETLK..=libc::F_OFD_SETLKW => {
             locks::lock_range(caller, &open, command, Ptr::new(argument))
@@ -140,9 +147,10 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
             if command == libc::F_SETPIPE_SZ {
                 pipe.set_capacity(number as u32 as usize)?;
             }
+            // fcntl(2): both commands return the capacity, which may have been rounded up.
             Ok(pipe.capacity() as i64)
         }
-        // These have an effect only together with `O_ASYNC`, and those are hints for the disk.
+        // An owner and a signal matter only with `O_ASYNC`, and the other commands are hints for the disk.
         libc::F_SETOWN | libc::F_GETOWN | F_SETSIG | F_SETOWN_EX | F_GET_RW_HINT..=F_SET_FILE_RW_HINT => Ok(0),
         libc::F_ADD_SEALS | libc::F_GET_SEALS => {
             let Node::File(Content::Memory(file)) = Found::of(&open).node else {
@@ -151,6 +159,7 @@ pub(super) fn fcntl(caller: &mut Caller<'_>, fd: Fd, command: i32, argument: u64
             if command == libc::F_GET_SEALS {
                 return Ok(file.seals.get().into());
             }
+            // fcntl(2): seals can only be added, and not even that after `F_SEAL_SEAL`.
             file.check_seals(libc::F_SEAL_SEAL)?;
             file.seals.update(|seals| seals | number);
             Ok(0)
@@ -193,6 +202,7 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, fd: Fd, request: u32, argument: Ptr
         libc::FIONREAD => {
             let waiting = match &*open.file.borrow() {
                 File::Socket(socket) => {
+                    // tcp(7): a listening socket gives `EINVAL`.
                     require(!socket.is_listening(), Errno::INVAL)?;
                     socket.measure_input(&mut caller.network().sockets) as u64
                 }

@@ -45,6 +45,7 @@ pub(super) fn execveat(
 ) -> Outcome {
     let found = caller.find(base, path, flags.0)?;
     let mut name = caller.load_text(path)?;
+    // execveat(2): a script that is found by a descriptor gets a name below `/dev/fd`.
     if base != Fd::CWD && !name.starts_with('/') {
         name = format!("/dev/fd/{}/{name}", base.0).trim_end_matches('/').to_owned();
     }
@@ -78,6 +79,7 @@ pub(super) fn execveat(
     }
     build_stack(caller, &program, &name, real_path.len())?;
     begin_program(caller, program, &name);
+    // The thread that has the turn goes straight on in the new program, unless that thread is gone.
     if own == leader {
         return Err(SyscallError::RegistersReplaced);
     }
@@ -87,6 +89,7 @@ pub(super) fn execveat(
 fn load_words(caller: &Caller<'_>, list: Ptr<u64>) -> Outcome<Words> {
     let mut words = Words::new();
     let mut bytes = 0;
+    // execve(2): on Linux, a null list is an empty one.
     while !list.is_null()
         && let address @ 1.. = caller.load(list.at(words.len()))?
     {
@@ -105,6 +108,7 @@ fn find_executable(
     mut name: String,
     mut program: Program,
 ) -> Outcome<Program> {
+    // Since 5.18, Linux gives a program without arguments an empty one, so that `argv[0]` is never null.
     if program.arguments.is_empty() {
         program.arguments.push(Vec::new());
     }
@@ -112,6 +116,8 @@ fn find_executable(
         let status = caller.vfs().find_status(&found.node);
         let content = match found.node {
             Node::File(content) if status.is(libc::S_IFREG) && status.allows(libc::X_OK) => content,
+            // execveat(2): a link with `AT_SYMLINK_NOFOLLOW` gives `ELOOP`. Whatever else is no executable file gives
+            // `EACCES`.
             Node::Link(_) => return fail(Errno::LOOP),
             _ => return fail(Errno::ACCESS),
         };
@@ -130,6 +136,7 @@ fn find_executable(
         // All that follows the interpreter is one argument.
         let (interpreter, argument) = line.split_once([' ', '\t']).unwrap_or((line, ""));
         require(!interpreter.is_empty(), Errno::NOEXEC)?;
+        // execve(2): the interpreter gets its optional argument and the script's path in place of `argv[0]`.
         let words = [interpreter, argument.trim_start_matches([' ', '\t']), &name];
         let words = words.into_iter().filter(|word| !word.is_empty());
         program
@@ -159,11 +166,13 @@ fn locate(caller: &mut Caller<'_>, program: &Program) -> Outcome<(String, Option
     if let Content::Real(real) = content {
         return Ok((real.path.clone(), None));
     }
+    // Linux can start only a real file, so a program on the simulated disk is copied into memory.
     let bytes = caller.vfs().read_content(content, 0, BYTES_MAX)?;
     let copy = rustix::fs::memfd_create("program", rustix::fs::MemfdFlags::CLOEXEC);
     let mut copy = std::fs::File::from(copy.map_err(|errno| limits::pass_on(errno.into()))?);
     limits::allow_file_size(bytes.len() as u64).map_err(limits::pass_on)?;
     copy.write_all(&bytes).map_err(limits::pass_on)?;
+    // The traced process opens this path, so `self` would mean the wrong process.
     let own = std::fs::read_link("/proc/self")?;
     Ok((format!("/proc/{}/fd/{}", own.display(), copy.as_raw_fd()), Some(copy)))
 }
@@ -181,6 +190,7 @@ fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path
         .map_or(0, |[_, value]| *value);
     let top = (path_at + real_path_len as u64).next_multiple_of(PAGE_BYTES);
 
+    // getauxval(3): `AT_RANDOM` points to 16 random bytes, from which the C library makes its stack canary.
     let mut strings = caller.draw_bytes(16);
     let platform_at = strings.len();
     strings.extend(b"x86_64\0");
@@ -212,6 +222,7 @@ fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path
         words.push(0);
     }
     words.extend(vector.as_flattened());
+    // The ABI demands that the stack pointer is a multiple of 16 at the start.
     let bottom = (start - size_of_val(&words[..]) as u64) & !0xf;
     let mut stack: Vec<u8> = bytemuck::cast_slice(&words).to_vec();
     stack.resize((start - bottom) as usize, 0);
@@ -232,10 +243,12 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
     process.space = space;
     process.program = Rc::new(program);
     process.has_executed = true;
+    // execve(2): handlers go back to the default, but ignored signals stay ignored.
     process.actions.reset();
     let name = name.rsplit('/').next().unwrap_or_default();
     let thread = caller.thread();
     thread.name = name[..name.floor_char_boundary(NAME_BYTES_MAX)].to_owned();
+    // Both addresses were in the old program's memory.
     thread.exit_word = 0;
     thread.robust_list = 0;
     thread.progress = crate::thread::Progress::default();
@@ -245,6 +258,7 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
             caller.vfs().note_real_file(&mapping.path);
         }
     }
+    // execve(2): the timers of `timer_create` end. Those of `alarm` and `setitimer` go on.
     let timers = &mut caller.timers().signalling;
     timers.retain(|(owner, id), _| *owner != pid || *id <= Timers::ALARM);
     caller.release_vfork_parent();

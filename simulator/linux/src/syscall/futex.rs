@@ -21,14 +21,18 @@ pub(super) fn futex(
     other: Ptr<u32>,
     third: u32,
 ) -> Outcome {
+    // futex(2): a futex word must be aligned to four bytes.
     require(word.0.is_multiple_of(4), Errno::INVAL)?;
     let may_be_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
     let key = caller.find_futex(word.0, may_be_shared);
     let second_count = timeout.0 as u32 as usize;
     match operation & libc::FUTEX_CMD_MASK {
+        // Linux wakes one waiter before it compares with the count, so a count of 0 wakes one too.
         libc::FUTEX_WAKE => Ok(caller.wake_futex(key, ANY, value.max(1) as usize) as i64),
+        // futex(2): an empty set of bits gives `EINVAL`.
         libc::FUTEX_WAKE_BITSET | libc::FUTEX_WAIT_BITSET if third == 0 => fail(Errno::INVAL),
         libc::FUTEX_WAKE_BITSET => Ok(caller.wake_futex(key, third, value.max(1) as usize) as i64),
+        // futex(2): this timeout is relative, but that of `FUTEX_WAIT_BITSET` is absolute.
         libc::FUTEX_WAIT => {
             let deadline = caller.load_timeout(timeout)?.map(|length| caller.clock().after(length));
             wait(caller, word, value, Wait::Futex { key, bits: ANY }, deadline)
@@ -41,6 +45,7 @@ pub(super) fn futex(
                 .map(|reading| caller.clock().when(timeline, reading));
             wait(caller, word, value, Wait::Futex { key, bits: third }, deadline)
         }
+        // futex(2): only `FUTEX_CMP_REQUEUE` checks that the word still has the value that the caller has seen.
         command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
             require(
                 command == libc::FUTEX_REQUEUE || caller.load(word)? == third,
@@ -67,7 +72,9 @@ pub(super) fn futex(
 }
 
 fn wait(caller: &mut Caller<'_>, word: Ptr<u32>, expected: u32, wait: Wait, deadline: Option<Deadline>) -> Outcome {
+    // No other thread runs between this comparison and the wait, so no wake-up can be lost.
     require(caller.load(word)? == expected, Errno::AGAIN)?;
+    // A program may poll with a deadline in the past, so the other threads must get their turns.
     if caller.has_reached(deadline) {
         return Err(SyscallError::Yielded(Err(Errno::TIMEDOUT)));
     }

@@ -28,6 +28,7 @@ pub(super) fn inotify_init1(caller: &mut Caller<'_>, flags: Flags<{ O_CLOEXEC | 
 
 pub(super) fn inotify_add_watch(caller: &mut Caller<'_>, fd: Fd, path: Text, mask: u32) -> Outcome {
     let is_known = mask & !(libc::IN_ALL_EVENTS | OPTIONS | WITHOUT_EFFECT) == 0;
+    // inotify_add_watch(2): `IN_MASK_ADD` together with `IN_MASK_CREATE` gives `EINVAL`.
     let is_contradictory = mask & IN_MASK_ADD != 0 && mask & IN_MASK_CREATE != 0;
     require(mask != 0 && is_known && !is_contradictory, Errno::INVAL)?;
     let open = caller.file(fd)?;
@@ -50,6 +51,7 @@ pub(super) fn inotify_rm_watch(caller: &mut Caller<'_>, fd: Fd, watch: i32) -> O
         return fail(Errno::INVAL);
     };
     require(inotify.remove_watch(watch), Errno::INVAL)?;
+    // inotify_rm_watch(2): the removal queues `IN_IGNORED`, which is an edge for `epoll`.
     open.changes.note();
     Ok(0)
 }

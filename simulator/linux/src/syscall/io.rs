@@ -2,7 +2,7 @@
 
 use super::arguments::{Argument, Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller, measure, to_iovecs};
-use super::messages::{self, Envelope};
+use super::messages::{self, SendOptions};
 use super::signals;
 use crate::abi::Iovec;
 use crate::fd::table::Fd;
@@ -157,6 +157,7 @@ fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
             if len > 0 {
                 caller.files().watchers.announce(&regular.path, libc::IN_ACCESS);
             }
+            // pread(2): a call with an offset leaves the file's position alone.
             if offset.is_none() {
                 regular.position += len as u64;
             }
@@ -165,6 +166,7 @@ fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
         // Unlike `recv`, this does not even look at the socket if it has no room.
         File::Socket(_) | File::Pipe(_) if room == 0 => return Ok(0),
         File::Socket(_) => {
+            // `receive` borrows the file again.
             drop(file);
             let flags = if blocks { 0 } else { libc::MSG_DONTWAIT };
             return messages::receive(caller, fd, iovecs, flags).map(|(len, _)| len);
@@ -175,11 +177,14 @@ fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
         }
         File::Device(device) => Ok(caller.vfs().read_device(*device, room)),
         File::Directory(_) => fail(Errno::ISDIR),
+        // eventfd(2), timerfd_create(2): the buffer must have room for the counter.
         File::Eventfd(_) | File::Timerfd(_) if room < size_of::<u64>() => fail(Errno::INVAL),
         File::Eventfd(eventfd) => {
+            // A read makes room in the counter, which is an edge for a writer.
             let taken = eventfd.take().inspect(|_| open.changes.note());
             taken.map(|count| count.to_ne_bytes().to_vec())
         }
+        // timerfd_create(2): a read returns the expirations since the last one, and waits while there are none.
         File::Timerfd(timerfd) => match std::mem::take(&mut timerfd.expirations) {
             0 => fail(Errno::AGAIN),
             count => Ok(count.to_ne_bytes().to_vec()),
@@ -198,6 +203,7 @@ fn write_from(caller: &mut Caller<'_>, request: &Request) -> Outcome {
     let is_watched = may_get_crash_reports(caller, request.fd)?;
     let written = write_to_file(caller, request)?;
     if is_watched {
+        // Only the bytes that were really written count. The program offers the rest again.
         let bytes = caller.gather(&request.buffers, written as usize)?;
         caller.announce_redirected_output(&bytes);
     }
@@ -233,6 +239,7 @@ fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
         File::Regular(regular) => {
             check_alignment(&open, regular, iovecs, offset.unwrap_or(regular.position))?;
             let bytes = caller.gather(iovecs, BYTES_MAX)?;
+            // pwritev2(2): these flags act as those of `open` do, for this one call.
             let mut mode = open.flags.get();
             mode |= if request.flags.has(libc::RWF_APPEND) {
                 libc::O_APPEND
@@ -257,6 +264,7 @@ fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
                 .gather(iovecs, size_of::<u64>())?
                 .try_into()
                 .or(fail(Errno::INVAL))?;
+            // eventfd(2): a write that would overflow the counter waits for a read.
             match eventfd.add(u64::from_ne_bytes(added)) {
                 Err(SyscallError::Failed(Errno::AGAIN)) if blocks => return caller.block_on(fd, &open, OUT, None),
                 added => added?,
@@ -264,11 +272,12 @@ fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
             open.changes.note();
             Ok(size_of::<u64>() as i64)
         }
+        // An empty write to a pipe succeeds even without a reader, and raises no `SIGPIPE`.
         File::Pipe(_) if measure(iovecs) == 0 => Ok(0),
         File::Socket(_) | File::Pipe(_) => {
             drop(file);
             let flags = if blocks { 0 } else { libc::MSG_DONTWAIT };
-            messages::send(caller, fd, &open, iovecs, &Envelope::plain(flags))
+            messages::send(caller, fd, &open, iovecs, &SendOptions::plain(flags))
         }
         _ => fail(Errno::INVAL),
     }
@@ -327,20 +336,24 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
         File::Directory(it) => (&mut it.position, 0),
         File::Socket(_) | File::Pipe(_) => return fail(Errno::SPIPE),
         File::Device(device) if device.seems_pipe() => return fail(Errno::SPIPE),
+        // Linux lets a program seek in `/dev/null`, an `eventfd` and the like, without any effect.
         _ => return Ok(0),
     };
     let new = match whence {
         libc::SEEK_CUR => (*position as i64).checked_add(offset),
         libc::SEEK_END => (len as i64).checked_add(offset),
+        // lseek(2): both fail with `ENXIO` from the end of the file on.
         libc::SEEK_DATA | libc::SEEK_HOLE if offset as u64 >= len => return fail(Errno::NXIO),
         libc::SEEK_SET => Some(offset),
         libc::SEEK_DATA => Some(data.ok_or(SyscallError::Failed(Errno::NXIO))?.start as i64),
+        // lseek(2): an offset within a hole stays as it is, and the end of the file counts as a hole.
         libc::SEEK_HOLE => Some(
             data.filter(|it| it.start == offset as u64)
                 .map_or(offset, |it| it.end.min(len) as i64),
         ),
         _ => None,
     };
+    // lseek(2): a position beyond the end is fine, but a negative one is not.
     let Some(new @ 0..) = new else {
         return fail(Errno::INVAL);
     };

@@ -45,6 +45,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
     let request = caller.load(pointer)?;
     let kind = i32::from(request.kind);
     let is_classic = command < libc::F_OFD_GETLK;
+    // fcntl(2): a lock of an open file description must have 0 in `l_pid`.
     require(
         (libc::F_RDLCK..=libc::F_UNLCK).contains(&kind) && (is_classic || request.pid == 0),
         Errno::INVAL,
@@ -60,6 +61,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
         is_exclusive: kind == libc::F_WRLCK,
     };
     if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
+        // fcntl(2): if nothing is in the way, only the type changes, to `F_UNLCK`.
         let unlocked = Flock {
             kind: libc::F_UNLCK as i16,
             ..request
@@ -71,6 +73,7 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
         caller.wake_for_files();
         return Ok(0);
     }
+    // fcntl(2): a read lock needs a file that is open for reading, and a write lock one that is open for writing.
     require(
         if lock.is_exclusive {
             open.is_writable()
@@ -114,6 +117,7 @@ fn describe(lock: &Lock) -> Flock {
         } else {
             (bytes.end - bytes.start) as i64
         },
+        // fcntl(2): a lock of an open file description belongs to no process, and shows -1.
         pid: match lock.owner {
             Owner::Process(pid) => pid.0,
             Owner::Description(_) => -1,

@@ -49,6 +49,7 @@ pub(super) fn uname(caller: &mut Caller<'_>, result: Ptr<[[u8; FIELD_BYTES]; 6]>
     ];
     let mut fields = [[0; FIELD_BYTES]; 6];
     for (field, text) in fields.iter_mut().zip(texts) {
+        // Each field keeps its final zero, however long the host's name is.
         let len = text.len().min(FIELD_BYTES - 1);
         field[..len].copy_from_slice(&text.as_bytes()[..len]);
     }
@@ -59,6 +60,7 @@ pub(super) fn sysinfo(caller: &mut Caller<'_>, result: Ptr<Sysinfo>) -> Outcome 
     let info = Sysinfo {
         uptime: caller.clock().read(Timeline::Monotonic).as_secs(),
         total_memory: caller.identity().memory_bytes,
+        // The true amount depends on the real machine.
         free_memory: caller.identity().memory_bytes / 2,
         processes: caller.processes().list().count() as u16,
         unit: 1,
@@ -101,7 +103,9 @@ pub(super) fn sched_getaffinity(caller: &mut Caller<'_>, tid: Pid, room: u32, se
     let thread = find_thread(caller, tid).or(fail(Errno::SRCH))?;
     let chosen = caller.threads()[thread].scheduling.cores.clone();
     let bits = chosen.unwrap_or_else(|| list_cores(caller));
+    // sched_getaffinity(2): a buffer that is smaller than the kernel's set gives `EINVAL`.
     require(room as usize >= bits.len() && room.is_multiple_of(8), Errno::INVAL)?;
+    // Unlike the function of the C library, the raw call returns the size of the set.
     caller.store_bytes(set, &bits)
 }
 
@@ -130,6 +134,7 @@ pub(super) fn sched_setscheduler(caller: &mut Caller<'_>, tid: Pid, policy: i32,
     let range = sched_get_priority_min(caller, policy)?..=sched_get_priority_max(caller, policy)?;
     require(!priority.is_null(), Errno::INVAL)?;
     let priority = caller.load(priority)?;
+    // sched(7): real-time policies have priorities from 1 to 99, and all others only 0.
     require(range.contains(&priority.into()), Errno::INVAL)?;
     caller.thread_by_id(thread).scheduling.policy = policy;
     caller.thread_by_id(thread).scheduling.priority = priority;
@@ -181,6 +186,7 @@ pub(super) fn getpriority(caller: &mut Caller<'_>, which: u32, who: Pid) -> Outc
 
 pub(super) fn setpriority(caller: &mut Caller<'_>, which: u32, who: Pid, nice: i32) -> Outcome {
     let pid = find_target(caller, which, who)?;
+    // setpriority(2): a value outside the range is clamped silently.
     caller.processes_mut().get(pid).nice = nice.clamp(-20, 19);
     Ok(0)
 }

@@ -36,6 +36,7 @@ pub(super) fn mmap(
     offset: u64,
 ) -> Outcome {
     let is_shared = flags & MAP_SHARED != 0;
+    // A futex in the new mapping must be found by its file, so the list of shared mappings is out of date.
     if is_shared {
         caller.process().space.note_shared_mapping();
     }
@@ -64,8 +65,10 @@ pub(super) fn mmap(
     let is_writable = is_shared && access & PROT_WRITE != 0;
     let content = match Found::of(&open).node {
         Node::File(Content::Text(_)) | Node::Directory(_) => return fail(Errno::NODEV),
+        // mmap(2): any mapping needs read access, and a shared writable one needs write access too.
         _ if !open.is_readable() || is_writable && !open.is_writable() => return fail(Errno::ACCESS),
         Node::File(content) => content,
+        // A mapping of `/dev/zero` is anonymous memory.
         Node::Device(Device::Zero) => return map(caller, flags | MAP_ANONYMOUS, -1, 0),
         _ => return fail(Errno::NODEV),
     };
@@ -82,12 +85,14 @@ pub(super) fn mmap(
             return mapped;
         }
         _ if offset >= SLOT_BYTES => return fail(Errno::INVAL),
+        // fcntl(2): a seal against writing forbids new shared writable mappings.
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.start)?,
         Content::Memory(file) => file.start,
         Content::Disk(handle) => {
             let slot = caller.vfs().make_slot(handle)?;
             slot.is_writable |= is_writable;
             let start = slot.start;
+            // `mprotect` may make this mapping writable later, and must then look for the slot.
             if is_shared && !is_writable && open.is_writable() {
                 caller.process().space.has_protected_file.set(true);
             }
@@ -95,6 +100,7 @@ pub(super) fn mmap(
         }
         Content::Text(_) => unreachable!("that has no pages"),
     };
+    // With the read-only descriptor, Linux itself refuses a later `mprotect` that would allow stores.
     let real_fd = if open.is_writable() {
         SHARED_FILE
     } else {
@@ -179,7 +185,7 @@ pub(super) fn mprotect(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, acce
 }
 
 pub(super) fn madvise(_: &mut Caller<'_>, _address: Ptr<u8>, _len: u64, advice: i32) -> Outcome {
-    // Those from here on take real pages out of service, or are newer than the simulated kernel.
+    // Higher numbers take real pages out of service, or are newer than the simulated kernel.
     require(advice < libc::MADV_HWPOISON, Errno::INVAL)?;
     Err(SyscallError::Native)
 }
@@ -190,6 +196,7 @@ pub(super) fn msync(
     len: u64,
     flags: Flags<{ libc::MS_ASYNC | libc::MS_SYNC | libc::MS_INVALIDATE }>,
 ) -> Outcome {
+    // msync(2): the address must be that of a page, and the two ways of syncing exclude each other.
     let has_both = flags.has(libc::MS_ASYNC) && flags.has(libc::MS_SYNC);
     require(address.0.is_multiple_of(PAGE_BYTES) && !has_both, Errno::INVAL)?;
     if !flags.has(libc::MS_SYNC) {
@@ -205,6 +212,7 @@ pub(super) fn msync(
 pub(super) fn shmget(caller: &mut Caller<'_>, key: i32, size: u64, flags: i32) -> Outcome {
     caller.vfs().prune_segments();
     let mut segments = caller.files().memory.segments.iter();
+    // shmget(2): `IPC_PRIVATE` always makes a new segment. An existing one must be at least as large as asked.
     if let Some((id, segment)) = segments.find(|(_, segment)| segment.key == key && key != libc::IPC_PRIVATE) {
         require(
             flags & libc::IPC_CREAT == 0 || flags & libc::IPC_EXCL == 0,
@@ -245,6 +253,7 @@ pub(super) fn shmat(
         address.0
     };
     let access = libc::PROT_READ | if flags.has(libc::SHM_RDONLY) { 0 } else { PROT_WRITE };
+    // shmat(2): without `SHM_REMAP`, an address that is in use gives `EINVAL`.
     let placing = if address == 0 { 0 } else { libc::MAP_FIXED_NOREPLACE };
     let arguments = [
         address,
@@ -277,6 +286,7 @@ pub(super) fn shmctl(caller: &mut Caller<'_>, id: i32, command: i32, result: Ptr
     let attached = caller.vfs().count_attachments(id) as u64;
     let segment = find_segment(caller, id)?;
     match command {
+        // shmctl(2): the key is free at once, but the segment stays until its last process has detached.
         libc::IPC_RMID => {
             segment.key = libc::IPC_PRIVATE;
             segment.is_removed = true;

@@ -22,13 +22,13 @@ const MESSAGES_MAX: usize = 1_024;
 const NO_URGENT_DATA: &str = "urgent data stays in the stream, as with `SO_OOBINLINE`";
 
 /// What is sent beside the bytes.
-pub(super) struct Envelope {
+pub(super) struct SendOptions {
     flags: i32,
     to: Option<Address>,
     rights: Vec<Rc<OpenFile>>,
 }
 
-impl Envelope {
+impl SendOptions {
     pub(super) fn plain(flags: i32) -> Self {
         Self {
             flags,
@@ -76,6 +76,7 @@ pub(super) fn conclude(
         _ => None,
     };
     let result = match result {
+        // Part of the bytes have moved. The call is made again for the rest, so it must remember how many.
         Ok(len) if len > 0 && insisting.is_some_and(|wanted| len < wanted) => {
             caller.thread().progress.moved += len;
             caller.block_on(fd, open, events, timeout)
@@ -101,23 +102,23 @@ pub(super) fn sendto(
     to_len: u32,
 ) -> Outcome {
     let open = find_socket(caller, fd)?;
-    let envelope = Envelope {
+    let options = SendOptions {
         to: load_destination(caller, &open, to, to_len)?,
-        ..Envelope::plain(flags)
+        ..SendOptions::plain(flags)
     };
-    send(caller, fd, &open, &to_iovecs(buffer, len), &envelope)
+    send(caller, fd, &open, &to_iovecs(buffer, len), &options)
 }
 
 pub(super) fn sendmsg(caller: &mut Caller<'_>, fd: Fd, message: Ptr<Msghdr>, flags: i32) -> Outcome {
     let open = find_socket(caller, fd)?;
     let header = caller.load(message)?;
     let iovecs = caller.load_iovecs(Ptr::new(header.iovecs), header.iovec_count)?;
-    let envelope = Envelope {
+    let options = SendOptions {
         flags,
         to: load_destination(caller, &open, Ptr::new(header.name), header.name_len)?,
         rights: control::load_rights(caller, &header)?,
     };
-    send(caller, fd, &open, &iovecs, &envelope)
+    send(caller, fd, &open, &iovecs, &options)
 }
 
 pub(super) fn sendmmsg(caller: &mut Caller<'_>, fd: Fd, messages: Ptr<Mmsghdr>, count: u32, flags: i32) -> Outcome {
@@ -153,10 +154,13 @@ fn for_each_message(
         let flags = if index == 0 { flags } else { flags | libc::MSG_DONTWAIT };
         let message: Ptr<Msghdr> = messages.at(index).cast();
         match transfer(caller, message, flags) {
+            // The field `msg_len` lies right behind the header.
             Ok(len) => caller.store(message.at(1).cast(), len as u32)?,
+            // sendmmsg(2): an error is returned only if no message was sent.
             Err(SyscallError::Failed(_)) if index > 0 => return Ok(index as i64),
             Err(error) => return Err(error),
         };
+        // The count of moved bytes belongs to one message, and the next must not skip any.
         caller.thread().progress = Progress::default();
     }
     Ok(count as i64)
@@ -164,6 +168,7 @@ fn for_each_message(
 
 fn load_destination(caller: &Caller<'_>, open: &OpenFile, to: Ptr<u8>, len: u32) -> Outcome<Option<Address>> {
     match &*open.file.borrow() {
+        // Linux ignores a destination on a TCP socket.
         File::Socket(socket) if !to.is_null() && len > 0 && !matches!(socket.protocol, Protocol::Tcp(_)) => {
             load_address(caller, socket.family, to, len).map(Some)
         }
@@ -176,16 +181,16 @@ pub(super) fn send(
     fd: Fd,
     open: &Rc<OpenFile>,
     iovecs: &[Iovec],
-    envelope: &Envelope,
+    options: &SendOptions,
 ) -> Outcome {
-    let blocks = blocks(open, envelope.flags);
+    let blocks = blocks(open, options.flags);
     let rest = skip_moved(caller, iovecs);
     let offered = measure(&rest);
     let bytes = caller.gather(&rest, WRITE_BYTES_MAX)?;
-    let result = put(caller, open, &bytes, offered, envelope);
+    let result = put(caller, open, &bytes, offered, options);
     // The sender's own events say nothing of a receiver that is not its peer.
     if matches!(
-        (&result, &envelope.to),
+        (&result, &options.to),
         (Err(SyscallError::Failed(Errno::AGAIN)), Some(Address::Unix(_)))
     ) && blocks
     {
@@ -208,9 +213,9 @@ pub(super) fn put(
     open: &OpenFile,
     bytes: &[u8],
     offered: usize,
-    envelope: &Envelope,
+    options: &SendOptions,
 ) -> Outcome<usize> {
-    let flags = envelope.flags;
+    let flags = options.flags;
     if flags & libc::MSG_OOB != 0 {
         require(is_stream(open), Errno::OPNOTSUPP)?;
         caller.note_ignored(NO_URGENT_DATA);
@@ -220,14 +225,14 @@ pub(super) fn put(
         caller.note_ignored("each call sends a datagram of its own, even with `MSG_MORE`");
     }
     let is_stream = is_stream(open);
-    let receiver = match &envelope.to {
+    let receiver = match &options.to {
         Some(Address::Unix(_)) if is_stream => return fail(Errno::ISCONN),
         Some(Address::Unix(name)) => Some(find_unix(caller, name)?),
         _ => None,
     };
     // The files go with the first bytes.
     let rights = if caller.thread().progress.moved == 0 {
-        &envelope.rights[..]
+        &options.rights[..]
     } else {
         &[]
     };
@@ -241,11 +246,11 @@ pub(super) fn put(
                 tcp.send(bytes, offered, blocks(open, flags), open, network, host)
             }
             Protocol::Udp(udp) => {
-                // This binds it, after which `epoll` has something to watch.
+                // Sending binds the socket, after which `epoll` has something to watch.
                 if !udp.is_bound() {
                     open.changes.note();
                 }
-                let to = envelope.to.clone().map(Address::into_inet).transpose()?;
+                let to = options.to.clone().map(Address::into_inet).transpose()?;
                 let (network, host) = caller.network_and_host();
                 udp.send(socket.family, bytes, to, &socket.options, network, host)
             }
@@ -256,6 +261,7 @@ pub(super) fn put(
         },
         _ => fail(Errno::INVAL),
     };
+    // send(2): a broken stream raises `SIGPIPE` too, unless `MSG_NOSIGNAL` is set.
     if matches!(result, Err(SyscallError::Failed(Errno::PIPE))) && is_stream && flags & libc::MSG_NOSIGNAL == 0 {
         let info = Siginfo::new(libc::SIGPIPE, libc::SI_USER, caller.pid);
         caller.signal_thread(caller.id, info);
@@ -275,6 +281,7 @@ pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, fl
         Protocol::Udp(udp) => udp.receive(peeks, flags & libc::MSG_DONTWAIT == 0, sockets),
         Protocol::Unix(unix) => {
             let received = unix.receive(most, peeks)?;
+            // A sender that is not connected may wait for the room that this has made.
             caller.wake_for_peers();
             Ok(received)
         }
@@ -312,6 +319,8 @@ pub(super) fn receive(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], flags: 
             received.bytes.len()
         })
     });
+    // recv(2): `MSG_WAITALL` waits for the whole length. Files that have come along end the read, or they would be
+    // lost.
     let wants_all = flags & (libc::MSG_WAITALL | libc::MSG_PEEK) == libc::MSG_WAITALL && received.rights.is_empty();
     let insisting = (blocks && is_stream && wants_all).then_some(room);
     let len = conclude(caller, fd, &open, result, insisting, IN, blocks)?;
@@ -339,6 +348,7 @@ pub(super) fn recvmsg(caller: &mut Caller<'_>, fd: Fd, message: Ptr<Msghdr>, fla
     let iovecs = caller.load_iovecs(Ptr::new(header.iovecs), header.iovec_count)?;
     let (len, mut received) = receive(caller, fd, &iovecs, flags)?;
     header.flags = flags & libc::MSG_CMSG_CLOEXEC;
+    // recvmsg(2): `MSG_TRUNC` says that the end of a datagram was dropped.
     if received.bytes.len() > measure(&iovecs) {
         header.flags |= libc::MSG_TRUNC;
     }

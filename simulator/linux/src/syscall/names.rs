@@ -25,6 +25,7 @@ pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) 
     let place = caller.place(base, path)?;
     // Every machine has it, although the disk would let a program create it.
     require(place.absolute != "/tmp", Errno::EXIST)?;
+    // mkdir(2): beside the permissions, Linux honours only the sticky bit.
     let mode = caller.apply_umask(mode & 0o1777);
     caller.vfs().create_on_disk(&place, async |files| {
         files.create_directory(place.base, &place.path, mode).await
@@ -50,6 +51,7 @@ pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Fla
         0 => files.remove_file(place.base, &place.path).await,
         _ => files.remove_directory(place.base, &place.path).await,
     });
+    // The simulated disk lacks the name, but it may be one in `/dev/shm`, or that of a real file.
     if matches!(removed, Err(SyscallError::Failed(Errno::NOENT))) {
         let named = &mut caller.files().memory.named;
         if MemoryFiles::name_of(&place.absolute)
@@ -118,6 +120,7 @@ pub(super) fn renameat2(
     let rename = async |files: &Files| files.rename((from.base, &from.path), (to.base, &to.path), how).await;
 
     if matches!(caller.vfs().find_on_disk(&from), Ok(Some(_))) {
+        // rename(2): `/dev/shm` is another file system, so programs get `EXDEV`, and copy instead.
         require(MemoryFiles::name_of(&to.absolute).is_none(), Errno::XDEV)?;
         caller.vfs().create_on_disk(&to, rename)?;
     } else {
@@ -225,6 +228,7 @@ pub(super) fn linkat(
             caller.files().watchers.announce(&found.path, libc::IN_ATTRIB);
             Ok(0)
         }
+        // link(2): a directory cannot have a second name.
         _ if matches!(found.node, Node::Directory(_)) => fail(Errno::PERM),
         // `sem_open` needs this.
         None if MemoryFiles::name_of(&found.path).is_some() => {
@@ -240,6 +244,7 @@ pub(super) fn symlink(caller: &mut Caller<'_>, target: Text, path: Text) -> Outc
 
 pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: Text) -> Outcome {
     let target = caller.load_text(target)?;
+    // symlink(2): the target need not exist, but must not be empty.
     require(!target.is_empty(), Errno::NOENT)?;
     let place = caller.place(base, path)?;
     if MemoryFiles::name_of(&place.absolute).is_some() {
@@ -273,9 +278,11 @@ pub(super) fn readlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, buffer: 
         .node;
     let on_disk = node.entry().and_then(|entry| caller.vfs().read_link(&entry));
     let ((Node::Link(target), _) | (_, Some(target))) = (node, on_disk) else {
+        // readlink(2): a file that is no link gives `EINVAL`.
         return fail(if is_empty { Errno::NOENT } else { Errno::INVAL });
     };
     let target = spelling::to_bytes(&target);
+    // readlink(2): the target is cut silently, and gets no final zero.
     caller.store_bytes(buffer, &target[..target.len().min(room as usize)])
 }
 
@@ -290,6 +297,7 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
     for entry in caller.vfs().list_directory(directory, most) {
         let record = encode_entry(&entry);
         if bytes.len() + record.len() > room as usize {
+            // getdents(2): a result of 0 means the end, so a buffer that is too small for one entry gives `EINVAL`.
             require(!bytes.is_empty(), Errno::INVAL)?;
             break;
         }
@@ -306,6 +314,7 @@ fn encode_entry(entry: &DirectoryEntry) -> Vec<u8> {
     let name = spelling::to_bytes(&entry.name);
     let len = (HEADER_BYTES + name.len() + 1).next_multiple_of(8);
     let mut record = entry.inode.to_ne_bytes().to_vec();
+    // `d_off` is the position of the next entry, to which `seekdir` returns.
     record.extend((entry.number + 1).to_ne_bytes());
     record.extend((len as u16).to_ne_bytes());
     record.push(entry.kind);

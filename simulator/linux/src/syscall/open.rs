@@ -30,16 +30,20 @@ pub(super) fn creat(caller: &mut Caller<'_>, path: Text, mode: u32) -> Outcome {
 
 /// Unlike other calls, this one ignores flags that Linux does not know.
 pub(super) fn openat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32, mode: u32) -> Outcome {
+    // The call is being made again, after a wait for the other end of a FIFO. Its own end is open already.
     if let Some((_, fifo)) = caller.thread().progress.file.clone() {
         return finish_opening_fifo(caller, fifo, flags);
     }
+    // open(2): with `O_PATH`, all but three other flags are ignored.
     let flags = if flags & O_PATH == 0 {
         flags | O_LARGEFILE
     } else {
         flags & WITH_PATH
     };
     let place = caller.place(base, path)?;
+    // Without a free descriptor, the call must fail before it creates or empties a file.
     caller.find_free(0)?;
+    // `O_TMPFILE` has two bits, and one of them is `O_DIRECTORY`.
     if flags & libc::O_TMPFILE == libc::O_TMPFILE {
         return open_nameless(caller, &place, flags & !libc::O_TMPFILE, mode);
     }
@@ -53,6 +57,7 @@ pub(super) fn openat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32, 
 }
 
 fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32) -> Outcome {
+    // open(2): `O_TMPFILE` needs write access.
     require(flags & O_ACCMODE != O_RDONLY && flags & O_CREAT == 0, Errno::INVAL)?;
     let found = caller.look_up(folder, true)?;
     require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
@@ -89,6 +94,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         }
         _ if flags & O_PATH != 0 => return caller.install(File::Blank, flags),
         Node::Pipe(pipe) => return caller.install(File::Pipe(PipeEnd::new(&pipe, flags)), flags),
+        // open(2): a link is found here only with `O_NOFOLLOW`, which gives `ELOOP`.
         Node::Link(_) => return fail(Errno::LOOP),
         Node::Anonymous { .. } => return fail(Errno::NXIO),
     };
@@ -106,6 +112,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         }
         // Whoever creates a file may use it, whatever its mode says.
         require(is_new || status.allows(reading | writing), Errno::ACCESS)?;
+        // open(2): a Unix socket cannot be opened by its path.
         require(!status.is(libc::S_IFSOCK), Errno::NXIO)?;
         if status.is(libc::S_IFIFO) {
             return open_fifo(caller, status.key.inode, flags);
@@ -127,12 +134,14 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
 
 fn open_fifo(caller: &mut Caller<'_>, inode: u64, flags: i32) -> Outcome {
     let fifos = &mut caller.files().fifos;
+    // fifo(7): all who have a FIFO open share one pipe, whose bytes end with the last of them.
     let pipe = fifos
         .get(&inode)
         .and_then(Weak::upgrade)
         .unwrap_or_else(|| Pipe::new(inode));
     fifos.insert(inode, Rc::downgrade(&pipe));
     let may_wait = flags & libc::O_NONBLOCK == 0;
+    // fifo(7): an open for writing that may not wait fails with `ENXIO` unless there is a reader.
     require(
         may_wait || flags & O_ACCMODE != O_WRONLY || pipe.borrow().readers > 0,
         Errno::NXIO,
@@ -147,6 +156,7 @@ fn finish_opening_fifo(caller: &mut Caller<'_>, open: Rc<OpenFile>, flags: i32) 
     let has_met_other = match (&*open.file.borrow(), flags & O_ACCMODE) {
         (File::Pipe(end), O_RDONLY) => end.has_met_writer(),
         (File::Pipe(end), O_WRONLY) => end.has_met_reader(),
+        // fifo(7): on Linux, an open for both reading and writing never waits.
         _ => true,
     };
     if has_met_other || !open.blocks() {
@@ -162,8 +172,10 @@ pub(super) fn mknod(caller: &mut Caller<'_>, path: Text, mode: u32) -> Outcome {
 
 pub(super) fn mknodat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) -> Outcome {
     let kind = match mode & libc::S_IFMT {
+        // mknod(2): a type of zero means a regular file.
         0 => libc::S_IFREG,
         kind @ (libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK) => kind,
+        // mknod(2): a device needs a privilege, and a directory needs `mkdir`.
         libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return fail(Errno::PERM),
         _ => return fail(Errno::INVAL),
     };
@@ -181,6 +193,7 @@ pub(super) fn memfd_create(
     flags: Flags<{ MFD_CLOEXEC | MFD_ALLOW_SEALING }>,
 ) -> Outcome {
     let file = caller.vfs().create_memory_file(0o777)?;
+    // memfd_create(2): without this flag, the file starts with `F_SEAL_SEAL`.
     if flags.has(MFD_ALLOW_SEALING) {
         file.seals.set(0);
     }

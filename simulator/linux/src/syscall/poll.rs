@@ -29,15 +29,18 @@ fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Opti
     // A mask that the call has set may let a pending signal through, even if the call does not wait.
     let has_signal = caller.has_signal();
     if timeout == Some(Duration::ZERO) && !has_signal {
+        // An event loop may poll without a timeout again and again. The other threads must run meanwhile.
         Err(SyscallError::Yielded(Ok(0)))
     } else if caller.has_timed_out(timeout) && !has_signal {
         Ok(0)
     } else {
+        // signal(7): these calls are never restarted, whatever `SA_RESTART` says.
         caller.block(Wait::Events(wanted), Restart::Never)
     }
 }
 
 pub(super) fn epoll_create(caller: &mut Caller<'_>, size: i32) -> Outcome {
+    // epoll_create(2): the size is ignored, but must be positive.
     require(size > 0, Errno::INVAL)?;
     epoll_create1(caller, Flags(0))
 }
@@ -47,6 +50,7 @@ pub(super) fn epoll_create1(caller: &mut Caller<'_>, flags: Flags<{ libc::EPOLL_
 }
 
 pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: Fd, event: Ptr<EpollEvent>) -> Outcome {
+    // epoll_ctl(2): `EPOLL_CTL_DEL` ignores the event, which may be null.
     let wanted = if operation == libc::EPOLL_CTL_DEL {
         Zeroable::zeroed()
     } else {
@@ -59,6 +63,7 @@ pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: 
         File::Blank => return Ok(0),
         // epoll_ctl(2): the file does not support `epoll`.
         file if !file.is_pollable() => return fail(Errno::PERM),
+        // epoll_ctl(2): an instance cannot watch itself, nor close a circle of instances.
         _ if target.id == open.id => return fail(Errno::INVAL),
         File::Epoll(inner) if operation == libc::EPOLL_CTL_ADD && inner.leads_to(&open) => return fail(Errno::LOOP),
         _ => {}
@@ -151,6 +156,7 @@ pub(super) fn ppoll(
 }
 
 fn wait_for_list(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, timeout: Option<Duration>) -> Outcome {
+    // poll(2): more entries than `RLIMIT_NOFILE` give `EINVAL`.
     require(
         u64::from(count) <= caller.process().limit(libc::RLIMIT_NOFILE),
         Errno::INVAL,
@@ -164,8 +170,9 @@ fn wait_for_list(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, timeout:
                 wanted.push((open, entry.events.into()));
                 events as u16
             }
-            // That is how a program leaves a place in the list free.
+            // poll(2): an entry with a negative descriptor is ignored.
             Err(_) if entry.fd < 0 => 0,
+            // poll(2): a closed descriptor is no error of the call, but an event of its entry.
             Err(_) => libc::POLLNVAL as u16,
         };
     }
@@ -231,6 +238,7 @@ fn wait_for_sets(caller: &mut Caller<'_>, count: i32, sets: [Ptr<u64>; 3], timeo
     let mut results = Vec::new();
     let mut ready = 0;
     // No descriptor ever has urgent data.
+    // select(2): an error makes a descriptor both readable and writable, and a hang-up makes it readable.
     let events_of_sets = [IN | HUNG_UP | ERROR, OUT | ERROR, 0];
     for (set, events) in sets.into_iter().zip(events_of_sets).filter(|(set, _)| !set.is_null()) {
         let asked = caller.load_array(set, count.div_ceil(64))?;

@@ -73,12 +73,15 @@ pub(super) fn getsid(caller: &mut Caller<'_>, pid: Pid) -> Outcome {
 pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome {
     require(group.0 >= 0, Errno::INVAL)?;
     let family = find_family(caller, pid)?;
+    // setpgid(2): 0 means the caller, and as a group the process's own ID.
     let pid = if pid.0 == 0 { caller.pid } else { pid };
     let group = if group.0 == 0 { pid } else { group };
     let session = caller.process().family.session;
     let processes = caller.processes();
+    // setpgid(2): a process can move only itself or a child, within its session, and never the leader of a session.
     require(pid == caller.pid || family.parent == caller.pid, Errno::SRCH)?;
     require(family.session == session && family.session != pid, Errno::PERM)?;
+    // setpgid(2): a child that has called `execve` cannot be moved any more.
     require(
         pid == caller.pid || processes.find(pid).is_none_or(|child| !child.has_executed),
         Errno::ACCESS,
@@ -87,6 +90,7 @@ pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome 
         .list_families()
         .any(|(_, it)| it.group == group && it.session == session);
     require(group == pid || exists, Errno::PERM)?;
+    // The child may be a zombie, whose group no longer matters.
     if processes.find(pid).is_some() {
         caller.processes_mut().get(pid).family.group = group;
     }
@@ -95,6 +99,7 @@ pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome 
 
 pub(super) fn setsid(caller: &mut Caller<'_>) -> Outcome {
     let pid = caller.pid;
+    // setsid(2): the call fails if any process is in a group that has the caller's ID.
     require(
         caller.processes().list_families().all(|(_, it)| it.group != pid),
         Errno::PERM,
@@ -145,11 +150,12 @@ pub(super) fn capget(caller: &mut Caller<'_>, header: Ptr<[u32; 2]>, sets: Ptr<[
     const VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
     let [version, pid] = caller.load(header)?;
     if !VERSIONS.contains(&version) {
-        // That is how a program asks for the version.
+        // capget(2): a program asks for the kernel's version by giving an unknown one.
         caller.store(header, [VERSIONS[2], pid])?;
         return require(sets.is_null(), Errno::INVAL).map(|()| 0);
     } else if !sets.is_null() {
         find_process(caller, Pid(pid as i32))?;
+        // capget(2): the first version has 32 capabilities, and the later ones 64, in two sets.
         for index in 0..if version == VERSIONS[0] { 1 } else { 2 } {
             caller.store(sets.at(index), [0; 3])?;
         }
@@ -183,6 +189,7 @@ pub(super) fn prlimit64(
     };
     if let Some(limit) = caller.load_unless_null(new)? {
         require(limit.soft <= limit.hard, Errno::INVAL)?;
+        // getrlimit(2): raising a hard limit needs a privilege.
         require(limit.hard <= current.hard, Errno::PERM)?;
         caller.processes_mut().get(pid).limits[resource as usize] = limit;
         match resource {
@@ -238,8 +245,9 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
             caller.store(argument.cast(), i32::from(caller.processes()[caller.pid].is_subreaper))
         }
         libc::PR_GET_DUMPABLE => Ok(1),
+        // prctl(2): the default is 50 microseconds.
         libc::PR_GET_TIMERSLACK => Ok(50_000),
-        // These concern debuggers, privileges that the user lacks anyway, or only speed.
+        // The following options concern debuggers, privileges that the user lacks anyway, or only speed.
         libc::PR_SET_DUMPABLE
         | libc::PR_SET_PTRACER
         | libc::PR_SET_NO_NEW_PRIVS

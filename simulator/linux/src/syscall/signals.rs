@@ -32,6 +32,7 @@ pub(super) fn rt_sigaction(
     require(signal > 0, Errno::INVAL)?;
     let current = caller.process().actions.get(signal);
     if let Some(mut action) = caller.load_unless_null(new)? {
+        // sigaction(2): the actions of `SIGKILL` and `SIGSTOP` can be read, but not changed.
         require(!SignalSet::UNBLOCKABLE.has(signal), Errno::INVAL)?;
         action.mask &= !SignalSet::UNBLOCKABLE.0;
         if action.has_handler() {
@@ -46,6 +47,7 @@ pub(super) fn rt_sigaction(
         }
         let actions = &mut caller.process().actions;
         *actions.get_mut(signal) = action;
+        // POSIX: an action that ignores a signal drops it if it is pending, even if it is blocked.
         if actions.find_disposition(signal) == Disposition::Ignore {
             caller.discard_signals(SignalSet::of(&[signal]));
         }
@@ -63,6 +65,7 @@ pub(super) fn rt_sigprocmask(
     check_size(size)?;
     let current = caller.thread().mask;
     if let Some(set) = caller.load_unless_null(set)? {
+        // sigprocmask(2): `how` counts only if there is a new set.
         let mask = match how {
             libc::SIG_BLOCK => current | set,
             libc::SIG_UNBLOCK => current - set,
@@ -80,6 +83,7 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
     let mask: Ptr<SignalSet> = Ptr::new(caller.thread().tracee.stack_pointer() + MASK_IN_CONTEXT);
     let restored = caller.load(mask)?;
     caller.note_return_from_handler();
+    // Linux would give the real thread this mask, but the real thread must block nothing.
     caller.store(mask, SignalSet::EMPTY)?;
     caller.set_mask(restored);
     if !caller.has_signal() {
@@ -93,11 +97,13 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
 pub(super) fn rt_sigpending(caller: &mut Caller<'_>, result: Ptr<SignalSet>, size: usize) -> Outcome {
     check_size(size)?;
     let pending = caller.thread().pending.to_set() | caller.process().pending.to_set();
+    // sigpending(2): only the signals that wait because they are blocked are shown.
     let blocked = pending & caller.thread().mask;
     caller.store(result, blocked)
 }
 
 pub(super) fn pause(caller: &mut Caller<'_>) -> Outcome {
+    // pause(2): no signal is awaited, so only a handler or the end of the process ends the call.
     caller.block(Wait::Signal(SignalSet::EMPTY), Restart::Never)
 }
 
@@ -120,6 +126,7 @@ pub(super) fn rt_sigtimedwait(
         caller.store_unless_null(info, taken)?;
         return Ok(taken.signal.into());
     } else if caller.has_timed_out(timeout) {
+        // sigtimedwait(2): a timeout gives `EAGAIN`, and not `ETIMEDOUT`.
         return Err(SyscallError::Yielded(Err(Errno::AGAIN)));
     }
     caller.block(Wait::Signal(wanted), Restart::Never)
@@ -131,6 +138,7 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     // The ID of a thread stands for its process.
     let one = find_process(caller, target).unwrap_or(target);
     let processes = caller.processes().list_families();
+    // kill(2): 0 is the caller's group, -1 is all processes but the caller, and a lower number is that group.
     let meant = processes.filter(|(pid, family)| match target.0 {
         0 => family.group == own_group,
         -1 => *pid != own,
@@ -138,6 +146,7 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
         _ => *pid == one,
     });
     let meant: Vec<Pid> = meant.map(|(pid, _)| pid).collect();
+    // Init belongs to root.
     require(target != Pid::INIT, Errno::PERM)?;
     require(!meant.is_empty(), Errno::SRCH)?;
     // The signal 0 only asks whether there is such a process.
@@ -164,6 +173,7 @@ pub(super) fn tgkill(caller: &mut Caller<'_>, pid: Pid, tid: Pid, Signal(signal)
 fn send_to_thread(caller: &mut Caller<'_>, pid: Pid, tid: Pid, info: Siginfo) -> Outcome {
     require(pid.0 > 0 && tid.0 > 0, Errno::INVAL)?;
     let threads = caller.threads();
+    // tgkill(2): the thread must be of that process.
     let Some(thread) = threads.find(tid).filter(|thread| threads[*thread].pid == pid) else {
         return fail(Errno::SRCH);
     };
@@ -220,6 +230,7 @@ pub(super) fn signalfd4(
 ) -> Outcome {
     check_size(size)?;
     let wanted = caller.load(set)? - SignalSet::UNBLOCKABLE;
+    // signalfd(2): -1 asks for a new descriptor. Any other replaces the set of an existing one.
     if fd.0 == -1 {
         return caller.install(File::Signalfd(wanted), flags.0 | libc::O_RDWR);
     }
@@ -233,6 +244,7 @@ pub(super) fn signalfd4(
 /// Takes as many of these signals as there is room for.
 pub(super) fn read_signalfd(caller: &mut Caller<'_>, wanted: SignalSet, room: usize) -> Outcome<Vec<u8>> {
     let most = room / size_of::<SignalfdSiginfo>();
+    // signalfd(2): the buffer must have room for one record.
     require(most > 0, Errno::INVAL)?;
     let taken = std::iter::from_fn(|| caller.dequeue_signal(wanted));
     let records: Vec<SignalfdSiginfo> = taken.take(most).map(to_record).collect();

@@ -33,7 +33,7 @@ pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32,
         Protocol::Udp(udp) => udp.is_bound(),
         Protocol::Unix(_) | Protocol::Netlink(_) => false,
     };
-    // This one decides which addresses a socket claims.
+    // `IPV6_V6ONLY` decides which addresses a socket claims, so it cannot change after `bind`.
     require(
         !is_bound || (level, name) != (libc::IPPROTO_IPV6, libc::IPV6_V6ONLY),
         Errno::INVAL,
@@ -41,6 +41,7 @@ pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32,
     let value = caller.load_bytes(value, (len as usize).min(VALUE_BYTES_MAX))?;
     let is_off = value.iter().all(|byte| *byte == 0);
     socket.options.set((level, name), value)?;
+    // To turn off an option that has no effect does just what the program wants, and is no gap.
     if let Some(why) = describe_ignored((level, name)).filter(|_| !is_off) {
         caller.note_ignored(why);
     }
@@ -65,6 +66,7 @@ pub(super) fn getsockopt(
     let sockets = &mut caller.network().sockets;
     let number = |value: i32| value.to_ne_bytes().to_vec();
     let value = match ((level, name), &socket.protocol) {
+        // socket(7): reading the pending error clears it.
         ((SOL_SOCKET, libc::SO_ERROR), _) => number(socket.take_error(sockets).map_or(0, Errno::raw_os_error)),
         ((SOL_SOCKET, libc::SO_TYPE), _) => number(socket.kind),
         ((SOL_SOCKET, libc::SO_DOMAIN), _) => number(socket.family),
@@ -76,6 +78,7 @@ pub(super) fn getsockopt(
                 Protocol::Unix(unix) => unix.owner(),
                 _ => None,
             };
+            // Without a peer, Linux gives the process 0 and the user -1.
             let user = peer.map_or(u32::MAX, |_| USER);
             let pid = peer.map_or(0, |pid| pid.0);
             bytemuck::bytes_of(&Ucred { pid, user, group: user }).to_vec()
@@ -91,6 +94,7 @@ pub(super) fn getsockopt(
         }
         (name, _) => socket.options.get(name),
     };
+    // getsockopt(2): a longer value is cut, and the length says how much was stored.
     let stored = caller.store_bytes(buffer, &value[..value.len().min(room)])?;
     caller.store(len, stored as i32)
 }

@@ -68,6 +68,7 @@ pub(super) fn store_address(
     }
     let bytes = address.map_or_else(Vec::new, |address| address.encode(borrow_socket(open).family));
     let room = caller.load(len)?;
+    // Linux reads the length as an `int`, and refuses a negative one.
     require(i32::try_from(room).is_ok(), Errno::INVAL)?;
     caller.store_bytes(buffer, &bytes[..bytes.len().min(room as usize)])?;
     caller.store(len, bytes.len() as u32)
@@ -82,6 +83,7 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
         (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE) => {
             Protocol::Netlink(Netlink::new(caller.pid.0 as u32))
         }
+        // raw(7), packet(7): these need a privilege, so programs expect `EPERM`.
         (AF_INET | AF_INET6, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {
             return unsupported(Errno::PERM, "there are no raw sockets. Use TCP or UDP");
         }
@@ -152,14 +154,16 @@ pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) 
         // No interface ever changes, so a socket that listens for that rightly hears nothing.
         Protocol::Netlink(_) | Protocol::Unix(_) => {}
     }
-    // If `epoll` watches it already, that must look again, and at other things.
+    // An `epoll` that watches the socket already must look again, to register with its new queue.
     open.changes.note();
     Ok(0)
 }
 
 /// Unless the name is abstract, it becomes a file.
 fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -> Outcome {
+    // bind(2): a socket that has an address already gives `EINVAL`.
     require(unix.name().is_empty(), Errno::INVAL)?;
+    // unix(7): a bind without a name gets an abstract one of five hexadecimal digits.
     if name.is_empty() {
         name = format!("\0{:05x}", id & 0xf_ffff).into_bytes();
     }
@@ -169,6 +173,7 @@ fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -
         let place = caller.place_of(Fd::CWD, &spelling::to_text(&name))?;
         let mode = libc::S_IFSOCK | caller.apply_umask(0o777);
         match create_node(caller, &place, mode) {
+            // unix(7): any file at the path is in the way, also that of a socket which was closed long ago.
             Err(SyscallError::Failed(Errno::EXIST)) => return fail(Errno::ADDRINUSE),
             created => Key::Inode(caller.vfs().identify(&created?.node).inode),
         }
@@ -185,6 +190,7 @@ pub(super) fn find_unix(caller: &mut Caller<'_>, name: &[u8]) -> Outcome<Unix> {
         path => {
             let place = caller.place_of(Fd::CWD, &spelling::to_text(path))?;
             let node = caller.look_up(&place, true)?.node;
+            // unix(7): a path that is no listening socket gives `ECONNREFUSED`.
             require(node.entry().is_some(), Errno::CONNREFUSED)?;
             Key::Inode(caller.vfs().identify(&node).inode)
         }
@@ -236,6 +242,7 @@ pub(super) fn accept4(
             .accept(&listener.options, &open.waker, &mut caller.network().sockets)
             .map(|(tcp, peer)| (Protocol::Tcp(tcp), Address::Inet(peer))),
         Protocol::Unix(unix) => unix.accept().map(|unix| {
+            // A client may wait for room in the backlog.
             caller.wake_for_peers();
             let peer = Address::Unix(unix.peer().map(|peer| peer.name()).unwrap_or_default());
             (Protocol::Unix(unix), peer)
@@ -249,6 +256,7 @@ pub(super) fn accept4(
         accepted => accepted?,
     };
     let socket = Socket {
+        // The new socket inherits the listener's options, but not its `O_NONBLOCK`: see accept(2).
         options: listener.options.clone(),
         ..Socket::new(listener.family, listener.kind, protocol)
     };
@@ -268,9 +276,11 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
     let address = load_address(caller, family, address, len)?;
     if let Some(unix) = as_unix(&open) {
         let Address::Unix(name) = address else {
+            // connect(2): `AF_UNSPEC` dissolves the association with the peer.
             return unix.disconnect().map(|()| 0);
         };
         return match unix.connect(&find_unix(caller, &name)?, caller.pid) {
+            // A Unix listener with a full backlog makes a client wait, where TCP would drop the request.
             Err(SyscallError::Failed(Errno::AGAIN)) if open.blocks() && !caller.has_timed_out(timeout) => {
                 caller.block(Wait::Peer, Restart::IfAsked)
             }
@@ -289,6 +299,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
                 open.changes.note();
             }
             return match connected {
+                // A blocking call waits until the socket is writable. It is then made again, and learns the result.
                 Err(SyscallError::Failed(Errno::INPROGRESS | Errno::ALREADY)) if open.blocks() => {
                     // After its timeout, the socket goes on connecting.
                     require(!caller.has_timed_out(timeout), Errno::INPROGRESS)?;

@@ -34,6 +34,7 @@ pub(super) fn lstat(caller: &mut Caller<'_>, path: Text, result: Ptr<Stat>) -> O
 }
 
 pub(super) fn fstat(caller: &mut Caller<'_>, fd: Fd, result: Ptr<Stat>) -> Outcome {
+    // `AT_FDCWD` means the working directory only to the calls that end in `at`.
     require(fd != Fd::CWD, Errno::BADF)?;
     newfstatat(caller, fd, Text(0), result, Flags(AT_EMPTY_PATH))
 }
@@ -85,6 +86,7 @@ pub(super) fn statx(
         size: status.len,
         blocks: status.count_blocks(),
         accessed: status.accessed.into(),
+        // The simulated disk keeps no time of creation.
         born: status.changed.into(),
         changed: status.changed.into(),
         modified: status.modified.into(),
@@ -115,6 +117,7 @@ fn store_file_system(caller: &mut Caller<'_>, found: &Found, result: Ptr<Statfs>
         _ => libc::EXT4_SUPER_MAGIC,
     };
     let room = caller.vfs().find_room()?;
+    // A fault that fills the disk does not concern `/proc`, `/sys` or `/dev`.
     let room = room.filter(|_| kind == libc::EXT4_SUPER_MAGIC);
     let free = room.map_or(BLOCKS - BLOCKS / 16, |bytes| bytes / PAGE_BYTES);
     let facts = Statfs {
@@ -172,6 +175,7 @@ pub(super) fn chmod(caller: &mut Caller<'_>, path: Text, mode: u32) -> Outcome {
 }
 
 pub(super) fn fchmod(caller: &mut Caller<'_>, fd: Fd, mode: u32) -> Outcome {
+    // open(2): `fchmod` refuses a descriptor of `O_PATH`, which `AT_EMPTY_PATH` would accept.
     caller.file(fd)?;
     fchmodat2(caller, fd, Text(0), mode, Flags(AT_EMPTY_PATH))
 }
@@ -262,6 +266,7 @@ fn set_times(caller: &mut Caller<'_>, base: Fd, path: Text, times: Option<[Times
     let found = caller.find(base, path, flags)?;
     let now = caller.clock().read(Timeline::Wall);
     let choose = |index: usize| match times.map(|both| both[index]) {
+        // utimensat(2): two special values of the nanoseconds mean "leave it" and "now". The seconds are then ignored.
         Some(time) if time.nanoseconds == libc::UTIME_OMIT => Ok(None),
         Some(time) if time.nanoseconds != libc::UTIME_NOW => {
             let seconds = time.seconds.max(0);

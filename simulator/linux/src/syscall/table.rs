@@ -10,7 +10,7 @@ use super::{
 use super::{process, signals, socket_options, sockets, status, time, timers, wait};
 use crate::outcome::{Effect, Outcome};
 use rustix::io::Errno;
-use squall_tracer::Unseen;
+use squall_tracer::Untraced;
 
 pub(super) struct Entry {
     number: i64,
@@ -464,14 +464,14 @@ pub(super) fn changes_names(number: i64) -> bool {
 }
 
 /// Returns the calls at which a thread need not stop, since their handlers would only pass them on.
-pub(crate) fn list_unseen() -> Vec<Unseen> {
-    let when = |number: i64, argument: u32, mask: i32, value: i32| Unseen {
+pub(crate) fn list_untraced() -> Vec<Untraced> {
+    let when = |number: i64, argument: u32, mask: i32, value: i32| Untraced {
         number,
         argument,
         mask: mask as u32,
         value: value as u32,
     };
-    let mut unseen = vec![
+    let mut untraced = vec![
         when(
             libc::SYS_mmap,
             3,
@@ -488,6 +488,6 @@ pub(crate) fn list_unseen() -> Vec<Unseen> {
         .iter()
         .flatten()
         .filter(|entry| matches!(entry.support, Support::Native));
-    unseen.extend(native.map(|entry| when(entry.number, 0, 0, 0)));
-    unseen
+    untraced.extend(native.map(|entry| when(entry.number, 0, 0, 0)));
+    untraced
 }

@@ -33,6 +33,7 @@ pub(super) fn find_clock(caller: &Caller<'_>, id: i32) -> Outcome<ClockId> {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI => {
             ClockId::Time(Timeline::Wall)
         }
+        // A node is never suspended, and nothing slews its clock, so all of these agree.
         libc::CLOCK_MONOTONIC
         | libc::CLOCK_MONOTONIC_RAW
         | libc::CLOCK_MONOTONIC_COARSE
@@ -137,6 +138,7 @@ pub(super) fn clock_nanosleep(
 ) -> Outcome {
     let timeline = match find_clock(caller, clock)? {
         ClockId::Time(timeline) => timeline,
+        // clock_nanosleep(2): a thread cannot sleep on its own CPU time.
         ClockId::CpuOfThread(_) => return fail(Errno::INVAL),
         ClockId::CpuOfProcess(_) => return refuse("computing takes no time, so no thread can wait for it"),
     };
@@ -149,10 +151,12 @@ pub(super) fn clock_nanosleep(
         clock.after(time)
     };
     let deadline = clock.add_slack(deadline, caller.timer_slack());
+    // A sleep of zero is a way to yield.
     if caller.has_reached(Some(deadline)) {
         return Err(SyscallError::Yielded(Ok(0)));
     }
     let outcome = caller.block(Wait::Time, Restart::Never);
+    // clock_nanosleep(2): the time that is left is stored only for a relative sleep that a signal has ended.
     if let (Err(SyscallError::Interrupted(_)), Some(rest), false) = (&outcome, caller.measure_time_left(), is_absolute)
     {
         caller.store_unless_null(left, rest.min(time).into())?;

@@ -21,6 +21,7 @@ const NO_CPU_TIME: &str = "a timer of CPU time never expires, since computing ta
 
 /// Sets one of the caller's three timers of `setitimer`, and returns what was left of it, and its interval.
 fn set_itimer(caller: &mut Caller<'_>, which: i32, value: Duration, interval: Duration) -> (Duration, Duration) {
+    // getitimer(2): `ITIMER_REAL` counts real time, and the other two count CPU time.
     let mut timer = match which {
         ITIMER_REAL => Timer::new(Timeline::Monotonic),
         _ => Timer::of_cpu_time(),
@@ -42,7 +43,7 @@ fn set_itimer(caller: &mut Caller<'_>, which: i32, value: Duration, interval: Du
 
 pub(super) fn alarm(caller: &mut Caller<'_>, seconds: u32) -> Outcome {
     let (left, _) = set_itimer(caller, ITIMER_REAL, Duration::from_secs(seconds.into()), Duration::ZERO);
-    // It is rounded, but never to the 0 that means that there was none.
+    // The time that was left is rounded, but never to 0, which would mean that no alarm was set.
     let rounded = (left + Duration::from_millis(500)).as_secs();
     Ok(rounded.max((!left.is_zero()).into()) as i64)
 }
@@ -55,6 +56,7 @@ fn to_itimerval((value, interval): (Duration, Duration)) -> Itimerval {
 }
 
 pub(super) fn setitimer(caller: &mut Caller<'_>, which: i32, new: Ptr<Itimerval>, old: Ptr<Itimerval>) -> Outcome {
+    // getitimer(2): Linux takes a null value for one that disarms the timer.
     let new = caller.load_unless_null(new)?.unwrap_or(Itimerval::zeroed());
     let value = new.value.to_duration()?;
     let interval = new.interval.to_duration()?;
@@ -86,6 +88,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
     let id = (0..)
         .find(|id| !timers.contains_key(&(pid, *id)))
         .expect("memory ends before the numbers do");
+    // timer_create(2): without an event, the timer sends `SIGALRM`, with its own ID as the value.
     let event = caller.load_unless_null(event)?.unwrap_or(Sigevent {
         value: id as u64,
         signal: libc::SIGALRM,
@@ -95,6 +98,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
     let threads = caller.threads();
     let thread = match event.notify {
         libc::SIGEV_NONE | libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => None,
+        // timer_create(2): the thread must be of the caller's process.
         libc::SIGEV_THREAD_ID
             if let Some(id) = threads.find(Pid(event.thread)).filter(|id| threads[*id].pid == pid) =>
         {
@@ -121,6 +125,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
 
 fn find_timer<'a>(caller: &'a mut Caller<'_>, id: i32) -> Outcome<&'a mut SignalTimer> {
     let pid = caller.pid;
+    // The timers of `setitimer` are in the same table, but have no ID that a program could name.
     let found = caller
         .timers()
         .signalling
@@ -219,6 +224,7 @@ pub(super) fn timerfd_settime(
                 flags.has(libc::TFD_TIMER_ABSTIME),
                 caller.clock(),
             )?;
+            // timerfd_create(2): a read counts the expirations since the timer was last set.
             timerfd.expirations = 0;
             before
         }

@@ -35,6 +35,7 @@ pub(super) fn wait4(
     options: Flags<COMMON>,
     usage: Ptr<Rusage>,
 ) -> Outcome {
+    // wait(2): -1 is any child, 0 is the caller's group, and a lower number is that group.
     let children = match pid.0 {
         -1 => Children::All,
         0 => Children::OfGroup(caller.process().family.group),
@@ -55,6 +56,7 @@ pub(super) fn waitid(
     options: Flags<{ COMMON | WEXITED | WNOWAIT }>,
     usage: Ptr<Rusage>,
 ) -> Outcome {
+    // wait(2): `waitid` must ask for at least one kind of change.
     require(options.has(WEXITED | WSTOPPED | WCONTINUED), Errno::INVAL)?;
     let children = match kind {
         libc::P_ALL => Children::All,
@@ -76,6 +78,8 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
     let parent = caller.pid;
     let has = |option: i32| options & option != 0;
     let is_meant = |pid: Pid, family: Family| {
+        // wait(2): a child that sends another signal than `SIGCHLD` at its end is a "clone" child, and needs `__WCLONE`
+        // or `__WALL`.
         let is_of_kind = has(libc::__WALL) || has(libc::__WCLONE) == (family.exit_signal != libc::SIGCHLD);
         let is_selected = match children {
             Children::All => true,
@@ -96,8 +100,10 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
             status: zombie.status,
             cpu_time: zombie.cpu_time,
         };
+        // wait(2): `WNOWAIT` leaves the child to be waited for again.
         if !has(WNOWAIT) {
             processes.zombies.remove(place);
+            // times(2): a child's time counts for its parent only once that has waited for it.
             processes.get(parent).children_cpu_time += change.cpu_time;
         }
         return Ok(change);
@@ -115,6 +121,7 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
             });
         }
     }
+    // wait(2): without any such child, even `WNOHANG` gives `ECHILD`.
     require(has_child, Errno::CHILD)?;
     if has(WNOHANG) {
         return Err(SyscallError::Yielded(Ok(0)));

@@ -1,12 +1,12 @@
 //! Cuts a new template off from the real machine, and hands it to its tracer. All copies inherit what is set here.
 
-use crate::filter::{self, Unseen};
+use crate::filter::{self, Untraced};
 use crate::{SHARED_FILE, SHARED_FILE_READ_ONLY, check, processor, vdso};
 use libc::{c_int, pid_t, rlimit};
 use std::io;
 
 /// Confines the calling process, which must be a fresh fork of `parent`.
-pub(crate) fn confine(parent: pid_t, shared_file: c_int, unseen: &[Unseen]) -> io::Result<()> {
+pub(crate) fn confine(parent: pid_t, shared_file: c_int, untraced: &[Untraced]) -> io::Result<()> {
     die_with(parent)?;
     set_up_signals()?;
     fix_addresses();
@@ -23,7 +23,7 @@ pub(crate) fn confine(parent: pid_t, shared_file: c_int, unseen: &[Unseen]) -> i
     // The next two steps need a tracer: without one, a trapped instruction is fatal and a filtered call fails.
     stop_for_tracer()?;
     trap_instructions()?;
-    filter::install(unseen)
+    filter::install(untraced)
 }
 
 fn die_with(parent: pid_t) -> io::Result<()> {

@@ -27,9 +27,9 @@ struct Advised {
     advice: [c_int; 2],
 }
 
-/// Where a thread stands. Having it make a call of ours changes this.
+/// What an injected call changes in a thread, and must be restored afterwards.
 #[derive(Clone, Copy)]
-struct Stance {
+struct ThreadState {
     registers: libc::user_regs_struct,
     /// Whether it has stopped at a call that Linux would still carry out.
     is_at_open_call: bool,
@@ -48,10 +48,10 @@ pub fn copy_process(threads: &mut [&mut Tracee]) -> io::Result<Vec<Tracee>> {
         .syscall_at;
     let mut copies = Vec::new();
     for thread in threads {
-        let stance = thread.read_stance();
+        let state = thread.save_state();
         thread.syscall_at = syscall_at;
-        let copied = thread.copy_into(&mut copies, stance);
-        if let Err(error) = thread.take_stance(stance).and(copied) {
+        let copied = thread.copy_into(&mut copies, state);
+        if let Err(error) = thread.restore_state(state).and(copied) {
             if let [first, others @ ..] = &mut copies[..] {
                 first.kill(others.iter_mut());
             }
@@ -63,15 +63,15 @@ pub fn copy_process(threads: &mut [&mut Tracee]) -> io::Result<Vec<Tracee>> {
 
 impl Tracee {
     /// Adds a copy of this thread to `copies`. The first is a new process, and the others are threads of that.
-    fn copy_into(&mut self, copies: &mut Vec<Tracee>, stance: Stance) -> io::Result<()> {
+    fn copy_into(&mut self, copies: &mut Vec<Tracee>, state: ThreadState) -> io::Result<()> {
         let is_leader = copies.is_empty();
         let copy = match copies.first_mut() {
             Some(leader) => {
-                let own = leader.read_stance();
+                let own = leader.save_state();
                 leader.syscall_at = self.syscall_at;
                 let copy = leader.start(THREAD)?;
-                // It cannot fail to stop where it has stopped before.
-                _ = leader.take_stance(own);
+                // The leader cannot fail to stop where it has stopped before.
+                _ = leader.restore_state(own);
                 copy
             }
             None => self.fork()?,
@@ -82,7 +82,8 @@ impl Tracee {
             copy.set_alternate_stack(self.read_alternate_stack()?)?;
         }
         copy.last_round = self.last_round;
-        copy.take_stance(stance)?;
+        // The extended registers come last, once the copy has made all calls of ours.
+        copy.restore_state(state)?;
         let mut extended = vec![0; XSTATE_BYTES_MAX];
         let len = self.move_extended_registers(libc::PTRACE_GETREGSET, &mut extended)?;
         copy.move_extended_registers(libc::PTRACE_SETREGSET, &mut extended[..len])?;
@@ -141,19 +142,19 @@ impl Tracee {
         }
     }
 
-    fn read_stance(&self) -> Stance {
-        Stance {
+    fn save_state(&self) -> ThreadState {
+        ThreadState {
             registers: self.registers,
             is_at_open_call: self.is_at_call && self.registers.orig_rax != SKIP,
             syscall_at: self.syscall_at,
         }
     }
 
-    fn take_stance(&mut self, stance: Stance) -> io::Result<()> {
-        self.registers = stance.registers;
-        if stance.is_at_open_call {
-            // It makes the call once more, and the filter stops it there again.
-            self.answer(stance.registers.orig_rax as i64);
+    fn restore_state(&mut self, state: ThreadState) -> io::Result<()> {
+        self.registers = state.registers;
+        if state.is_at_open_call {
+            // The thread makes its call once more, and the filter stops it there again.
+            self.answer(state.registers.orig_rax as i64);
             self.registers.rip -= SYSCALL_BYTES;
             let stop = self.resume()?;
             if !matches!(stop, Stop::Call(_)) {
@@ -161,16 +162,17 @@ impl Tracee {
                     "it has stopped while it was copied: {stop:?}"
                 )));
             }
-            self.registers = stance.registers;
+            self.registers = state.registers;
         } else {
+            // The thread has no open call, so Linux must neither carry one out nor restart one.
             self.registers.orig_rax = SKIP;
         }
         self.has_changed_registers = true;
-        self.syscall_at = stance.syscall_at;
+        self.syscall_at = state.syscall_at;
         Ok(())
     }
 
-    /// Reads or writes them, and returns how many bytes they have.
+    /// Reads or writes the extended registers, and returns how many bytes they have.
     fn move_extended_registers(&self, request: libc::c_uint, bytes: &mut [u8]) -> io::Result<usize> {
         let mut span = libc::iovec {
             iov_base: bytes.as_mut_ptr().cast(),
@@ -182,7 +184,7 @@ impl Tracee {
     }
 }
 
-/// Linux takes `madvise` unseen, so only it knows them.
+/// Returns the ranges that `fork` would leave out or wipe. `madvise` is not traced, so only Linux knows them.
 fn list_advised(process: libc::pid_t) -> io::Result<Vec<Advised>> {
     const FLAGS: [(&str, [c_int; 2]); 2] = [
         ("dc", [libc::MADV_DONTFORK, libc::MADV_DOFORK]),

@@ -6,7 +6,7 @@ use std::io;
 
 /// A call that Linux may carry out without a stop, if one of its arguments has certain bits.
 #[derive(Clone, Copy, Debug)]
-pub struct Unseen {
+pub struct Untraced {
     /// Such as `libc::SYS_brk`.
     pub number: i64,
     /// Which argument decides, counted from 0.
@@ -25,7 +25,7 @@ const ARGUMENTS: u32 = 16;
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
 /// Installs the filter for the calling thread and all that it starts. It cannot be removed.
-pub(crate) fn install(unseen: &[Unseen]) -> io::Result<()> {
+pub(crate) fn install(untraced: &[Untraced]) -> io::Result<()> {
     // The calls of 32-bit code have other numbers, so the tracer would misread them.
     let mut program = vec![
         load(ARCHITECTURE),
@@ -33,7 +33,8 @@ pub(crate) fn install(unseen: &[Unseen]) -> io::Result<()> {
         decide(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
         load(NUMBER),
     ];
-    for call in unseen {
+    for call in untraced {
+        // Another call skips the five instructions that follow, with its number still loaded.
         program.extend([
             branch(libc::BPF_JEQ, call.number as u32, 0, 5),
             load(ARGUMENTS + 8 * call.argument),

@@ -44,7 +44,7 @@ impl Tracee {
         let Some(mut child) = done.child else {
             return Ok(Err(done.result));
         };
-        // It must find the registers as its parent had them, and not with the arguments that we have put there.
+        // The child must find the registers as its parent had them, and not with our arguments.
         child.set_arguments(own.arguments);
         child.answer(0);
         // A new process inherits no timer.
@@ -76,6 +76,7 @@ impl Tracee {
             changed[..SYSCALL.len()].copy_from_slice(&SYSCALL);
             self.memory().poke(entry, changed)?;
             self.syscall_at = entry;
+            // `execve` has removed the page of the clocks, ended the trapping of `cpuid`, and mapped a fresh vDSO.
             self.inject(vdso::MAP_CLOCK_PAGE)?;
             self.inject(processor::HIDE)?;
             self.memory().poke(entry, own)?;
@@ -99,6 +100,8 @@ impl Tracee {
         let mut done = Done::default();
         loop {
             self.set_arguments(call.arguments);
+            // A thread that has stopped at a call makes ours in its place. Any other must first go to an instruction
+            // `syscall`.
             if self.is_at_call {
                 self.registers.orig_rax = call.number as u64;
             } else {
@@ -114,6 +117,7 @@ impl Tracee {
                 break;
             }
         }
+        // After `execve`, the old registers mean nothing.
         if !done.has_new_program {
             self.registers = own;
         }
@@ -145,7 +149,7 @@ impl Tracee {
         // SAFETY: The request writes one number.
         check(unsafe { libc::ptrace(libc::PTRACE_GETEVENTMSG, self.id, 0_usize, &raw mut id) })?;
         let mut child = Self::new(id as pid_t);
-        // It is born stopped.
+        // ptrace(2): a child that is traced from its start begins with a stop.
         child.wait()?;
         child.load_registers()?;
         child.syscall_at = self.syscall_at;
@@ -163,6 +167,8 @@ impl Tracee {
         // A tracer can only exchange a signal that is on its way. Sending the real one could have effects of its own.
         // SAFETY: It takes only numbers. The ID is still that of our tracee.
         check(unsafe { libc::syscall(libc::SYS_tkill, self.id, TICK) })?;
+        // ptrace(2): only at a signal-delivery-stop can the tracer put another signal in place of the one that has
+        // come.
         while self.run(libc::PTRACE_CONT, 0)? >> 8 != TICK {}
         // SAFETY: The request reads one `siginfo_t`.
         check(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, self.id, 0_usize, info.as_ptr()) })?;

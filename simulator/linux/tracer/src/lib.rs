@@ -34,7 +34,7 @@ mod tracee;
 mod vdso;
 
 pub use copy::copy_process;
-pub use filter::Unseen;
+pub use filter::Untraced;
 pub use guest::{MESSAGE, exchange};
 pub use injection::SIGNAL_INFO_BYTES;
 pub use memory::Memory;

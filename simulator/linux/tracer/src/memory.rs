@@ -58,6 +58,7 @@ fn span(start: *mut c_void, len: usize) -> iovec {
 
 fn expect_all(copied: isize, len: usize) -> io::Result<()> {
     check(copied as i64)?;
+    // process_vm_readv(2): a range that runs into a bad page gives a short count, and no error.
     if copied.unsigned_abs() < len {
         return Err(io::Error::from_raw_os_error(libc::EFAULT));
     }

@@ -68,7 +68,7 @@ fn identify(leaf: u32, subleaf: u32) -> CpuidResult {
             it.ecx &= !WAITPKG_AND_RDPID;
         }
         (0x8000_0008, _) => it.ebx &= !RDPRU,
-        // These tell where the core lies among the others.
+        // These leaves tell where the core lies among the others.
         (0xb | 0x1f | 0x8000_0026, _) => it.edx = 0,
         (0x8000_001e, _) => {
             it.eax = 0;
@@ -84,6 +84,7 @@ impl Tracee {
     /// Completes the instruction of a [`Stop::Counter`](crate::Stop::Counter).
     pub fn answer_counter(&mut self, count: u64) {
         let tells_core = matches!(decode(self), Some(Instruction::Counter { tells_core: true }));
+        // The counter is returned in two halves, and `rdtscp` adds the number of the core.
         self.registers.rax = count & 0xffff_ffff;
         self.registers.rdx = count >> 32;
         if tells_core {

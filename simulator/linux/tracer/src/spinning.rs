@@ -40,6 +40,7 @@ impl Tracee {
     /// Looks at a thread that the timer has interrupted for the `ticks`-th time since it last stopped.
     pub(crate) fn watch(&mut self, ticks: usize) -> io::Result<Watched> {
         // A thread that has spun before will probably do so again, in a loop of that length.
+        // A long computation is examined ever more rarely, at the ticks that are powers of two.
         let most = match ticks {
             1 => self.last_round,
             _ if ticks.is_power_of_two() => (STEPS_PER_TICK * ticks).min(STEPS_MAX).max(self.last_round),
@@ -232,6 +233,7 @@ fn locate_operand(code: &[u8], registers: &Registers, next: u64, thread_base: u6
     let long = i64::from(i32::from_le_bytes(*rest.first_chunk()?));
     let register = registers[base | (extension & 1) << 3];
     let (start, displacement) = match (mode, base) {
+        // The operand is a register. In mode 0, the base 5 means none, or the address of the next instruction.
         (3, _) => return None,
         (0, 5) if has_index => (0, long),
         (0, 5) => (next, long),

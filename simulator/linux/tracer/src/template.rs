@@ -4,7 +4,7 @@
 
 use crate::affinity::{self, Binding};
 use crate::confinement::{confine, list_descriptors};
-use crate::filter::Unseen;
+use crate::filter::Untraced;
 use crate::guest::{MESSAGE, exchange};
 use crate::tracee::{Call, Stop, Tracee};
 use crate::{check, vdso};
@@ -46,14 +46,14 @@ pub struct Copy {
 struct Task<'a> {
     parent: pid_t,
     shared_file: c_int,
-    unseen: &'a [Unseen],
+    untraced: &'a [Untraced],
     unset: &'a [String],
     main: &'a dyn Fn(),
 }
 
 impl Template {
     /// Forks the template. Each of its copies calls `main`, on its only thread, and without the variables `unset`.
-    /// They stop at all calls but those that are `unseen`.
+    /// They stop at all calls but those that are `untraced`.
     ///
     /// `main` is `'static` because the copies reuse the stacks of this process's other threads. The calling thread is
     /// bound to its processor meanwhile: it takes turns with the copies, and waking another processor is slow.
@@ -61,7 +61,7 @@ impl Template {
     /// # Errors
     /// Fails with [`ErrorKind::Deadlock`] if another thread held a lock of `std` at the instant of the fork, so that
     /// it is worth trying again. Any other error means that the system does not allow tracing.
-    pub fn start(unseen: &[Unseen], unset: &[String], main: impl Fn() + 'static) -> io::Result<Self> {
+    pub fn start(untraced: &[Untraced], unset: &[String], main: impl Fn() + 'static) -> io::Result<Self> {
         // SAFETY: The name is a C string, and nothing else owns the new descriptor.
         let shared_file = unsafe {
             let descriptor = libc::memfd_create(c"squall".as_ptr(), libc::MFD_CLOEXEC);
@@ -74,7 +74,7 @@ impl Template {
             // SAFETY: It takes nothing. The function of the C library may be one that a simulation has replaced.
             parent: unsafe { libc::syscall(libc::SYS_getpid) } as pid_t,
             shared_file: shared_file.as_raw_fd(),
-            unseen,
+            untraced,
             unset,
             main: &main,
         };
@@ -97,6 +97,7 @@ impl Template {
 
     fn take_control(&mut self) -> io::Result<()> {
         let status = self.tracee.wait()?;
+        // A template that cannot confine itself exits with the number of the error.
         if !libc::WIFSTOPPED(status) {
             return Err(io::Error::from_raw_os_error(libc::WEXITSTATUS(status)));
         }
@@ -114,7 +115,8 @@ impl Template {
         self.run_until_idle().map(drop)
     }
 
-    /// Returns a file in memory that each copy has as [`SHARED_FILE`](crate::SHARED_FILE). It begins with the page of the clock.
+    /// Returns a file in memory that each copy has as [`SHARED_FILE`](crate::SHARED_FILE). Its first page
+    /// is that of the clock.
     pub fn shared_file(&self) -> &File {
         &self.shared_file
     }
@@ -183,6 +185,8 @@ impl Template {
                 }
                 // This is what our own standard output had in its buffer.
                 libc::SYS_write => self.tracee.answer(arguments[2] as i64),
+                // The template has only one thread, so a lock for which it waits was held by another thread at the
+                // fork.
                 libc::SYS_futex if is_wait(arguments[1] as c_int) => return Err(ErrorKind::Deadlock.into()),
                 _ => {}
             }
@@ -221,7 +225,7 @@ fn is_wait(operation: c_int) -> bool {
 
 /// It is `extern`, so that a panic aborts instead of unwinding into the parent's code.
 extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
-    if let Err(error) = confine(task.parent, task.shared_file, task.unseen) {
+    if let Err(error) = confine(task.parent, task.shared_file, task.untraced) {
         // SAFETY: It takes only a number.
         unsafe { libc::_exit(error.raw_os_error().unwrap_or(libc::EINVAL)) };
     }
@@ -234,6 +238,7 @@ extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
         unsafe { std::env::remove_var(name) };
     }
     loop {
+        // The template rests in this call until the tracer wants another copy.
         exchange(&[], &mut []);
         // SAFETY: This process has one thread. `_exit` leaves alone what belongs to the parent.
         unsafe {

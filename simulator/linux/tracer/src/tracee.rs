@@ -60,7 +60,7 @@ pub enum Stop {
 #[derive(Debug)]
 pub struct Tracee {
     pub(crate) id: pid_t,
-    /// Those with which it goes on.
+    /// The registers with which the thread goes on.
     pub(crate) registers: user_regs_struct,
     pub(crate) has_changed_registers: bool,
     /// Whether Linux has begun a call of it, and would still carry out another in its place.
@@ -151,6 +151,7 @@ impl Tracee {
     pub fn resume(&mut self) -> io::Result<Stop> {
         loop {
             let mut status = self.run(libc::PTRACE_CONT, 0)?;
+            // The signal of the timer is never delivered: the next restart of the thread drops it.
             if libc::WIFSTOPPED(status) && status >> 8 == TICK {
                 self.ticks += 1;
                 match self.watch(self.ticks)? {
@@ -181,6 +182,7 @@ impl Tracee {
             libc::PTRACE_EVENT_SECCOMP => {
                 self.load_registers()?;
                 self.is_at_call = true;
+                // The instruction pointer is already behind the instruction `syscall`.
                 self.syscall_at = self.registers.rip - SYSCALL_BYTES;
                 Ok(Some(Stop::Call(self.read_call())))
             }
@@ -206,7 +208,7 @@ impl Tracee {
     /// # Errors
     /// See [`resume`](Self::resume).
     pub fn end_thread(&mut self) -> io::Result<()> {
-        // It skips its own call, if it has stopped at one, and then makes this one.
+        // The thread skips its own call, if it has stopped at one, and then calls `exit`.
         self.answer(libc::SYS_exit);
         self.registers.rip = self.syscall_at;
         while !matches!(self.resume()?, Stop::Ended(_)) {}
@@ -231,7 +233,7 @@ impl Tracee {
     pub(crate) fn run(&mut self, request: c_uint, signal: c_int) -> io::Result<c_int> {
         self.check_alive()?;
         self.is_at_call = false;
-        // Their errors say only that somebody has killed the thread, which `wait` then reports.
+        // The requests fail only if somebody has killed the thread, which `wait` then reports.
         // SAFETY: The first request reads a set of registers, and the second takes only numbers.
         unsafe {
             if std::mem::take(&mut self.has_changed_registers) {

@@ -2,7 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 #![expect(
-    clippy::disallowed_methods,
+    clippy::disallowed_types,
     reason = "the traced code reads the clock that the tracer shows"
 )]
 

@@ -30,6 +30,7 @@ impl Address {
         let port = rest.first_chunk().map_or(0, |port| u16::from_be_bytes(*port));
         match (family, u16::from_ne_bytes(*given).into()) {
             (_, libc::AF_UNSPEC) => Ok(Self::Unspecified),
+            // A socket of IPv6 may send a datagram to an address in the form of IPv4.
             (libc::AF_INET | libc::AF_INET6, libc::AF_INET) => {
                 require(bytes.len() >= V4_BYTES, Errno::INVAL)?;
                 Ok(Self::Inet(
@@ -70,6 +71,7 @@ impl Address {
             }
             Self::Unix(name) => {
                 bytes.extend(name);
+                // unix(7): the length of a path includes its final zero. An abstract name has none.
                 bytes.extend(name.first().filter(|first| **first != 0).map(|_| 0));
             }
             Self::Netlink(port) => bytes.extend([&[0; 2][..], &port.to_ne_bytes(), &[0; 4]].concat()),

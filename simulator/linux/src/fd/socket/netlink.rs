@@ -29,7 +29,7 @@ pub(crate) struct Interface {
 }
 
 impl Interface {
-    /// Returns those of the machine that others reach at `own`.
+    /// Returns the interfaces of the machine that others reach at `own`.
     pub(crate) fn list(own: IpAddr) -> [Self; 2] {
         let IpAddr::V4(own) = own else {
             unreachable!("the simulated network has only IPv4");
@@ -46,7 +46,7 @@ impl Interface {
             ip: Ipv4Addr::LOCALHOST,
             prefix: 8,
         };
-        // It claims neither broadcast nor multicast, so that programs do not try those.
+        // The interface claims neither broadcast nor multicast, so that programs try neither.
         let ethernet = Self {
             index: ETHERNET,
             name: "eth0",
@@ -172,6 +172,7 @@ impl Netlink {
             .iter()
             .flat_map(|body| self.encode_message(kind, header.sequence, body));
         let list: Vec<u8> = messages.collect();
+        // netlink(7): a reply of several parts ends with `NLMSG_DONE`.
         let done = self.encode_message(libc::NLMSG_DONE as u16, header.sequence, &[0; 4]);
         self.replies
             .extend([list, done].into_iter().filter(|it| !it.is_empty()));

@@ -33,6 +33,7 @@ impl Binding {
     }
 
     fn overlaps(self, other: Self) -> bool {
+        // ipv6(7): the wildcard of IPv6 covers IPv4 too, but not the other way round.
         let covers = |one: SocketAddr, other: SocketAddr| {
             one.ip() == other.ip() || one.ip().is_unspecified() && (one.is_ipv6() || other.is_ipv4())
         };
@@ -99,6 +100,7 @@ impl Network {
     /// Has packets to a claimed address delivered from now on.
     pub(super) fn begin_receiving(&mut self, binding: Binding) -> Outcome<()> {
         self.ports.check_free(binding)?;
+        // Sockets that share an address have one queue, which the first of them opens and the last closes.
         if self.ports.count_receivers(binding) == 0 {
             if binding.is_tcp {
                 self.sockets.listen(binding.route())?;

@@ -30,7 +30,7 @@ pub(crate) struct Tcp {
     binding: Option<Binding>,
     state: State,
     /// Whether the program has shut down its reading.
-    is_deaf: bool,
+    is_read_shut: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -85,6 +85,7 @@ impl Tcp {
 
     pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
         let key = match self.state {
+            // Linux shows a TCP socket that was never connected as writable and hung up.
             State::Closed => return OUT | HUNG_UP,
             State::Listening(address) => {
                 let backlog = sockets.backlog(address);
@@ -95,13 +96,14 @@ impl Tcp {
         };
         let connection = sockets.get(key);
         connection.readers.add(waker);
+        // connect(2): a socket becomes writable when connecting has ended, also if that has failed.
         let is_writable = connection.has_failed || !connection.is_connecting && connection.is_writable();
         let ready = connection.readiness(Readiness::READABLE);
-        let events = flag(connection.is_readable() || self.is_deaf, IN)
+        let events = flag(connection.is_readable() || self.is_read_shut, IN)
             | flag(is_writable, OUT)
-            | flag(ready.has(Readiness::READ_CLOSED) || self.is_deaf, INPUT_ENDED)
+            | flag(ready.has(Readiness::READ_CLOSED) || self.is_read_shut, INPUT_ENDED)
             | flag(
-                ready.has(Readiness::WRITE_CLOSED) || self.is_deaf && connection.is_shut(),
+                ready.has(Readiness::WRITE_CLOSED) || self.is_read_shut && connection.is_shut(),
                 HUNG_UP,
             )
             | flag(connection.has_error(), ERROR);
@@ -140,6 +142,7 @@ impl Tcp {
 
     pub(crate) fn listen(&mut self, family: i32, room: usize, options: &Options, network: &mut Network) -> Outcome<()> {
         require(self.key().is_none(), Errno::INVAL)?;
+        // ip(7): `listen` on an unbound socket binds it to a free port.
         let binding = match self.binding {
             Some(binding) => binding,
             None => *self.binding.insert(network.bind(any_address(family), true, options)?),
@@ -148,6 +151,7 @@ impl Tcp {
             network.begin_receiving(binding)?;
             self.state = State::Listening(binding.route());
         }
+        // A second `listen` only changes the backlog.
         network.sockets.backlog(binding.route()).capacity = room;
         Ok(())
     }
@@ -190,6 +194,8 @@ impl Tcp {
                 let port = self.binding.map_or(0, |binding| binding.address.port());
                 self.state = State::Connecting(sockets.connect(port, to)?);
                 self.apply(options, sockets);
+                // Even on the loopback, the handshake ends only after the next flush. The handler waits if the socket
+                // blocks.
                 return fail(Errno::INPROGRESS);
             }
         };
@@ -214,7 +220,7 @@ impl Tcp {
         if let Some(key) = self.key() {
             sockets.close(key, true);
             self.state = State::Closed;
-            self.is_deaf = false;
+            self.is_read_shut = false;
         }
     }
 
@@ -236,6 +242,7 @@ impl Tcp {
         network: &mut Network,
         host: &mut dyn Host,
     ) -> Outcome<usize> {
+        // send(2): Linux gives `EPIPE` here, where POSIX has `ENOTCONN`.
         let Some(key) = self.key() else {
             return fail(Errno::PIPE);
         };
@@ -271,7 +278,8 @@ impl Tcp {
         };
         let connection = sockets.get(key);
         let mut bytes = Vec::new();
-        if self.is_deaf && !connection.is_readable() {
+        // After `SHUT_RD`, Linux still delivers what arrives, but returns 0 where it would have waited.
+        if self.is_read_shut && !connection.is_readable() {
             return Ok(bytes);
         }
         connection.peek(most, |part| bytes.extend(part))?;
@@ -284,7 +292,7 @@ impl Tcp {
 
     pub(crate) fn shut_down(&mut self, reading: bool, writing: bool, network: &mut Network) -> Outcome<()> {
         if let (State::Listening(_), Some(binding)) = (self.state, self.binding) {
-            // That is how a thread that waits in `accept` is stopped.
+            // Programs shut a listener down in order to stop a thread that waits in `accept`.
             if reading {
                 network.stop_receiving(binding);
                 self.state = State::Closed;
@@ -299,7 +307,7 @@ impl Tcp {
         if writing {
             connection.shut();
         }
-        self.is_deaf |= reading;
+        self.is_read_shut |= reading;
         Ok(())
     }
 

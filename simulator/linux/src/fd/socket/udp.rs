@@ -20,7 +20,7 @@ pub(crate) struct Udp {
     /// Whether the program has asked for the very port that it has.
     has_chosen_port: bool,
     /// Whether the program has shut down its reading, and its writing.
-    is_deaf: bool,
+    is_read_shut: bool,
     is_shut: bool,
 }
 
@@ -30,7 +30,8 @@ impl Udp {
     }
 
     pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
-        let mut events = OUT | flag(self.is_deaf, IN | INPUT_ENDED) | flag(self.is_deaf && self.is_shut, HUNG_UP);
+        let mut events =
+            OUT | flag(self.is_read_shut, IN | INPUT_ENDED) | flag(self.is_read_shut && self.is_shut, HUNG_UP);
         if let Some(mailbox) = self.mailbox(sockets) {
             mailbox.waiting.add(waker);
             events |= flag(mailbox.measure_first().is_some(), IN) | flag(mailbox.has_error(), ERROR);
@@ -106,6 +107,7 @@ impl Udp {
         require(!self.is_shut, Errno::PIPE)?;
         let from = binding.route();
         let sockets = &mut network.sockets;
+        // The name server is no machine. A query to it is answered here, and never meets the network's faults.
         if to.or(sockets.mailbox(from).peer) != Some(dns::SERVER) {
             match sockets.send_datagram(from, to, bytes) {
                 // Linux hands it to the router, and never learns that there is no such machine.
@@ -132,10 +134,10 @@ impl Udp {
         let mailbox = self.mailbox(sockets);
         let Some(mailbox) = mailbox.filter(|it| it.measure_first().is_some() || it.has_error()) else {
             // Only a call that would have waited is told of a shutdown.
-            require(self.is_deaf && blocks, Errno::AGAIN)?;
+            require(self.is_read_shut && blocks, Errno::AGAIN)?;
             return Ok(Received::default());
         };
-        // These flags are for the simulated Tokio. The real one has its own.
+        // A mailbox caches its readiness for the simulated Tokio. A program on this kernel does that itself.
         mailbox.readiness |= Readiness::READABLE;
         let to = mailbox.find_first_destination();
         let (from, bytes) = mailbox.read(Readiness::READABLE, !peeks)?;
@@ -149,7 +151,7 @@ impl Udp {
 
     /// Linux wakes those who wait even if the call fails, and programs stop their threads that way.
     pub(crate) fn shut_down(&mut self, reading: bool, writing: bool, sockets: &mut Sockets) -> Outcome<()> {
-        self.is_deaf |= reading;
+        self.is_read_shut |= reading;
         self.is_shut |= writing;
         match self.peer_address(sockets) {
             Some(_) => Ok(()),

@@ -122,6 +122,7 @@ impl Unix {
 
     pub(super) fn measure_input(&self) -> usize {
         let state = self.0.borrow();
+        // For datagrams, `FIONREAD` gives the length of the next one only.
         let counted = if state.kind == libc::SOCK_DGRAM { 1 } else { usize::MAX };
         state.queue.iter().take(counted).map(|it| it.bytes.len()).sum()
     }
@@ -163,6 +164,7 @@ impl Unix {
     /// Fails with `EAGAIN` while the listener has no room.
     pub(crate) fn connect(&self, to: &Self, owner: Pid) -> Outcome<()> {
         require(self.kind() == to.kind(), Errno::PROTOTYPE)?;
+        // A socket for datagrams only takes note of its default receiver, which does not learn of that.
         if self.kind() == libc::SOCK_DGRAM {
             self.join(to, None);
             return Ok(());
@@ -174,6 +176,7 @@ impl Unix {
             return fail(Errno::CONNREFUSED);
         };
         require(waiting.len() < *room, Errno::AGAIN)?;
+        // The connection is complete before `accept`, so the client can write at once.
         let accepted = Self::new(listener.kind);
         accepted.0.borrow_mut().name.clone_from(&listener.name);
         accepted.join(self, Some(owner));
@@ -211,6 +214,7 @@ impl Unix {
         };
         require(peer.kind() == kind, Errno::PROTOTYPE)?;
         require(!self.0.borrow().has_output_ended, Errno::PIPE)?;
+        // A message cannot be split, so one that could never fit must fail, and not wait.
         require(kind == libc::SOCK_STREAM || bytes.len() <= CAPACITY, Errno::MSGSIZE)?;
         if peer.0.borrow().is_closed {
             // Only a socket for datagrams gets here. It is told once, and has no peer from then on.
@@ -220,8 +224,10 @@ impl Unix {
         let from = self.name();
         let peer = &mut *peer.0.borrow_mut();
         require(!peer.has_input_ended, Errno::PIPE)?;
+        // A connected socket for datagrams takes them only from its peer.
         let is_admitted = peer.peer.as_ref().is_none_or(|its| Rc::ptr_eq(&its.0, &self.0));
         require(is_admitted, Errno::PERM)?;
+        // An empty message in a stream would look like its end to the reader.
         if kind == libc::SOCK_STREAM && bytes.is_empty() {
             return Ok(0);
         }
@@ -265,6 +271,7 @@ impl Unix {
             ..Received::default()
         };
         let is_stream = state.kind == libc::SOCK_STREAM;
+        // A datagram is taken whole. The caller drops what does not fit.
         let most = if is_stream { most } else { usize::MAX };
         let mut whole = 0;
         for message in &mut state.queue {
@@ -304,6 +311,7 @@ impl Unix {
             state.changes.note();
         };
         end(self, reading, writing);
+        // The peer's reading ends with our writing, and its writing with our reading.
         if let Some(peer) = self.peer().filter(|_| self.kind() != libc::SOCK_DGRAM) {
             end(&peer, writing, reading);
         }
@@ -355,6 +363,6 @@ fn copy_state(original: &Rc<RefCell<State>>, copier: &mut Copier<'_>) -> Rc<RefC
         }
         copy.replace(state);
     };
-    // It is the peer of its peer.
+    // A socket is the peer of its peer, so its copy must exist before that is filled.
     copier.share_in_steps(original, |_| RefCell::default(), fill)
 }

@@ -70,7 +70,7 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
         ["dev", "stdin"] => return process::find(kernel, thread, own, &["fd", "0"], follows),
         ["dev", "stdout"] => return process::find(kernel, thread, own, &["fd", "1"], follows),
         ["dev", "stderr"] => return process::find(kernel, thread, own, &["fd", "2"], follows),
-        // That is the answer for a process without a terminal.
+        // A process without a controlling terminal gets `ENXIO`.
         ["dev", "tty"] => return Some(fail(Errno::NXIO)),
         ["dev", "ptmx"] => return Some(unsupported(Errno::NOENT, "there are no terminals. Use a pipe")),
         ["dev", name] if let Some((_, device)) = Device::NAMES.iter().find(|(known, _)| *known == name) => {

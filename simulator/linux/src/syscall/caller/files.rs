@@ -50,6 +50,7 @@ impl Caller<'_> {
     /// Returns what a descriptor stands for, even if it was opened with `O_PATH`.
     pub(crate) fn any_file(&mut self, fd: Fd) -> Outcome<Rc<OpenFile>> {
         let open = match &self.kernel.threads[self.id].progress.file {
+            // close(2): a call that waits keeps its file, even if another thread closes the descriptor.
             Some((held, open)) if *held == fd => Rc::clone(open),
             _ => Rc::clone(&self.process().descriptors.get(fd)?.open),
         };
@@ -67,6 +68,7 @@ impl Caller<'_> {
 
     pub(crate) fn file(&mut self, fd: Fd) -> Outcome<Rc<OpenFile>> {
         let open = self.any_file(fd)?;
+        // open(2): most calls fail with `EBADF` on a descriptor of `O_PATH`.
         require(!open.has_flag(libc::O_PATH), Errno::BADF)?;
         Ok(open)
     }
@@ -95,6 +97,7 @@ impl Caller<'_> {
     pub(crate) fn install_pair(&mut self, files: [(File, i32); 2], fds: Ptr<[i32; 2]>) -> Outcome {
         let first = self.find_free(0)?;
         let second = self.find_free(first.0 + 1)?;
+        // The numbers are stored first, so that a bad address leaves no descriptor open.
         self.store(fds, [first.0, second.0])?;
         for (file, flags) in files {
             self.install(file, flags)?;
@@ -117,6 +120,7 @@ impl Caller<'_> {
     /// Returns the place of a path that, if it is relative, starts at `base`.
     pub(crate) fn place_of(&mut self, base: Fd, path: &str) -> Outcome<Place> {
         let folder = match base {
+            // openat(2): an absolute path ignores the descriptor, even a bad one.
             _ if path.is_empty() || path.starts_with('/') => Folder::root(),
             Fd::CWD => self.process().working_directory.clone(),
             _ => match &*self.any_file(base)?.file.borrow() {
@@ -141,6 +145,7 @@ impl Caller<'_> {
             self.load_text(path)?
         };
         match base {
+            // stat(2): with `AT_EMPTY_PATH`, an empty path means the descriptor itself, or the working directory.
             Fd::CWD if may_be_empty && path.is_empty() => {
                 let folder = self.process().working_directory.clone();
                 Ok(Found {

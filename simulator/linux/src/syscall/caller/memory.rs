@@ -34,6 +34,7 @@ impl Caller<'_> {
     }
 
     pub(crate) fn load_array<T: Pod>(&self, pointer: Ptr<T>, count: usize) -> Outcome<Vec<T>> {
+        // The program chooses the count, and must not be able to exhaust our memory with it.
         let mut values = vec![T::zeroed(); count.min(BYTES_MAX / size_of::<T>())];
         self.memory().read(pointer.0, bytemuck::cast_slice_mut(&mut values))?;
         Ok(values)
@@ -57,7 +58,7 @@ impl Caller<'_> {
         }
     }
 
-    /// Returns their number.
+    /// Returns the number of bytes.
     pub(crate) fn store_bytes(&self, pointer: Ptr<u8>, bytes: &[u8]) -> Outcome {
         self.memory().write(pointer.0, bytes)?;
         Ok(bytes.len() as i64)
@@ -91,6 +92,7 @@ impl Caller<'_> {
     }
 
     pub(crate) fn load_iovecs(&self, pointer: Ptr<Iovec>, count: usize) -> Outcome<Vec<Iovec>> {
+        // readv(2): too many buffers, or a length that is negative as an `ssize_t`, give `EINVAL`.
         require(count <= IOVECS_MAX, Errno::INVAL)?;
         let iovecs = self.load_array(pointer, count)?;
         require(iovecs.iter().all(|it| isize::try_from(it.len).is_ok()), Errno::INVAL)?;

@@ -22,6 +22,7 @@ impl Caller<'_> {
     /// Gives the call a deadline, unless it got one before it had to wait. Returns whether that has passed.
     pub(crate) fn has_reached(&mut self, deadline: Option<Deadline>) -> bool {
         let progress = &mut self.kernel.threads.get(self.id).progress;
+        // A call that is made again keeps its first deadline, or each wake-up would extend its timeout.
         progress.deadline = progress.deadline.or(deadline);
         progress.deadline.is_some_and(|it| self.kernel.clock.is_due(it))
     }
@@ -66,6 +67,7 @@ impl Caller<'_> {
 
     /// Gives the thread another mask of signals until the call is over, unless `mask` is null.
     pub(crate) fn use_mask(&mut self, mask: Ptr<SignalSet>, size: usize) -> Outcome<()> {
+        // A call that is made again has set its mask already, and must not save that as the thread's own.
         if !mask.is_null() && self.thread().saved_mask.is_none() {
             require(size == size_of::<SignalSet>(), Errno::INVAL)?;
             let mask = self.load(mask)?;
