@@ -1,6 +1,6 @@
 //! Tests that the output uses Paxos terms, and none from replicated logs with elected leaders.
 
-#[path = "../../../squall/tests/support/environment.rs"]
+#[path = "../../../../squall/tests/support/environment.rs"]
 mod environment;
 
 /// Runs the binary and returns its standard output.

@@ -1,5 +1,7 @@
 //! Paxos survives storms, and each of its planted bugs is found.
 
+mod told;
+
 use paxos::{Paxos, info};
 use squall::run::{RunOptions, run};
 use squall::scenario::{self, Model, Scenario};
@@ -36,7 +38,7 @@ fn first_seed(mutant: &str) -> u64 {
 
 #[test]
 fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
-    let storm = parsed("storm.toml", include_str!("storm.toml"), &[]);
+    let storm = parsed("storm.toml", include_str!("../storm.toml"), &[]);
     let mut told = std::collections::BTreeSet::new();
     for bug in info().bugs {
         let options = RunOptions {

@@ -1,5 +1,7 @@
 //! Primary-backup survives storms, and each of its planted bugs is found.
 
+mod told;
+
 use primary_backup::{PrimaryBackup, info};
 use squall::run::{RunOptions, run};
 use squall::scenario::{self, Model, Scenario};
@@ -26,7 +28,7 @@ fn it_serves_every_model_in_every_scenario_for_any_system() {
 
 #[test]
 fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
-    let storm = parsed("storm.toml", include_str!("storm.toml"), &[]);
+    let storm = parsed("storm.toml", include_str!("../storm.toml"), &[]);
     let mut told = std::collections::BTreeSet::new();
     for bug in info().bugs {
         let options = RunOptions {

@@ -1,7 +1,7 @@
 //! Tests the output for a system that is not a replicated log. It must not mention roles, terms or logs, and must use
 //! the system's own vocabulary and program name.
 
-#[path = "../../../squall/tests/support/environment.rs"]
+#[path = "../../../../squall/tests/support/environment.rs"]
 mod environment;
 
 use abd_register::AbdRegister;

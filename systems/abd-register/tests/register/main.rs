@@ -1,5 +1,7 @@
 //! The register survives storms, each of its planted bugs is found, and a failure shrinks to a tiny case.
 
+mod told;
+
 use abd_register::{AbdRegister, info};
 use squall::capsule::Capsule;
 use squall::check::Check;
@@ -16,7 +18,7 @@ squall::check! {
 }
 
 fn storm() -> scenario::Scenario {
-    let text = include_str!("storm.toml");
+    let text = include_str!("../storm.toml");
     scenario::parse("storm.toml", text, &[], &info().known).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -160,7 +162,7 @@ fn the_environment_overrides_the_number_of_seeds() {
 #[test]
 fn the_register_holds_no_elections_so_no_network_is_too_slow_for_them() {
     let slow = [("network.latency".to_owned(), "20ms..400ms".to_owned())];
-    let scenario = scenario::parse("storm.toml", include_str!("storm.toml"), &slow, &info().known);
+    let scenario = scenario::parse("storm.toml", include_str!("../storm.toml"), &slow, &info().known);
     let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
     for seed in 0..10 {
         assert_eq!(run(&scenario, seed, RunOptions::default()).failure, None);

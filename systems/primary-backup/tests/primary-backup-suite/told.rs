@@ -1,6 +1,6 @@
 //! Tests the output about primaries, backups and witnesses.
 
-#[path = "../../../squall/tests/support/environment.rs"]
+#[path = "../../../../squall/tests/support/environment.rs"]
 mod environment;
 
 /// Runs the binary and returns its standard output.

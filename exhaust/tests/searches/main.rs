@@ -1,0 +1,4 @@
+//! Whole searches, of a small election and of random systems.
+
+mod elections;
+mod reductions;
