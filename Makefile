@@ -14,11 +14,11 @@ SETTINGS := $(filter-out $(FOR_TESTS),$(filter SQUALL_% PROPTEST_%,$(.VARIABLES)
 WITHOUT_SETTINGS = $(if $(SETTINGS),env $(addprefix -u ,$(SETTINGS)))
 
 # No test fails by chance. `.ci/run --all` draws other cases each time.
-test test-slow test-queue test-programs test-tokio: export PROPTEST_RNG_SEED ?= 1
+test test-rest test-slow test-queue test-programs test-tokio: export PROPTEST_RNG_SEED ?= 1
 # Unoptimised, the default generator takes a noticeable part of the property tests' time.
-test test-slow test-queue test-programs test-tokio: export PROPTEST_RNG_ALGORITHM = xs
+test test-rest test-slow test-queue test-programs test-tokio: export PROPTEST_RNG_ALGORITHM = xs
 
-DAILY = demo|test|test-programs|test-tokio|lint|sweep|cluster|bench|package|ci
+DAILY = demo|test|test-rest|test-programs|test-tokio|lint|sweep|cluster|bench|package|ci
 DESCRIBED = grep -E '^[a-z-]+:.*\#\# ' $(MAKEFILE_LIST)
 AS_TABLE = awk -F ':.*\#\# ' '{printf "  make %-16s %s\n", $$1, $$2}'
 
@@ -29,26 +29,49 @@ help:
 help-more:
 	@$(DESCRIBED) | grep -Ev '^($(DAILY)):' | $(AS_TABLE)
 
-demo: ## from a fresh clone: check two seeds of every built-in scenario, then find, shrink and explain a planted bug
-	$(WITHOUT_SETTINGS) cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
+# These flags overrule the profile's level for each crate. Level 0 alone would turn debug assertions on. Without lints,
+# the compiler has less to do.
+DEMO_FLAGS = -C opt-level=0 -C debug-assertions=off --cap-lints allow
+
+demo: ## from a fresh clone: run a seed under faults, then find, shrink, replay and explain a planted bug
+	RUSTFLAGS="$$RUSTFLAGS $(DEMO_FLAGS)" cargo build --profile demo --no-default-features --features bugs
 	@$(WITHOUT_SETTINGS) tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
 NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-files --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
-CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
+CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" \
+    cargo test --no-fail-fast --config 'target."cfg(all())".runner = ["tools/run-test"]'
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
 
 SLOW = $(shell grep '^[a-z]' .ci/slow-tests)
+NOT_SLOW = -- $(addprefix --skip ,$(SLOW))
 
-test: ## all tests but the slow ones, and those of the queue, programs and Tokio (or those that ARGS give cargo)
-	@echo "cargo test $(or $(ARGS),without .ci/slow-tests)"
-	@$(TEST) $(or $(ARGS),-- $(addprefix --skip ,$(SLOW)))
+# With these two packages, each crate gets the features that it has in $(TEST), so no later target compiles it again.
+FIRST_TIER = TEST_TIER=first $(CARGO_TEST) -p squall-cli -p same-features
+FIRST_LIBRARIES = $(shell awk '/^[a-z]/ && $$2 == "lib" { print "-p", $$1 }' .ci/first-tier)
+FIRST_PROGRAMS = $(shell awk '/^[a-z]/ && $$2 != "lib" { print "-p", $$1, "--test", $$2 }' .ci/first-tier)
+
+test: ## the first tier, in .ci/first-tier, which tests each part of Squall (or any tests that ARGS give cargo)
+ifdef ARGS
+	@echo "cargo test $(ARGS)"
+	@$(TEST) $(ARGS)
+else
+	@echo "cargo test with .ci/first-tier"
+	@# Two commands, because `--lib` would compile the unit tests of all these packages.
+	@$(FIRST_TIER) $(FIRST_PROGRAMS) $(NOT_SLOW); programs=$$?; \
+	    $(FIRST_TIER) $(FIRST_LIBRARIES) --lib $(NOT_SLOW) && exit $$programs
+endif
+
+test-rest: ## all other tests but the slow ones, and those of the queue, programs and Tokio
+	@echo "cargo test without .ci/first-tier and .ci/slow-tests"
+	@TEST_TIER=rest $(TEST) $(NOT_SLOW)
 
 test-slow: ## the tests in .ci/slow-tests
 	$(TEST) --tests -- $(SLOW)
 
 test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
 	$(CARGO_TEST) --workspace $(NO_TOKIO) --features squall-cli/queue --test queue
+	$(CARGO_TEST) -p squall-queue -p squall-cli -p same-features --features squall-cli/queue --lib
 	$(CARGO_TEST) --workspace $(NO_TOKIO) --features squall-cli/queue --test cli --test guide -- queue fleets
 
 PROGRAMS = $(CARGO_TEST) --workspace --exclude squall-queue $(NO_TOKIO) --features squall-cli/programs
@@ -68,7 +91,7 @@ programs: test-programs ## those, the examples in Go and Python, the guide's cha
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
 test-tokio: ## the tests of Tokio nodes, of `squall new tokio` and of the server, real and simulated, which compile Tokio and hyper
-	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
+	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite --test parts --test soundness
 	cargo build $(WITH_TOKIO) --example simulate
 	$(CARGO_TEST) $(WITH_TOKIO) --test guide --test cli -- --ignored tokio
 
@@ -102,7 +125,8 @@ drill-server: ## kill, pause and restart real servers for half a minute, and che
 test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
 
-test-guide: ## test README and the pages of the guide that need jq, python3, or the programs that `make test` builds
+test-guide: ## test README and the pages of the guide that need jq, python3, or the program of examples/my-store
+	$(TEST) --no-run --test simulation
 	$(TEST) --test guide -- --ignored --skip fleets --skip programs --skip tokio
 
 released: ## check that programs written against a release still compile (needs the git history; ARGS=--help for options)

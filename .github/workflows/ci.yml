@@ -29,6 +29,8 @@ jobs:
           rustup default stable
           sudo apt-get update
           sudo apt-get install --yes protobuf-compiler jq shellcheck nodejs npm
+      # It keeps the compiled dependencies, of which wasmtime takes longest.
+      - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
       # `.ci/run --all` installs Debian 12's postgresql-15, which Ubuntu lacks.
       - name: PostgreSQL's own packages
         run: |
@@ -69,7 +71,7 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal
           rustup default stable
-          make test
+          make test test-rest
 
   # A job of its own, because it needs the compiler that the baseline was counted with.
   instructions:

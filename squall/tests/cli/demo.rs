@@ -1,4 +1,4 @@
-//! The end of `make demo`.
+//! What `make demo` does after the build.
 
 use super::{BINARY, Called, environment, folder};
 
@@ -9,6 +9,9 @@ fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
     let mut demo = environment::command(concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/demo"));
     let called = Called::from(demo.arg(BINARY).current_dir(&folder).output().unwrap());
     assert_eq!(called.code, Some(0), "{called:?}");
+    for part in ["\nPASS ", " torn-write ", "\nREPRODUCED: "] {
+        assert!(called.out.contains(part), "no {part:?} in:\n{}", called.out);
+    }
 
     let lines: Vec<&str> = called.out.lines().collect();
     let screen = lines[lines.len() - SCREEN_LINES..].join("\n");

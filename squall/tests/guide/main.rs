@@ -24,7 +24,7 @@ fn squall() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// The program that `squall new system my-store` writes, which `make test` builds.
+/// The program that `squall new system my-store` writes, which `make test-guide` builds.
 fn my_store() -> PathBuf {
     squall().with_file_name("my-store")
 }
@@ -231,7 +231,7 @@ fn hold(page: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect("a page is text");
     if text.contains("$ cargo run -- ") {
-        assert!(my_store().exists(), "{page} runs a program that `make test` builds");
+        assert!(my_store().exists(), "{page} runs a program that `make test-guide` builds");
     }
     for program in ["python3", "jq"] {
         if text.contains(&format!("$ {program}")) {
@@ -266,7 +266,7 @@ pages! {
     readme "README.md";
     first_failure "docs/guide/first-failure.md";
     first_scenario "docs/guide/first-scenario.md";
-    #[ignore = "needs the program of another package, which `make test` builds"]
+    #[ignore = "needs the program of another package, which `make test-guide` builds"]
     your_own_system "docs/guide/your-own-system.md";
     servers "docs/guide/servers.md";
     your_own_commands "docs/guide/your-own-commands.md";

@@ -145,12 +145,12 @@ const LAYERS: [(&str, &[&str]); 35] = [
     ("primary-backup", &["squall"]),
 ];
 
-fn root() -> &'static Path {
+pub(crate) fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
 }
 
 /// Runs Cargo on the workspace and returns what it printed.
-fn cargo(arguments: &str) -> String {
+pub(crate) fn cargo(arguments: &str) -> String {
     let mut cargo = Command::new(env!("CARGO"));
     let output = cargo
         .args(arguments.split(' '))

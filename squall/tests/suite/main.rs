@@ -4,6 +4,7 @@
 mod aimed;
 mod architecture;
 mod assumptions;
+mod builds;
 mod catalogue;
 mod catch_up;
 #[path = "../support/claims.rs"]

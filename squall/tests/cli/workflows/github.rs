@@ -1,4 +1,4 @@
-//! A stand-in for GitHub's runners. It runs a job's commands, and lays files out as its three actions do.
+//! A stand-in for GitHub's runners. It runs a job's commands, and lays files out as its actions do.
 //!
 //! It knows only the keys, actions and expressions that our workflows use, and panics at any other. Programs that
 //! install or compile something are replaced by scripts.
@@ -103,6 +103,8 @@ impl Run {
             Some("actions/checkout") => check_out(workspace),
             Some("actions/upload-artifact") => self.upload(&step["with"], workspace),
             Some("actions/download-artifact") => self.download(&step["with"], workspace),
+            // A job must work with an empty cache.
+            Some("Swatinem/rust-cache") => Ok(()),
             Some(other) => panic!("there is no stand-in for {other}"),
         };
         done.map(|()| String::new())
