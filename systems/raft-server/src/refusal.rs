@@ -22,7 +22,7 @@ impl UnknownAddress {
 
     /// Returns whether an error from [`decode`] is this refusal.
     pub(crate) fn has_caused(error: &Error) -> bool {
-        error.get_ref().is_some_and(|cause| cause.is::<Self>())
+        matches!(error.get_ref(), Some(cause) if cause.is::<Self>())
     }
 }
 
