@@ -32,7 +32,8 @@ pub const IN_TRACE: &str = "exit-code";
 pub fn headline(code: u8) -> &'static str {
     match code {
         PASSED => "PASS",
-        INCONCLUSIVE => "INCONCLUSIVE",
+        // A run ends with `BAD_FILE` if its cluster has not booted.
+        INCONCLUSIVE | BAD_FILE => "INCONCLUSIVE",
         128.. => "INTERRUPTED",
         _ => "FAIL",
     }

@@ -35,6 +35,15 @@ pub const PROCESS: &str = "process";
 /// The property that no sanitizer reports an error in a real program.
 pub const SANITIZER: &str = "sanitizer";
 
+/// What stands in place of a property if a cluster has not come up before its run.
+pub const BOOT: &str = "boot";
+
+/// The kind of event that holds one event of a cluster's boot.
+pub const BOOT_EVENT: &str = "squall:boot-event";
+
+/// The kind of event that follows those of a boot which has succeeded.
+pub const BOOTED: &str = "squall:booted";
+
 /// What stands in place of a property if the code under test has done something that cannot be simulated.
 pub const UNSUPPORTED: &str = "unsupported";
 
@@ -83,8 +92,20 @@ pub fn intern(name: &str) -> &'static str {
     })
 }
 
-/// How the schema of a system file begins. The scenario of a run of one has the file's text, and so this too.
-pub const SYSTEM_FILE_SCHEMA: &str = "squall-system/";
+/// How the schema of a system file begins.
+pub const SERVERS_SCHEMA: &str = "squall-system/";
+
+/// Returns whether a line of a stored scenario has the hash of a system file, or in release be3b190 its text.
+pub fn records_servers(line: &str) -> bool {
+    line.starts_with("file = ") && line.contains(SERVERS_SCHEMA)
+}
+
+/// Returns whether a stored scenario is of real servers. Its system need not be registered, as when a trace is read.
+pub fn is_of_servers(scenario: &str) -> bool {
+    // Only that key counts. The user's own texts, such as `about`, may name the schema too.
+    let of_system = scenario.lines().skip_while(|line| *line != "[system]").skip(1);
+    of_system.take_while(|line| !line.starts_with('[')).any(records_servers)
+}
 
 /// Strips what differs between machines from a path in Cargo's registry or in the standard library.
 #[doc(hidden)]

@@ -87,7 +87,7 @@ impl ReplayArgs {
 /// Runs `squall replay`.
 pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     if let Some(folder) = &args.dump {
-        breakpoint::check_dump(folder)?;
+        breakpoint::check_dump(folder, global.system())?;
     }
     let path = Path::new(&args.what);
     // A file whose name is a seed is reached as `./NAME`.

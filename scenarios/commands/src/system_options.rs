@@ -5,11 +5,11 @@ use crate::error::CliError;
 use crate::terminal::output;
 use clap::builder::{ArgPredicate, NonEmptyStringValueParser};
 use clap::{Arg, ArgMatches, Command};
-use squall_engine::scenario::Setting;
+use squall_engine::scenario::{self, Setting};
 use squall_engine::system::shorthands::{self, Shorthands};
 use squall_engine::system::{self, binding};
 use squall_search::error::LoadError;
-use squall_search::subject::read_system_file;
+use squall_search::input::Input;
 use std::path::Path;
 
 /// The heading in the help under which the options stand that say what to test.
@@ -148,24 +148,32 @@ fn capitalize(text: &str) -> String {
         .collect()
 }
 
+/// Returns whether the value of `--system` is a file, and not the name of a system.
+fn names_file(given: &str) -> bool {
+    let path = Path::new(given);
+    let has_extension = path.extension().is_some_and(|it| it.eq_ignore_ascii_case("toml"));
+    system::find(given).is_err() && (given.contains('/') || has_extension || path.is_file())
+}
+
 /// Checks `--system`, and registers the system if it names a file.
 pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
-    let path = Path::new(given);
     let Err(unknown) = system::find(given) else {
         return Ok(());
     };
-    if !given.contains('/') && path.extension().is_none_or(|it| !it.eq_ignore_ascii_case("toml")) && !path.is_file() {
+    if !names_file(given) {
         let file = format!("{given}.toml");
         if Path::new(&file).is_file() {
             return Err(CliError::Usage(format!("{unknown}. Did you mean the file {file}?")));
         }
         return Err(unknown.into());
     }
-    let read = binding::SYSTEM_FILE_READER.get().ok_or_else(|| {
+    let read = binding::DECLARATION_READER.get().ok_or_else(|| {
         let needs = "a system file needs the program `squall` itself, on Linux with glibc on x86-64";
         CliError::Usage(format!("{needs}. Elsewhere, run that in a virtual machine or in CI"))
     })?;
-    read(given, &read_system_file(path)?).map_err(|error| LoadError::Unbound(error).into())
+    // Earlier releases put this text into each scenario, with escapes, and that must stay within its own limit.
+    let text = Input::open(Path::new(given))?.read_without_marks("a system file", scenario::MAX_TEXT / 4)?;
+    read(given, &text).map_err(|error| LoadError::Unbound(error).into())
 }
 
 /// Passes what the user gave on to the systems.
@@ -183,7 +191,10 @@ pub(crate) fn take(mut matches: &ArgMatches) {
         let value = ids.iter().find_map(|id| matches.try_get_one::<String>(id).ok()?)?;
         Some((setting.name, value.clone()))
     };
-    binding::give(list_settings().filter_map(given).collect(), warn);
+    // The option is global, so the innermost command has it wherever it was written.
+    let system = matches.try_get_one::<String>("system").ok().flatten();
+    let declaration = system.filter(|given| names_file(given)).cloned();
+    binding::give(list_settings().filter_map(given).collect(), declaration, warn);
 
     let mut given = Vec::new();
     for option in shorthands::find_declared().map_or(&[][..], |declared| declared.options) {

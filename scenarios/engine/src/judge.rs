@@ -13,7 +13,7 @@ use crate::tally::Tally;
 use simulator::trace::format::TraceFooter;
 use squall_base::exit;
 use squall_run::run::RunReport;
-use squall_run::verdict::FailureKind;
+use squall_run::verdict::{Failure, FailureKind};
 use squall_scenario::scenario::Scenario;
 
 /// What is known of some runs. The default is that nothing is wrong with them.
@@ -26,6 +26,8 @@ pub struct Evidence<'a> {
     pub tallies: &'a [Tally],
     /// The kinds of the failures, whether of new runs or of retried ones.
     pub failures: Vec<FailureKind>,
+    /// Whether one of those is a cluster that has not booted.
+    pub has_failed_boot: bool,
     /// Whether a capsule that must go on failing has not.
     pub has_lost_failure: bool,
     /// The runs that a time limit or a signal has cut off.
@@ -44,6 +46,12 @@ impl<'a> Evidence<'a> {
             tallies,
             ..Self::default()
         }
+    }
+
+    /// Adds the failure of a run.
+    pub fn add_failure(&mut self, failure: &Failure) {
+        self.failures.push(failure.kind);
+        self.has_failed_boot |= failure.is_failed_boot();
     }
 }
 
@@ -103,6 +111,8 @@ pub enum Doubt {
     Unfinished,
     /// Something that had to run has not.
     MissingPart,
+    /// A cluster has not booted. That is most likely a mistake in its system file, and has the exit code of one.
+    FailedBoot,
 }
 
 impl Judgement {
@@ -127,6 +137,7 @@ impl Judgement {
             Self::Passed => exit::PASSED,
             Self::Failed(kind) => kind.exit_code(),
             Self::NotReproduced => exit::NOT_REPRODUCED,
+            Self::Inconclusive(Doubt::FailedBoot) => exit::BAD_FILE,
             Self::Inconclusive(_) => FailureKind::Inconclusive.exit_code(),
             Self::Interrupted(code) => code,
         }
@@ -140,16 +151,22 @@ impl Judgement {
         };
         judge(&evidence, Policy::Particular)
     }
+
+    /// Like [`of_run`](Self::of_run), but tells a failed boot from other runs without a verdict.
+    pub fn of_failure(failure: Option<&Failure>) -> Self {
+        let mut evidence = Evidence::default();
+        if let Some(failure) = failure {
+            evidence.add_failure(failure);
+        }
+        judge(&evidence, Policy::Particular)
+    }
 }
 
 /// Returns the footer for the trace of a run of `scenario`, with the verdict that its story and its page then show.
 #[doc(hidden)]
 pub fn judge_trace(scenario: &Scenario, report: &RunReport) -> TraceFooter {
     let failure = expectation::judged(scenario, report.failure.clone());
-    write_footer(
-        report,
-        Judgement::of_run(failure.map(|failure| failure.kind)).exit_code(),
-    )
+    write_footer(report, Judgement::of_failure(failure.as_ref()).exit_code())
 }
 
 /// Like [`judge_trace`], for a run that has been judged already.
@@ -167,6 +184,9 @@ pub fn judge(evidence: &Evidence<'_>, policy: Policy) -> Judgement {
         return Judgement::Interrupted(code);
     }
     match evidence.failures.iter().max() {
+        Some(FailureKind::Inconclusive) if evidence.has_failed_boot => {
+            return Judgement::Inconclusive(Doubt::FailedBoot);
+        }
         Some(FailureKind::Inconclusive) => return Judgement::Inconclusive(Doubt::RunWithoutVerdict),
         Some(gravest) => return Judgement::Failed(*gravest),
         None => {}

@@ -90,7 +90,9 @@ impl ExploreResult {
     ) -> Self {
         let report = &ended.report;
         let mut evidence = Evidence::of(exploration.scenarios, &ended.plain_tallies);
-        evidence.failures = failures.iter().map(|failed| failed.failure.kind).collect();
+        for failed in &failures {
+            evidence.add_failure(&failed.failure);
+        }
         evidence.unfinished = unfinished.iter().map(UnfinishedRow::assess).collect();
         evidence.signal = report.interrupted.then_some(signal_code);
         let judgement = judge(&evidence, Policy::Search);

@@ -207,7 +207,7 @@ impl RunResult {
             committed: report.committed,
             assertions: count_assertions(&report.exposure),
             tests: describe_tests(report),
-            has_own_workload: own.is_some() || system::binding::find_system_file().is_some(),
+            has_own_workload: own.is_some() || !system::binding::traits_of(subject.scenario.known.system).uses_models,
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
             figures: own.and_then(|own| report.measure(&*own)),
@@ -237,9 +237,10 @@ impl RunResult {
 
     /// Judges the run. One that differs from the trace that it repeats has failed, however it ends.
     pub fn judge(&self) -> Judgement {
-        let has_changed = self.comparison.as_ref().is_some_and(|comparison| !comparison.same);
-        let own = self.failure.as_ref().map(|failure| failure.kind);
-        Judgement::of_run(own.max(has_changed.then_some(FailureKind::NonDeterminism)))
+        if self.comparison.as_ref().is_some_and(|comparison| !comparison.same) {
+            return Judgement::of_run(Some(FailureKind::NonDeterminism));
+        }
+        Judgement::of_failure(self.failure.as_ref())
     }
 
     /// Makes the run fail because it differs from a second run of its seed.
@@ -528,12 +529,9 @@ fn drawn(draw: &Parameters, has_own_workload: bool, has_own_commands: bool) -> V
 
 fn describe_tests(report: &RunReport) -> Vec<String> {
     let counts = &report.exposure;
-    // A system file counts its test programs as kinds of operation.
-    let is_test = |kind: &str| system::binding::find_system_file().is_some() && kind.starts_with("test ");
-    let tests = Counter::Tried.list(counts).filter(|(kind, _)| is_test(kind));
-    tests
-        .map(|(kind, started)| format!("{kind} {} of {started}", Counter::Succeeded.get(counts, kind)))
-        .collect()
+    let describe =
+        |(kind, started): (&str, u64)| format!("{kind} {} of {started}", Counter::Succeeded.get(counts, kind));
+    Counter::TestStarted.list(counts).map(describe).collect()
 }
 
 /// Returns the labelled lines that count the assertions in the code under test, and name those that were not reached.

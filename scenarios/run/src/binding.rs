@@ -4,7 +4,7 @@
 //! here what the user gave for it, and whoever loads a scenario or a stored run calls [`bind`]. The system then writes
 //! its findings into the scenario, from where they reach journals, traces and capsules. This is no stable interface.
 
-pub use crate::system::hooks::{Origin, SystemFile};
+pub use crate::system::hooks::{Declaration, Origin, Traits};
 
 use crate::run::registry::{self, Info};
 use squall_scenario::scenario::{Scenario, SettingValue};
@@ -19,11 +19,13 @@ pub const SWITCHED_ON: &str = "true";
 #[derive(Debug)]
 struct Given {
     options: Vec<(&'static str, String)>,
+    /// The value of `--system`, if it names a file.
+    declaration: Option<String>,
     warn: fn(&str),
 }
 
 /// Registers the system that a file describes, given its path and its text. The error has its place and a remedy.
-pub type ReadSystemFile = fn(&str, &str) -> Result<(), String>;
+pub type ReadDeclaration = fn(&str, &str) -> Result<(), String>;
 
 /// Makes the JSON Schema of the files that describe a system. Only a program that can read those has it.
 pub static DECLARATION_SCHEMA: OnceLock<fn() -> serde_json::Value> = OnceLock::new();
@@ -31,22 +33,37 @@ pub static DECLARATION_SCHEMA: OnceLock<fn() -> serde_json::Value> = OnceLock::n
 static GIVEN: OnceLock<Given> = OnceLock::new();
 
 /// Only a program that can run the servers of a system file has one.
-pub static SYSTEM_FILE_READER: OnceLock<ReadSystemFile> = OnceLock::new();
+pub static DECLARATION_READER: OnceLock<ReadDeclaration> = OnceLock::new();
 
-/// Returns the system of `--system FILE`, once that has been read.
-pub fn find_system_file() -> Option<(&'static Info, &'static SystemFile)> {
-    registry::find_system_file()
+/// Returns what the system of this name is like.
+pub fn traits_of(system: &str) -> &'static Traits {
+    registry::find_traits(system)
 }
 
 /// Returns the file that describes the system of this name, if one does.
-pub fn find_file_of(system: &str) -> Option<&'static SystemFile> {
-    let (info, file) = find_system_file()?;
-    (info.name == system).then_some(file)
+pub fn find_declaration(system: &str) -> Option<&'static Declaration> {
+    traits_of(system).declaration.as_ref()
 }
 
-/// Records the systems' own options that the user gave, and where warnings go. The first call wins.
-pub fn give(options: Vec<(&'static str, String)>, warn: fn(&str)) {
-    GIVEN.get_or_init(|| Given { options, warn });
+/// Returns the system that the file at `path` describes, once that has been read.
+pub fn find_declared_in(path: &str) -> Option<&'static Info> {
+    let is_declared = |system: &&Info| find_declaration(system.name).is_some_and(|file| file.path == path);
+    registry::all().into_iter().find(is_declared)
+}
+
+/// Records the systems' own options that the user gave, the file that `--system` names, and where warnings go. The
+/// first call wins.
+pub fn give(options: Vec<(&'static str, String)>, declaration: Option<String>, warn: fn(&str)) {
+    GIVEN.get_or_init(|| Given {
+        options,
+        declaration,
+        warn,
+    });
+}
+
+/// Returns the file that the user gave with `--system`, which a further command must name again.
+pub fn find_given_declaration() -> Option<&'static str> {
+    GIVEN.get()?.declaration.as_deref()
 }
 
 /// Returns the value that the user gave on the command line for the setting `name`.
@@ -64,7 +81,7 @@ pub fn is_switch(name: &str) -> bool {
 /// Returns the arguments that give a child process the same options.
 pub fn pass_on() -> impl Iterator<Item = OsString> {
     let options = GIVEN.get().into_iter().flat_map(|given| &given.options);
-    let file = find_system_file().map(|(_, file)| format!("--system={}", file.path));
+    let file = find_given_declaration().map(|path| format!("--system={path}"));
     let options = options.map(|(name, value)| {
         if is_switch(name) {
             format!("--{name}")

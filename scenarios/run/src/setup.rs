@@ -101,7 +101,9 @@ pub fn world<S: System>(
             actor.set_own_client(client);
         }
     }
-    World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)
+    let mut world = World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)?;
+    hooks.boot_cluster(&mut world);
+    Ok(world)
 }
 
 /// Returns the simulator's configuration for a run with the timed faults of `plan`.

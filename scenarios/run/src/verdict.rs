@@ -153,6 +153,11 @@ impl Failure {
         self.kind == FailureKind::Inconclusive && self.property == names::UNSUPPORTED
     }
 
+    /// Returns whether the run has never begun, because its cluster has not come up.
+    pub fn is_failed_boot(&self) -> bool {
+        self.kind == FailureKind::Inconclusive && self.property == names::BOOT
+    }
+
     /// Returns why the run must not be made again for a trace or a capsule, if there is such a reason.
     #[doc(hidden)]
     pub fn why_not_recorded(&self) -> Option<&'static str> {
@@ -201,6 +206,8 @@ impl Failure {
             "missed threshold"
         } else if self.property == names::SANITIZER {
             "sanitizer report"
+        } else if self.is_failed_boot() {
+            "failed boot"
         } else if self.is_unsupported() {
             "no verdict"
         } else {

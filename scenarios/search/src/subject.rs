@@ -42,13 +42,6 @@ pub fn read_scenario(path: &Path) -> Result<String, FileError> {
     input.read_without_marks("a scenario", scenario::MAX_TEXT)
 }
 
-/// Reads the text of a system file.
-#[doc(hidden)]
-pub fn read_system_file(path: &Path) -> Result<String, FileError> {
-    // Each scenario of the system holds this text, with escapes, and must stay within its own limit.
-    Input::open(path)?.read_without_marks("a system file", scenario::MAX_TEXT / 4)
-}
-
 /// Returns a warning if the overrides in `set` have left the scenario without any faults or states that must occur.
 /// Its `[swarm]` section says which faults each seed draws, so overriding that drops the expectations that assume it.
 fn warn_of_lost_expectations(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
@@ -173,7 +166,7 @@ impl Loader<'_> {
 
     /// Returns the values of a system file for the keys that neither the scenario `name` nor an override has.
     fn list_defaults(self, name: &str, text: &str) -> Vec<(String, String)> {
-        let file = binding::find_file_of(self.system.name).filter(|_| self.system.scenario(name).is_err());
+        let file = binding::find_declaration(self.system.name).filter(|_| self.system.scenario(name).is_err());
         let mut defaults = file.map(|file| file.defaults.clone()).unwrap_or_default();
         defaults.retain(|(path, _)| !scenario::has_key(text, path) && self.set.iter().all(|(set, _)| set != path));
         defaults
@@ -186,7 +179,7 @@ impl Loader<'_> {
     fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<String> {
         run::find_sandbox(scenario)?;
         // A scenario file that was written for a release keeps its runs.
-        let counts_text = binding::find_file_of(self.system.name).is_some() && self.system.scenario(name).is_err();
+        let counts_text = binding::find_declaration(self.system.name).is_some() && self.system.scenario(name).is_err();
         let is_given =
             |key: &str| self.set.iter().any(|(path, _)| path == key) || counts_text && scenario::has_key(text, key);
         let before = scenario.firm_deadlines();
@@ -235,7 +228,7 @@ impl Loader<'_> {
         unlocated.extend(run::find_steady_warnings(&scenario, is_chosen));
         warnings.extend(unlocated.iter().map(|warning| warning.locate(name, &text, &set)));
         warnings.extend(warn_of_lost_expectations(&scenario, &set));
-        if let Some(file) = binding::find_file_of(system::of(&scenario).name) {
+        if let Some(file) = binding::find_declaration(system::of(&scenario).name) {
             warnings.extend(file.list_warnings(&scenario));
         }
         Ok(Subject {
@@ -483,7 +476,7 @@ pub fn format_override(key: &str, value: &str) -> String {
 /// Formats the options that select a scenario's system, each with a leading space: the system's own, or `--system`, or
 /// none for the default system.
 pub fn system_option(scenario: &Scenario) -> String {
-    if let Some(file) = binding::find_file_of(scenario.known.system) {
+    if let Some(file) = binding::find_declaration(scenario.known.system) {
         return format_option(("system", &file.path));
     }
     let own: String = binding::list_options(scenario).map(format_option).collect();
@@ -505,7 +498,7 @@ fn format_option((name, value): (&str, &str)) -> String {
 pub fn format_command(verb: &str, file: &str) -> String {
     let settings = system::all().into_iter().flat_map(|system| system.known.settings);
     let given = settings.filter_map(|setting| Some((setting.name, binding::find_given(setting.name)?)));
-    let described = binding::find_system_file().map(|(_, file)| ("system", file.path.as_str()));
+    let described = binding::find_given_declaration().map(|path| ("system", path));
     let options: String = given.chain(described).map(format_option).collect();
     format!("{} {verb} {}{options}", program::name(), quote(file))
 }

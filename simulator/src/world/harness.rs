@@ -10,6 +10,11 @@ use crate::step::{Departure, Traffic};
 use crate::volume::FileRule;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// Leaves out so many event numbers, for events that happen in another world and are not traced.
+    pub fn skip_event_numbers(&mut self, count: u64) {
+        self.kernel.seq += count;
+    }
+
     /// Starts or stops collecting messages for [`take_departures`](Self::take_departures).
     pub fn watch_departures(&mut self, is_on: bool) {
         self.kernel.departures = is_on.then(Vec::new);

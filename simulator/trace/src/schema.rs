@@ -205,6 +205,20 @@ const WORLD: &[WorldEvent] = &[
         fields: &[("bytes", Number, "The size of that data."), FILE, PATH],
     },
     WorldEvent {
+        kinds: &["squall:boot-event"],
+        about: "Something has happened while real servers booted, before the run's time began.",
+        fields: &[(
+            "event",
+            Anything,
+            "That event. Its time counts from the start of the boot.",
+        )],
+    },
+    WorldEvent {
+        kinds: &["squall:booted"],
+        about: "Real servers have booted.",
+        fields: &[("took", Number, "The simulated time of the boot, in nanoseconds.")],
+    },
+    WorldEvent {
         kinds: &["squall:power-cut"],
         about: "A node loses power while its process is down, and with it the page cache.",
         fields: &[],

@@ -15,11 +15,14 @@
 //! | [`panics`] | reading the panics of all languages from what a program prints |
 //! | `linux` | the host of every kernel. Only on Linux with glibc on x86-64 |
 //! | `endings` | the excuse or the failure for a crash, an exit, a gap or a limit. Only where `linux` is |
+//! | `hosted` | the traits of a system of real programs, and their adapter. Only there, with the feature `hosted` |
 
 #![warn(unreachable_pub)]
 
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub mod endings;
+#[cfg(all(feature = "hosted", target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+pub mod hosted;
 pub mod incidents;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub mod linux;

@@ -1,9 +1,9 @@
 //! The order in which a server reads its connections after a pause. It is made of decisions whose neutral value is no
 //! delay, so shrinking removes those that do not matter.
 
-use crate::machine::Port;
 use simulator::{Endpoint, LocalTime, Topic};
 use squall_base::text::span;
+use squall_hosting::hosted::Port;
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 

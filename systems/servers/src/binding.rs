@@ -1,10 +1,7 @@
 //! Checks a scenario against a system file before its first run, and records the file's hash in it.
 
 use crate::file::{Command, File};
-use crate::secrets;
 use crate::settings::FILE;
-use crate::trial_boot::try_boot;
-use simulator::Endpoint;
 use squall_base::counts::counted;
 use squall_base::names::intern;
 use squall_base::plain;
@@ -13,18 +10,12 @@ use squall_engine::prelude::SettingValue;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::binding::Origin;
 use squall_hosting::workload;
-use std::sync::OnceLock;
 
 /// A run's kernels share one file in memory, which has room for this many.
 const MACHINES_MAX: u32 = 126;
 
 /// Returns a warning if the scenario was recorded with another text of the file.
-pub(crate) fn bind(
-    file: &'static File,
-    names: &'static [(String, Endpoint)],
-    scenario: &mut Scenario,
-    origin: Origin,
-) -> Result<Option<String>, String> {
+pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     check_fit(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);
@@ -37,15 +28,7 @@ pub(crate) fn bind(
         Origin::Sweep if has_changed => Err(format!(
             "{path} has changed since this sweep began: restore it, or begin a new sweep"
         )),
-        Origin::Scenario => {
-            check_choices(file, scenario)?;
-            static TRIED: OnceLock<Result<(), String>> = OnceLock::new();
-            if let Err(mistake) = TRIED.get_or_init(|| try_boot(file, names, scenario)) {
-                file.warn_of_stray_names(scenario);
-                return Err(secrets::mask(mistake).into_owned());
-            }
-            Ok(None)
-        }
+        Origin::Scenario => check_choices(file, scenario).map(|()| None),
         _ => Ok(has_changed.then(|| format!("{path} has changed since this was recorded, so the run may differ"))),
     }
 }

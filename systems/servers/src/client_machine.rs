@@ -1,13 +1,15 @@
 //! The machine of a client, with its driven process. That of the first client also runs the tests.
 
+use crate::basis::has_fault_struck;
 use crate::driven::{self, Driven};
 use crate::file::Command;
-use crate::machine::{Machine, Notice, Port, Start};
+use crate::machine::{Machine, Notice, Start};
 use crate::setup::Setup;
 use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
+use squall_hosting::hosted::Port;
 use squall_linux::Reading;
 use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
@@ -21,7 +23,7 @@ pub(crate) struct ClientMachine {
 }
 
 /// A client's clock shows the true time.
-pub(crate) fn read_clock(now: Time) -> Reading {
+fn read_clock(now: Time) -> Reading {
     Reading {
         local: LocalTime(now.0),
         stepped: 0,
@@ -83,7 +85,7 @@ impl ClientMachine {
         loop {
             let sent_before = self.machine.sent;
             let notices = self.machine.advance(packet.take(), port);
-            if self.machine.sent > sent_before && port.has_fault_struck() {
+            if self.machine.sent > sent_before && port.exposure().is_some_and(has_fault_struck) {
                 self.machine
                     .setup
                     .record()

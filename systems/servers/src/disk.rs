@@ -24,7 +24,7 @@ pub(crate) struct IdealDisk {
 
 impl IdealDisk {
     pub(crate) fn new(volume: &Volume, of_run: DiskModel, stream: Stream) -> Self {
-        // The other rules matter only at a crash, and would keep scenarios from sharing a warm-up.
+        // The other rules matter only at a crash, and would keep scenarios from sharing a boot.
         let mut model = DiskModel::default();
         model.ordered_listings = of_run.ordered_listings;
         Self {

@@ -5,7 +5,7 @@
 
 use crate::endings;
 use crate::file::Command;
-use crate::machine::{Machine, Port};
+use crate::machine::Machine;
 use crate::replies;
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
@@ -16,6 +16,7 @@ use squall_engine::system::binding;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{Crash, JobEnd, describe_exit, find_excuse};
+use squall_hosting::hosted::Port;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
@@ -203,8 +204,7 @@ impl Driven {
             return;
         }
         self.exits += 1;
-        let is_late =
-            !machine.setup.is_warming_up() && port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
+        let is_late = !machine.setup.is_booting() && port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
         self.late_exits += u32::from(is_late);
         let mut record = machine.setup.record();
         record.incidents.excuse(NAME, Excuse::ClientExit);

@@ -39,8 +39,8 @@ pub(crate) fn request(folder: &Path) {
 }
 
 pub(crate) fn write_if_due(run: &Run) {
-    // The first events are the boots, which come before the warm-up.
-    let is_up = !run.setup.is_warming_up();
+    // The machines belong to the boot until it is over.
+    let is_up = !run.setup.is_booting();
     let Some(folder) = DUE.with_borrow_mut(|due| due.take_if(|_| is_up && !run.is_busy())) else {
         return;
     };

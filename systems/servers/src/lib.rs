@@ -14,10 +14,11 @@
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
-//! | `boots`, `warm_up` | copies of booted clusters, and the boot before a run's first event |
+//! | `boot` | bringing a cluster up before a run's first event, and copies of booted clusters |
+//! | `verdict` | whose fault a failure is, and what the nodes know of it |
 //! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
-//! | `trial_boot`, `binding` | the checks of a scenario before its first run |
-//! | `node`, `client`, `system` | all that, as the engine sees it |
+//! | `binding` | the checks of a scenario before its first run |
+//! | `system` | all that, as a hosted system |
 //!
 //! On other targets than Linux with glibc on x86-64, it accepts no file.
 
@@ -28,8 +29,7 @@ cfg_select! {
         mod assertions;
         mod basis;
         mod binding;
-        mod boots;
-        mod client;
+        mod boot;
         mod client_machine;
         mod disk;
         mod driven;
@@ -38,7 +38,6 @@ cfg_select! {
         mod file;
         mod loose_json;
         mod machine;
-        mod node;
         mod packets;
         mod record;
         mod replies;
@@ -52,8 +51,7 @@ cfg_select! {
         mod setup;
         mod system;
         mod test_programs;
-        mod trial_boot;
-        mod warm_up;
+        mod verdict;
     }
     _ => {}
 }
@@ -61,13 +59,15 @@ cfg_select! {
 /// Lets the command line take `--system FILE`.
 pub fn accept_system_files() {
     #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-    squall_engine::system::binding::SYSTEM_FILE_READER.get_or_init(|| system::register);
-    #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-    squall_engine::system::binding::DECLARATION_SCHEMA.get_or_init(|| || file::json_schema(&settings::KNOWN));
+    {
+        use squall_engine::system::binding::{DECLARATION_READER, DECLARATION_SCHEMA};
+        DECLARATION_READER.get_or_init(|| |path, text| system::register(path, text).map(drop));
+        DECLARATION_SCHEMA.get_or_init(|| || file::json_schema(&settings::KNOWN));
+    }
 }
 
-/// Reads a system file and fits the built-in scenarios to it, for the fuzzer. A process can register only one system
-/// file, so this stops short of that, and does not check the values of the keys that scenarios have too.
+/// Reads a system file and fits the built-in scenarios to it, for the fuzzer. A registered system is never freed,
+/// so this stops short of registering it, and does not check the values of the keys that scenarios have too.
 #[doc(hidden)]
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub fn check_system_file(path: &str, text: &str) -> Result<(), String> {

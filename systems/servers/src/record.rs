@@ -42,6 +42,8 @@ pub(crate) struct Record {
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
     pub is_set_up: bool,
+    /// Whether a cluster that has not got ready under faults was booted once more without them.
+    pub was_tried: bool,
     /// Whether the cluster has recovered, and its processes were looked at for the last time.
     pub is_at_rest: bool,
     /// Whether a driven client has had a result in time.
@@ -58,7 +60,7 @@ pub(crate) struct Record {
     /// The assertions that are meant to be reached, each with whether it was.
     assertions: BTreeMap<String, bool>,
     pub logs: BTreeMap<Endpoint, Log>,
-    /// The patterns of the lines of the warm-up. Later lines like them say nothing about a fault.
+    /// The patterns of the lines of the boot. Later lines like them say nothing about a fault.
     pub routine: BTreeSet<String>,
     /// The real files that have been read, each with whether it is declared.
     pub real_files: Vec<(String, bool)>,
@@ -111,6 +113,12 @@ impl Record {
         }
     }
 
+    /// Ends the run with a failure that takes the place of all others.
+    pub(crate) fn halt_alone(&mut self, failure: Failure) {
+        self.broken.clear();
+        self.halt = Some(failure);
+    }
+
     /// Returns what ends the run now, if anything does.
     pub(crate) fn take_halt(&mut self, scenario: &Scenario) -> Option<Failure> {
         let halt = self.halt.take()?;
@@ -152,6 +160,7 @@ impl Record {
         for (name, (started, passed)) in self.tests.iter().filter(|(_, (started, _))| *started > 0) {
             let kind = format!("test {name}");
             Counter::Tried.add(counts, &kind, *started);
+            Counter::TestStarted.add(counts, &kind, *started);
             Counter::Succeeded.add(counts, &kind, *passed);
         }
         for (id, is_reached) in &self.assertions {

@@ -1,29 +1,36 @@
-//! All machines of one run. The engine's nodes and clients only refer to them, since they exist before the first event.
+//! All machines of one run, as a hosted cluster. The engine's nodes and clients pass each event on to it.
 
-use crate::boots::{self, Booted, Key};
+use crate::backlog::Backlog;
+use crate::boot::cache::{self, Key};
+use crate::boot::{self, Booted};
 use crate::client_machine::ClientMachine;
 use crate::file::File;
-use crate::machine::Machine;
+use crate::machine::{Machine, Start};
 use crate::servers::Servers;
+use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
-use crate::warm_up::WarmUp;
-use simulator::pulse::{Pulse, Stage};
-use simulator::{ClientId, Endpoint, LocalTime, Time};
-use squall_engine::panics;
-use squall_engine::prelude::Cluster;
+use crate::test_programs::Stage;
+use crate::{dump, secrets, verdict};
+use simulator::{Endpoint, Exposure, Topic};
+use squall_engine::prelude::*;
+use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::Failure;
-use squall_fs::Volume;
+use squall_fs::{FileError, Volume};
+use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, Mask, NodeStart, Port};
+use squall_hosting::network::Network;
 use std::cell::RefCell;
 use std::rc::Rc;
 
+/// The nanoseconds by which a node may be late to read a connection after a pause.
+const LATE_READ_MAX: u64 = 50_000_000;
+
 pub(crate) struct Run {
     /// `None` while a node is down, or a client has not been used.
-    pub nodes: Vec<RefCell<Option<Servers>>>,
-    pub clients: Vec<RefCell<Option<ClientMachine>>>,
+    nodes: Vec<RefCell<Option<Servers>>>,
+    clients: Vec<RefCell<Option<ClientMachine>>>,
+    backlogs: Vec<RefCell<Backlog>>,
     pub volumes: Vec<Volume>,
     pub setup: Rc<Setup>,
-    /// What the clock of each node showed at its first boot.
-    offsets: RefCell<Vec<LocalTime>>,
 }
 
 impl Run {
@@ -31,47 +38,10 @@ impl Run {
         Self {
             nodes: (0..cluster.nodes()).map(|_| RefCell::default()).collect(),
             clients: (0..cluster.clients()).map(|_| RefCell::default()).collect(),
+            backlogs: (0..cluster.nodes()).map(|_| RefCell::default()).collect(),
             volumes: (0..cluster.nodes()).map(|_| Volume::default()).collect(),
             setup: Rc::new(Setup::new(file, names, cluster)),
-            offsets: RefCell::default(),
         }
-    }
-
-    /// Notes the first boot of the next node, and returns whether that was the last.
-    pub(crate) fn note_first_boot(&self, now: LocalTime) -> bool {
-        let mut offsets = self.offsets.borrow_mut();
-        offsets.push(now);
-        offsets.len() == self.nodes.len()
-    }
-
-    /// Brings the cluster up. If that fails, the first event says so. `seed` decides nothing before that event.
-    pub(crate) fn warm_up(&self, seed: u64) {
-        // All this is one step to the watchdog. Each kernel finds out by itself if a process is stuck.
-        let pulse = Pulse::of_this_thread();
-        pulse.enter(Stage::Concluding);
-        match self.find_or_boot() {
-            Ok(cluster) => self.take_over(cluster, seed),
-            Err(failure) => self.setup.record().halt(*failure),
-        }
-        pulse.enter(Stage::Handling);
-    }
-
-    fn find_or_boot(&self) -> Result<Booted, Box<Failure>> {
-        let offsets = self.offsets.borrow();
-        let key = Key::new(&self.setup, &offsets);
-        if let Some(copy) = boots::find(&key, &self.setup, &self.volumes) {
-            return Ok(copy);
-        }
-        let mut warm_up = WarmUp::begin(&self.setup, &self.volumes, &offsets)?;
-        match warm_up.get_ready() {
-            // That is a finding, and says more.
-            _ if self.setup.record().has_failed() => {}
-            Err((_, failure)) => return Err(failure),
-            Ok(()) => warm_up.set_up()?,
-        }
-        let mut cluster = warm_up.finish();
-        boots::keep(key, &mut cluster, &self.setup);
-        Ok(cluster)
     }
 
     fn take_over(&self, cluster: Booted, seed: u64) {
@@ -87,23 +57,19 @@ impl Run {
         }
     }
 
-    /// Prepares a run whose nodes boot for the first time under its faults.
-    pub(crate) fn skip_warm_up(&self) {
-        self.setup.head_start.set(1);
-        if self.setup.file.tests.is_empty() || self.clients[0].borrow().is_some() {
-            return;
-        }
-        match ClientMachine::boot(&self.setup, ClientId(0), 0, Time::ZERO) {
+    /// Boots the machine of a client that the cluster's boot has not had.
+    fn start_client(&self, id: ClientId, seed: u64, now: Time) {
+        match ClientMachine::boot(&self.setup, id, seed, now) {
             Ok(mut client) => {
                 client.machine.expose();
-                self.clients[0].replace(Some(client));
+                self.clients[id.index()].replace(Some(client));
             }
             Err(failure) => self.setup.record().halt(*failure),
         }
     }
 
-    /// Notes when a cluster without a warm-up has come as far as one would have taken it.
-    pub(crate) fn follow_first_boot(&self, are_servers_ready: bool) {
+    /// Notes when a cluster that starts under faults has come as far as a boot would have taken it.
+    fn follow_first_start(&self, are_servers_ready: bool) {
         let of_tests = self.clients[0].borrow();
         let mut record = self.setup.record();
         record.was_ready |= are_servers_ready;
@@ -111,7 +77,7 @@ impl Run {
     }
 
     /// Returns whether all nodes are up, with all their processes ready. Do not call it in the event of a node.
-    pub(crate) fn are_servers_ready(&self) -> bool {
+    fn are_servers_ready(&self) -> bool {
         let is_ready = |servers: &Servers| servers.find_unready().is_none();
         self.nodes
             .iter()
@@ -136,14 +102,205 @@ impl Run {
             }
         }
     }
+}
 
-    /// Ends the run if it cannot go on. Call it in an event.
-    pub(crate) fn stop_if_halted(&self) {
-        let halt = self.setup.record().take_halt(&self.setup.scenario);
-        if let Some(mut failure) = halt {
-            crate::secrets::mask_failure(&mut failure);
-            panics::raise(failure);
+impl HostedCluster for Run {
+    const MASK: Mask = secrets::mask;
+
+    fn network(&self) -> &Network {
+        &self.setup.network
+    }
+
+    fn volume(&self, node: NodeId) -> &Volume {
+        &self.volumes[node.index()]
+    }
+
+    fn starts_under_faults(&self) -> bool {
+        has_first_boot_faults(&self.setup.scenario)
+    }
+
+    fn boot(&self, request: BootRequest<'_>) -> BootReport {
+        let key = Key::new(&self.setup, request.offsets);
+        // A copy has no events to trace.
+        let copy = request
+            .trace
+            .is_none()
+            .then(|| cache::find(&key, &self.setup, &self.volumes));
+        let (cluster, report) = copy.flatten().unwrap_or_else(|| {
+            let (mut cluster, report) = boot::boot(&self.setup, &self.volumes, request.offsets, request.trace);
+            cache::keep(key, &mut cluster, report, &self.setup);
+            (cluster, report)
+        });
+        self.take_over(cluster, request.seed);
+        dump::write_if_due(self);
+        report
+    }
+
+    fn start_node(&self, node: NodeId, start: NodeStart, port: &mut dyn Port) {
+        if self.setup.is_booting() {
+            // The cluster starts under faults, and this is its first node. The tests must wait on their machine.
+            self.setup.head_start.set(1);
+            if !self.setup.file.tests.is_empty() {
+                self.start_client(ClientId(0), 0, Time::ZERO);
+            }
         }
+        let start = Start {
+            me: node.into(),
+            boots: start.boots,
+            reading: port.read_clock(),
+            seed: start.seed,
+            volume: self.volume(node).clone(),
+            is_new: start.is_new,
+        };
+        match Servers::boot(&self.setup, node, start) {
+            Ok(mut servers) => {
+                servers.machine.expose();
+                servers.await_ready(port);
+                self.nodes[node.index()].replace(Some(servers));
+            }
+            Err(failure) => self.setup.record().halt(*failure),
+        }
+    }
+
+    fn run_node(&self, node: NodeId, arrival: Option<Arrival>, port: &mut dyn Port) -> Option<LocalTime> {
+        dump::write_if_due(self);
+        let mut servers = self.nodes[node.index()].borrow_mut();
+        let mut backlog = self.backlogs[node.index()].borrow_mut();
+        // A late read is no fault, so it must stay well below the servers' timeouts.
+        let longest = LATE_READ_MAX.min(self.setup.scenario.cluster.election.min_ns / 8);
+        let running = servers.as_mut()?;
+        let arrival = backlog.admit(arrival, longest, port);
+        running.advance(arrival.or_else(|| backlog.release(port.read_clock().local)), port);
+        let deadline = backlog.plan(running.find_deadline());
+        drop(servers);
+        dump::write_if_due(self);
+        deadline
+    }
+
+    fn end_sync(&self, node: NodeId, token: SyncToken, result: Result<(), FileError>, now: LocalTime) {
+        if let Some(servers) = &mut *self.nodes[node.index()].borrow_mut() {
+            servers.machine.end_sync(token, result, now);
+        }
+    }
+
+    fn crash_node(&self, node: NodeId) {
+        self.backlogs[node.index()].take();
+        if let Some(servers) = self.nodes[node.index()].take() {
+            self.network().crash(node, servers.machine.kernel.sockets());
+            self.network().forget_absent_clients(node, self.clients.len());
+        }
+    }
+
+    fn is_leader(&self, node: NodeId) -> Option<bool> {
+        self.nodes[node.index()].borrow().as_ref()?.machine.seen.is_leader
+    }
+
+    fn take_situations(&self, node: NodeId) -> Vec<&'static str> {
+        match &mut *self.nodes[node.index()].borrow_mut() {
+            Some(servers) => std::mem::take(&mut servers.machine.seen.situations),
+            None => Vec::new(),
+        }
+    }
+
+    fn stalled_until(&self, node: NodeId) -> Option<LocalTime> {
+        let servers = self.nodes[node.index()].borrow();
+        let machine = &servers.as_ref()?.machine;
+        Some(machine.to_port_time(machine.kernel.stalled_until()?))
+    }
+
+    fn call(&self, client: ClientId, call: Call, port: &mut dyn Port) {
+        let now = port.true_time().expect("operations begin after the boot");
+        if self.clients[client.index()].borrow().is_none() {
+            let seed = port.stream().on(Topic::Process, Stream::next_u64);
+            self.start_client(client, seed, now);
+        }
+        if let Some(ClientMachine {
+            machine,
+            driven: Some(driven),
+            ..
+        }) = &mut *self.clients[client.index()].borrow_mut()
+        {
+            driven.call(machine, call.node, call.body, call.sequence, now);
+        }
+    }
+
+    fn run_client(&self, client: ClientId, arrival: Option<Arrival>, port: &mut dyn Port) {
+        let are_servers_ready = self.are_servers_ready();
+        self.follow_first_start(are_servers_ready);
+        let stage = Stage::Run {
+            now: port.true_time().expect("the boot has a world of its own"),
+            are_servers_ready,
+        };
+        if let Some(machine) = &mut *self.clients[client.index()].borrow_mut() {
+            machine.advance(arrival, stage, port);
+        }
+        dump::write_if_due(self);
+    }
+
+    fn client_deadline(&self, client: ClientId) -> Option<Time> {
+        self.clients[client.index()].borrow().as_ref()?.find_deadline()
+    }
+
+    fn take_outcome(&self, client: ClientId, now: Time) -> Option<Outcome> {
+        let mut machine = self.clients[client.index()].borrow_mut();
+        machine.as_mut()?.driven.as_mut()?.take_outcome(now)
+    }
+
+    fn find_lasting_error(&self, client: ClientId) -> Option<String> {
+        let machine = self.clients[client.index()].borrow();
+        machine.as_ref()?.driven.as_ref()?.find_lasting_error()
+    }
+
+    fn take_halt(&self) -> Option<Failure> {
+        let mut failure = self.setup.record().take_halt(&self.setup.scenario)?;
+        // A dump that was asked for at this very event would otherwise never be written.
+        dump::write_if_due(self);
+        secrets::mask_failure(&mut failure);
+        Some(failure)
+    }
+
+    fn take_violation(&self, property: &str) -> Option<Failure> {
+        self.setup.record().broken.remove(property)
+    }
+
+    fn find_obstacle(&self) -> Option<Obstacle> {
+        for node in &self.nodes {
+            if let Some(obstacle) = node.borrow().as_ref().and_then(Servers::find_unsettled) {
+                return Some(obstacle);
+            }
+        }
+        let test = self.clients[0].borrow().as_ref()?.tests.find_unfinished()?;
+        Some(Obstacle {
+            place: "test",
+            sentence: format!("the test {} has not ended", test.name),
+            is_late: true,
+        })
+    }
+
+    fn find_doubt(&self) -> Option<Failure> {
+        // Each property asks, but the excuses are counted once.
+        if !std::mem::replace(&mut self.setup.record().is_at_rest, true) {
+            for node in &self.nodes {
+                node.borrow().iter().for_each(Servers::excuse_unready);
+            }
+        }
+        verdict::find_doubt(&self.setup.record())
+    }
+
+    fn explain(&self, node: NodeId, failure: &mut Failure) -> bool {
+        let is_whole = verdict::reconsider(&self.setup, failure);
+        if !is_whole {
+            let servers = self.nodes[node.index()].borrow();
+            verdict::add_evidence(node, servers.as_ref(), self.volume(node), failure);
+        }
+        secrets::mask_failure(failure);
+        is_whole
+    }
+
+    fn count_activity(&self, counts: &mut Exposure) {
+        let record = self.setup.record();
+        record.coverage.count(self.setup.file, &self.setup.scenario, counts);
+        record.count(counts);
     }
 }
 

@@ -1,9 +1,11 @@
 //! Makes each run on a thread that outlives it.
 //!
 //! A traced process belongs to the thread that has started it, and ends with it. The engine's own threads come and go,
-//! as at each step of a shrinker, and would take the [booted clusters](crate::boots) with them.
+//! as at each step of a shrinker, and would take the [booted clusters](crate::boot::cache) with them.
 
-use crate::{boots, dump};
+use crate::boot::cache;
+use crate::boot::progress::Progress;
+use crate::dump;
 use simulator::pulse::Pulse;
 use squall_base::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
 use squall_engine::real_files::{self, FilesRead};
@@ -29,6 +31,7 @@ struct RunThread {
     work: Sender<Box<dyn FnOnce() + Send>>,
     handle: ThreadHandle,
     pulse: Arc<Pulse>,
+    boot: Progress,
 }
 
 struct Done {
@@ -80,15 +83,24 @@ impl RunThread {
         let (introduce, introduction) = channel();
         let builder = std::thread::Builder::new().name("run".to_owned());
         let spawned = builder.stack_size(STACK_BYTES).spawn(move || {
-            _ = introduce.send((ThreadHandle::current(), Pulse::of_this_thread()));
+            _ = introduce.send((
+                ThreadHandle::current(),
+                Pulse::of_this_thread(),
+                Progress::of_this_thread(),
+            ));
             for order in orders {
                 order();
             }
-            boots::forget_all();
+            cache::forget_all();
         });
         spawned.expect("cannot start a thread for a run");
-        let (handle, pulse) = introduction.recv().expect("that is the first thing it does");
-        Self { work, handle, pulse }
+        let (handle, pulse, boot) = introduction.recv().expect("that is the first thing it does");
+        Self {
+            work,
+            handle,
+            pulse,
+            boot,
+        }
     }
 
     /// Has it make a run, and shows its progress to the watchdog meanwhile.
@@ -106,7 +118,7 @@ impl RunThread {
                 sink,
                 probe: None,
             };
-            let ((result, has_copied), files_read) = real_files::collect(|| boots::keeping(may_copy, || run(steering)));
+            let ((result, has_copied), files_read) = real_files::collect(|| cache::keeping(may_copy, || run(steering)));
             _ = report.send(Done {
                 result,
                 has_copied,
@@ -118,7 +130,10 @@ impl RunThread {
         loop {
             match result.recv_timeout(TICK) {
                 Ok(done) => return done,
-                Err(RecvTimeoutError::Timeout) => job.watched.follow(&self.handle, self.pulse.read()),
+                Err(RecvTimeoutError::Timeout) => {
+                    job.watched.show_awaited(self.boot.describe());
+                    job.watched.follow(&self.handle, self.pulse.read());
+                }
                 Err(RecvTimeoutError::Disconnected) => unreachable!("a run does not panic"),
             }
             if watchdog::is_abandoned() {

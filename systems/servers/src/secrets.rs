@@ -11,11 +11,10 @@
 //! A value that a process has changed, as by Base64, is not recognised.
 
 use regex_lite::Regex;
-use serde_json::Value;
 use squall_engine::verdict::Failure;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, PoisonError, RwLock};
 
 /// The fewest bytes of a secret. Shorter texts occur by chance.
 const NAMED_BYTES_MIN: usize = 6;
@@ -72,8 +71,8 @@ static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile(r"[A-Za-z\d+/_-]{20
 /// Matches a `{name}`. What stands for it is no secret.
 static NAME_IN_BRACES: LazyLock<Regex> = LazyLock::new(|| compile(r"\{\w+\}"));
 
-/// A process reads only one system file.
-static SECRETS: OnceLock<Secrets> = OnceLock::new();
+/// Those of all system files that the process has read. To mask another file's secret too does no harm.
+static SECRETS: LazyLock<RwLock<Secrets>> = LazyLock::new(RwLock::default);
 
 #[derive(Default)]
 struct Secrets {
@@ -91,7 +90,7 @@ fn compile(pattern: &str) -> Regex {
 
 /// Finds the secrets in the text of the system file, which has been read without a mistake.
 pub(crate) fn learn(text: &str) {
-    let mut secrets = Secrets::default();
+    let mut secrets = SECRETS.write().unwrap_or_else(PoisonError::into_inner);
     let file: toml::Table = text.parse().unwrap_or_default();
     for value in file.values() {
         // `[[process]]` and `[[test]]` are lists of tables, and `[client]` is one table.
@@ -100,7 +99,6 @@ pub(crate) fn learn(text: &str) {
             secrets.add_all(command, "files");
         }
     }
-    SECRETS.get_or_init(|| secrets);
 }
 
 impl Secrets {
@@ -183,9 +181,10 @@ pub(crate) fn mask(text: &str) -> Cow<'_, str> {
 
 /// Masks the first `bytes` of a text, and leaves out the rest. A secret that is cut there is masked too.
 pub(crate) fn mask_start(text: &str, bytes: usize) -> Cow<'_, str> {
-    let Some(secrets) = SECRETS.get().filter(|secrets| !secrets.parts.is_empty()) else {
+    let secrets = SECRETS.read().unwrap_or_else(PoisonError::into_inner);
+    if secrets.parts.is_empty() {
         return Cow::Borrowed(&text[..bytes]);
-    };
+    }
     let mut masked = String::new();
     // The text before this is dealt with: it was copied, or is behind a mask.
     let mut done = 0;
@@ -201,25 +200,6 @@ pub(crate) fn mask_start(text: &str, bytes: usize) -> Cow<'_, str> {
         done = done.max(text.ceil_char_boundary(start + length));
     }
     Cow::Owned(masked + &text[done.min(bytes)..bytes])
-}
-
-/// Masks all texts in the fields of an event.
-pub(crate) fn mask_fields(mut fields: Value) -> Value {
-    match &mut fields {
-        Value::String(text) => *text = mask(text).into_owned(),
-        Value::Array(items) => {
-            for item in items {
-                *item = mask_fields(item.take());
-            }
-        }
-        Value::Object(named) => {
-            for field in named.values_mut() {
-                *field = mask_fields(field.take());
-            }
-        }
-        _ => {}
-    }
-    fields
 }
 
 /// Masks all that a failure says, except its signature.

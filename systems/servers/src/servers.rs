@@ -2,7 +2,7 @@
 
 use crate::endings::{self, RecentCrash};
 use crate::file::{Command, Process};
-use crate::machine::{Machine, Notice, Port, Start};
+use crate::machine::{Machine, Notice, Start};
 use crate::setup::Setup;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
 use squall_base::names::intern;
@@ -10,6 +10,7 @@ use squall_engine::prelude::Obstacle;
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
+use squall_hosting::hosted::Port;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::panics::Origin;
 use squall_hosting::{GRACE, RESTART_AFTER, is_recent};
@@ -110,11 +111,21 @@ impl Servers {
 
     /// Returns the first process that is not ready.
     pub(crate) fn find_unready(&self) -> Option<&Slot> {
-        self.slots.iter().find(|slot| !self.machine.is_ready(slot.job))
+        self.list_unready().next()
+    }
+
+    pub(crate) fn list_unready(&self) -> impl Iterator<Item = &Slot> {
+        self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job))
+    }
+
+    /// Returns whether a process has had a crash that fails the run, and is ready all the same.
+    pub(crate) fn has_crashed_when_ready(&self) -> bool {
+        let mut ready = self.slots.iter().filter(|slot| self.machine.is_ready(slot.job));
+        ready.any(|slot| matches!(slot.last_crash, Some((_, Judged::Failed))))
     }
 
     /// Returns the name and the last lines of each process.
-    pub(crate) fn list_output_tail(&self) -> impl Iterator<Item = (&str, String)> {
+    pub(crate) fn list_output_tails(&self) -> impl Iterator<Item = (&str, String)> {
         self.slots
             .iter()
             .map(|slot| (slot.process.name.as_str(), self.find_output_tail(slot)))
@@ -160,7 +171,7 @@ impl Servers {
     /// Counts the processes that are not ready at the end of a run which passes all the same.
     pub(crate) fn excuse_unready(&self) {
         let mut record = self.machine.setup.record();
-        for slot in self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job)) {
+        for slot in self.list_unready() {
             // A process that is known to fail, or is recycled all the time, may just be between two starts.
             if !slot.has_known_failure && !slot.was_stable {
                 record.incidents.excuse(&slot.process.name, Excuse::NotReadyAgain);
@@ -214,6 +225,9 @@ impl Servers {
             if !slot.was_ready && self.machine.is_ready(slot.job) {
                 slot.was_ready = true;
                 slot.awaited_until = None;
+                if self.machine.setup.is_booting() {
+                    port.tell("process-ready", &format!("its process {} is ready", slot.process.name));
+                }
                 self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
             }
         }
@@ -311,6 +325,11 @@ fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
 }
 
 impl Slot {
+    /// Returns whether the process has ended, or has had a crash that fails the run.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.last_end.is_some() || matches!(self.last_crash, Some((_, Judged::Failed)))
+    }
+
     fn start(&mut self, machine: &mut Machine) {
         let has_input = false;
         let command = self

@@ -18,13 +18,14 @@ use std::rc::Rc;
 
 pub(crate) struct Setup {
     pub file: &'static File,
+    names: &'static [(String, Endpoint)],
     pub scenario: Scenario,
     draw: Parameters,
     choices: NamedChoices,
     pub network: Network,
     /// A run that starts from a copy has the launcher of its original.
     launcher: OnceCell<io::Result<Rc<Launcher>>>,
-    /// The nanoseconds that the warm-up has taken, by which all clocks are ahead of the run's.
+    /// The nanoseconds that the boot has taken, by which all clocks are ahead of the run's.
     pub head_start: Cell<u64>,
     /// Whether the user wants all lines on standard error.
     pub prints: bool,
@@ -42,6 +43,7 @@ impl Setup {
         let is_first_edition = false;
         Self {
             file,
+            names,
             scenario: cluster.scenario.clone(),
             draw: *cluster.draw,
             choices: cluster.scenario.named_choices(),
@@ -51,6 +53,11 @@ impl Setup {
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
             record: RefCell::default(),
         }
+    }
+
+    /// Returns the setup of another run like this one, in which nothing has happened yet.
+    pub(crate) fn renew(&self) -> Self {
+        Self::new(self.file, self.names, &Cluster::new(&self.scenario, &self.draw))
     }
 
     pub(crate) fn launcher(&self) -> Result<&Rc<Launcher>, &io::Error> {
@@ -70,7 +77,7 @@ impl Setup {
         }
     }
 
-    pub(crate) fn is_warming_up(&self) -> bool {
+    pub(crate) fn is_booting(&self) -> bool {
         self.head_start.get() == 0
     }
 

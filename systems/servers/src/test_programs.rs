@@ -1,11 +1,13 @@
 //! The programs of `[[test]]`: when each starts, and what its end means. They share the machine of the first client.
 
+use crate::basis::has_fault_struck;
 use crate::endings::{self, RecentCrash};
 use crate::file::{Names, Phase, Test};
-use crate::machine::{Machine, Port};
+use crate::machine::Machine;
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
+use squall_hosting::hosted::Port;
 use squall_hosting::incidents::Excuse;
 use squall_linux::{End, JobId};
 
@@ -59,7 +61,7 @@ enum State {
 #[derive(Clone, Copy)]
 pub(crate) enum Stage {
     /// Before its first event. All servers are ready.
-    WarmUp,
+    Boot,
     Run {
         now: Time,
         are_servers_ready: bool,
@@ -224,7 +226,7 @@ impl Tests {
         copy.judge_end(machine, ended, machine.now(port));
         let mut record = machine.setup.record();
         let before_faults = &mut record.coverage.tests_before_faults;
-        if port.has_fault_struck() {
+        if port.exposure().is_some_and(has_fault_struck) {
             before_faults.remove(copy.test.name.as_str());
         } else {
             before_faults.insert(&copy.test.name);

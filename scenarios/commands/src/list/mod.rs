@@ -225,7 +225,7 @@ fn systems() -> Vec<Item> {
 /// Describes each key of a scenario. With `fold`, keys that all kinds of fault share appear once, as `fault.*.KEY`.
 fn list_settings(global: &Global, fold: bool) -> Vec<Item> {
     let mut keys = scenario::keys(&global.system().known);
-    if let Some((_, file)) = system::binding::find_system_file() {
+    if let Some(file) = system::binding::find_declaration(global.system().name) {
         for key in &mut keys {
             if let Some((_, value)) = file.defaults.iter().find(|(path, _)| *path == key.path) {
                 key.default = value.trim_matches('"').to_owned();

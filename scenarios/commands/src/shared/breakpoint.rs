@@ -16,7 +16,7 @@ use squall_base::shell::quote_argument;
 use squall_engine::run::sandbox::Sandbox;
 use squall_engine::run::{Handler, find_sandbox, list_handlers};
 use squall_engine::scenario::Scenario;
-use squall_engine::system::binding;
+use squall_engine::system::{Info, binding};
 use squall_engine::watchdog;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,12 +24,12 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 const NEEDS_DUMP: &str = "no debugger can attach to a simulated process: add --dump DIR to get its core file";
-const NEEDS_SYSTEM_FILE: &str = "--dump is for the runs of a system file: omit it to stop in a debugger";
+const CANNOT_DUMP: &str = "--dump is for the runs of a system file: omit it to stop in a debugger";
 
 /// Makes sure that a dump has a folder in which it replaces nothing.
-pub(crate) fn check_dump(folder: &Path) -> Result<(), CliError> {
-    if binding::find_system_file().is_none() {
-        return Err(CliError::Usage(NEEDS_SYSTEM_FILE.to_owned()));
+pub(crate) fn check_dump(folder: &Path, system: &Info) -> Result<(), CliError> {
+    if !binding::traits_of(system.name).can_be_dumped {
+        return Err(CliError::Usage(CANNOT_DUMP.to_owned()));
     }
     let listed = std::fs::create_dir_all(folder).and_then(|()| std::fs::read_dir(folder));
     match listed.map(|mut entries| entries.next()) {
@@ -101,7 +101,7 @@ impl TraceSink for Sink {
                 (None, None) => self.stop(line),
                 (Some(dump), Some(folder)) => dump(folder),
                 (Some(_), None) => exit_now(refuse(NEEDS_DUMP.to_owned())),
-                (None, Some(_)) => exit_now(refuse(NEEDS_SYSTEM_FILE.to_owned())),
+                (None, Some(_)) => exit_now(refuse(CANNOT_DUMP.to_owned())),
             }
         }
         if self.find_handler(line.kind).is_some() {

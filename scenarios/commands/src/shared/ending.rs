@@ -9,7 +9,7 @@ use crate::terminal::signals::{self, interruption};
 use squall_base::program;
 use squall_base::shell::quote;
 use squall_base::text::counted;
-use squall_engine::judge::Judgement;
+use squall_engine::judge::{Doubt, Judgement};
 use squall_engine::shrink::Options;
 use squall_report::sweep::circumstances::Circumstances;
 use squall_report::sweep::document::SweepResult;
@@ -95,6 +95,11 @@ impl EndedSweep<'_> {
         if result.judgement == Judgement::Passed {
             remind_of_open_findings(global, out);
         }
+        if result.judgement == Judgement::Inconclusive(Doubt::FailedBoot)
+            && let Some(group) = report.groups.iter().find(|group| group.failure.is_failed_boot())
+        {
+            output::print_failed_boot(&group.failure, "");
+        }
         result.judgement.exit_code()
     }
 }
@@ -113,7 +118,7 @@ pub(crate) fn remind_of_open_findings(global: &Global, out: &Path) {
     if out != Path::new(OUT_DEFAULT) {
         command += &format!(" --out {}", quote(&out.display().to_string()));
     }
-    if let Some((_, file)) = squall_engine::system::binding::find_system_file() {
+    if let Some(file) = squall_engine::system::binding::find_declaration(global.system().name) {
         command += &format!(" --system {}", quote(&file.path));
     }
     let failures = counted(count, "earlier failure");

@@ -11,6 +11,7 @@ use simulator::{DigestAlgorithm, TraceSink};
 use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::{format_seed, parse_seed};
+use squall_base::shell::quote;
 use squall_base::text::style::{BAD, GOOD};
 use squall_engine::capsule::{Capsule, Comparison, Outcome, compare_recorded};
 use squall_engine::divergence;
@@ -19,6 +20,7 @@ use squall_engine::run::{RunOptions, RunReport, guarded, guarded_with_deviations
 use squall_engine::scenario::Verdict;
 use squall_engine::setup::Parameters;
 use squall_engine::swarm;
+use squall_engine::verdict::Failure;
 use squall_engine::watchdog::Cut;
 use squall_report::run::RunResult;
 use squall_search::store::draft::Draft;
@@ -88,9 +90,19 @@ pub(crate) fn run_seed(subject: &Subject, seed: u64, outputs: &Outputs, global: 
         None => run_and_record(subject, seed, DigestAlgorithm::default(), outputs, global)?.1,
     };
     let suite = result.suite(program::named("squall run"), subject);
-    publish(global, drafts, &result, &suite, || {
-        result.rest(global.verbose, layout())
+    publish(global, drafts, &result, &suite, || match &result.failure {
+        // There has been no run, whose counts could be shown.
+        Some(failure) if failure.is_failed_boot() => String::new(),
+        _ => result.rest(global.verbose, layout()),
     });
+    if let Some(trace) = result
+        .trace
+        .as_ref()
+        .filter(|_| result.failure.as_ref().is_some_and(Failure::is_failed_boot))
+    {
+        let explain = format!("{} explain {}", program::name(), quote(&trace.to_string_lossy()));
+        notice(global, &format_args!("story       {explain}"));
+    }
     Ok(result.judge().exit_code())
 }
 
@@ -178,7 +190,14 @@ pub(crate) fn run_and_record(
 /// Reports the verdict before any further work. Text output gets the result's heading. For the other formats, a failure
 /// goes to standard error if the document will be delayed.
 fn print_verdict(global: &Global, result: &RunResult, is_more_to_come: bool) {
-    if global.format == OutputFormat::Human {
+    if let Some(failure) = result.failure.as_ref().filter(|failure| failure.is_failed_boot()) {
+        let for_story = if is_more_to_come {
+            ""
+        } else {
+            "\nadd --trace FILE for the story of the boot"
+        };
+        output::print_failed_boot(failure, &format!("\nreplay: {}{for_story}", result.replay));
+    } else if global.format == OutputFormat::Human {
         output::ahead(&result.head(layout()));
     } else if let Some(failure) = result.failure.as_ref().filter(|_| is_more_to_come) {
         let seed = parse_seed(&result.seed).ok();

@@ -78,6 +78,7 @@ impl Saver<'_> {
         let is_worthwhile = failure.why_not_recorded().is_none()
             && !failure.is_endless()
             && !failure.is_missed_threshold()
+            && !failure.is_failed_boot()
             && !failure.is_undecided();
         // After a signal, nobody waits for one.
         let is_shrunk = is_worthwhile && !self.interrupted.load(Ordering::Relaxed);

@@ -264,9 +264,10 @@ fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, Cli
 
 /// Says what the default sweep of a system file consists of, and which built-in scenarios it leaves out.
 fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
-    let Some((system, _)) = binding::find_system_file() else {
+    let system = global.system();
+    if binding::find_declaration(system.name).is_none() {
         return;
-    };
+    }
     if let Some(runs) = header.runs() {
         let scenarios = counted(subjects.len() as u64, "scenario");
         output::notice(global, &format_args!("{} of {scenarios}", counted(runs, "run")));
@@ -319,8 +320,11 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
 
 /// Returns the number of seeds if neither `--seeds` nor `--time` is given: the fewest that any scenario asks for.
 fn count_default_seeds(subjects: &[Subject]) -> u64 {
-    if let Some((_, file)) = binding::find_system_file() {
-        return file.runs.div_ceil(subjects.len().max(1) as u64);
+    let of_systems = subjects
+        .iter()
+        .filter_map(|subject| binding::traits_of(subject.scenario.known.system).default_runs);
+    if let Some(runs) = of_systems.min() {
+        return runs.div_ceil(subjects.len() as u64);
     }
     let workloads = subjects
         .iter()

@@ -108,9 +108,9 @@ impl Global {
     /// program's first.
     pub(crate) fn system(&self) -> &'static Info {
         let find = |name| system::find(name).expect("--system is checked before a command starts");
-        let described = binding::find_system_file().map(|(system, _)| system);
-        described
-            .or_else(|| self.system.as_deref().map(find))
+        let given = self.system.as_deref();
+        given
+            .map(|given| binding::find_declared_in(given).unwrap_or_else(|| find(given)))
             .or_else(binding::find_chosen_system)
             .or_else(|| {
                 shorthands::find_any_given()

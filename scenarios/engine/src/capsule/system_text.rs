@@ -6,7 +6,7 @@
 //! Release be3b190 stored the text. That becomes its hash when it is read, so it compares as before, and is not copied
 //! into new files.
 
-use squall_base::names::{SYSTEM_FILE_SCHEMA, intern};
+use squall_base::names::{SERVERS_SCHEMA, intern};
 use squall_run::binding;
 use squall_scenario::scenario::{self, Scenario, SettingValue};
 
@@ -27,7 +27,7 @@ pub fn hash(text: &str) -> String {
 
 /// Returns whether a capsule, or the header of a trace, has the text of a system file in place of its hash.
 pub fn is_in(stored: &str) -> bool {
-    let mut schemas = stored.match_indices(SYSTEM_FILE_SCHEMA);
+    let mut schemas = stored.match_indices(SERVERS_SCHEMA);
     schemas.any(|(start, _)| !stored[start..].starts_with(PREFIX))
 }
 
@@ -56,7 +56,7 @@ pub fn replace_in_toml(toml: &str, set: &[(String, String)], like: &Scenario) ->
 /// Returns whether the scenario had such a text.
 fn replace_in_settings(scenario: &mut Scenario) -> bool {
     // A system in Rust may have a setting of the same name.
-    if binding::find_file_of(scenario.known.system).is_none() {
+    if binding::find_declaration(scenario.known.system).is_none() {
         return false;
     }
     let Some(setting) = scenario.known.settings.iter().find(|setting| setting.name == SETTING) else {

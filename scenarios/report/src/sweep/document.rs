@@ -127,6 +127,9 @@ pub struct SweepResult {
     /// Whether the system brings its own workload. Situations and election timeouts then say little.
     #[serde(skip)]
     pub(super) has_own_workload: bool,
+    /// Whether its situations are lines of its logs.
+    #[serde(skip)]
+    pub(super) has_logs: bool,
     /// Whether the system is known to hold elections, so that their timeout is a measure of its recovery.
     #[serde(skip)]
     pub(super) has_elections: bool,
@@ -318,6 +321,9 @@ impl SweepResult {
             conformance_every: None,
             is_conformance_mixed: false,
             figures: Vec::new(),
+            has_logs: subjects
+                .iter()
+                .any(|subject| squall_engine::system::binding::traits_of(subject.scenario.known.system).has_logs),
             has_own_workload: subjects
                 .iter()
                 .any(|subject| squall_engine::run::find_own_workload(&subject.scenario).is_some()),

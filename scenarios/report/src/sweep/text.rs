@@ -13,7 +13,6 @@ use squall_base::text::style::{BAD, DIM};
 use squall_base::text::table::Table;
 use squall_base::text::{compact, counted, grouped, indented, span, wrapped};
 use squall_engine::judge::{Doubt, Judgement};
-use squall_engine::system::binding;
 use squall_search::store::failures;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;
@@ -112,6 +111,7 @@ impl SweepResult {
                     some => format!("{} of {runs} {what}{more}{sample}", grouped(some)),
                 }
             }
+            Judgement::Inconclusive(Doubt::FailedBoot) => format!("a cluster did not boot, after {runs}{more}{sample}"),
             Judgement::Inconclusive(Doubt::Omission) => {
                 let omitted: Vec<&str> = self.failures.iter().map(|group| group.failure.rule()).collect();
                 format!("{runs}, none failed; not exercised: {}{sample}", omitted.join(", "))
@@ -191,8 +191,8 @@ impl SweepResult {
         for (label, items) in self.describe_account() {
             text += &layout.label(label, &items);
         }
-        // Those that a system file names say much.
-        if !self.has_own_workload || binding::find_system_file().is_some() {
+        // Situations that the user has chosen in the logs say much, whatever the workload.
+        if !self.has_own_workload || self.has_logs {
             text += &layout.label("situations", &coverage_summary(reached, &situations));
         }
         if let Some(sample) = self.describe_conformance() {

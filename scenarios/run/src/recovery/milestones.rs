@@ -126,10 +126,10 @@ impl RecoveryProgress {
         let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
-        // The client of a system file gives up after its timeout, where Squall's own backs off.
-        let attempt_max = match system.host_hooks().system_file() {
-            Some(_) => scenario.workload.timeout_ns,
-            None => pace.patience_ns(&scenario.workload),
+        let attempt_max = if system.host_hooks().traits().clients_back_off {
+            pace.patience_ns(&scenario.workload)
+        } else {
+            scenario.workload.timeout_ns
         };
         let backed_off_attempts = Duration(attempt_max.saturating_mul(2));
         let time_to_serve = elections + Duration(pace.operation_ns.saturating_mul(OPERATIONS));

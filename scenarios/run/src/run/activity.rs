@@ -23,6 +23,8 @@ pub enum Counter {
     Tried,
     /// Those of them that got a result, except the ones that count as `Mismatched`.
     Succeeded,
+    /// Those of `Tried` that are starts of a test program, under the same kind.
+    TestStarted,
     /// The compare-and-sets that changed nothing. They are answered, but say nothing of the swap.
     Mismatched,
     /// The runs that ended while a node was in the middle of its script: test code that holds the run's only checks.
@@ -126,6 +128,7 @@ impl Counter {
             Self::Planned => "planned/",
             Self::Tried => "tried/",
             Self::Succeeded => "succeeded/",
+            Self::TestStarted => "test-started/",
             Self::Mismatched => "mismatched/",
             Self::MidScript => "mid-script/",
             Self::Size => "size/",

@@ -30,10 +30,10 @@ impl<S: System> Run<'_, S> {
     /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         let is_stall = failure.kind == FailureKind::Liveness;
-        // No file system excuses a server's crash, so the report names no setting that would hide it.
         let is_crash =
             failure.kind == FailureKind::Panic || signatures::covers("keeps-running/dies", &failure.signature);
-        let names_settings = !is_crash || self.system.host_hooks().system_file().is_none();
+        // No file system excuses a server's crash, so the report names no setting that would hide it.
+        let names_settings = !(is_crash && self.system.host_hooks().traits().must_survive_any_disk);
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
@@ -88,8 +88,7 @@ impl<S: System> Run<'_, S> {
         let exposure = self.world.exposure();
         self.scenario.is_generic()
             && !self.system.shape().is_diskless()
-            // Such a system says with `system.durable` whether it may be restarted.
-            && self.system.host_hooks().system_file().is_none()
+            && !self.system.host_hooks().traits().declares_durability
             && exposure.count(FaultClass::Restart) > 0
             && self.world.nodes().all(|node| self.world.count_stored_bytes(node) == 0)
             && exposure.count(FaultClass::LostWrite) + exposure.count(FaultClass::Wipe) == 0

@@ -61,7 +61,8 @@ impl<S: System> Run<'_, S> {
             // For a program's files, the rules say more about a lost name.
             let is_told = |node| effect == DiskEffect::NameLost && self.world.has_applied(node, FileRule::Unsynced);
             let names = self.name_nodes(|node| self.world.count_disk_effect(node, effect) > 0 && !is_told(node))?;
-            let in_rust = self.system.host_hooks().system_file().map_or(in_rust, |_| "");
+            let is_in_rust = self.system.host_hooks().traits().is_in_rust;
+            let in_rust = if is_in_rust { in_rust } else { "" };
             Some(format!("In this run, {names} {what}{in_rust}."))
         });
         losses.chain(self.describe_file_rules(names_settings))

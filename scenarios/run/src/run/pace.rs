@@ -27,8 +27,7 @@ fn can_chain(scenario: &Scenario) -> bool {
 /// Runs seed 0 of the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds. They are
 /// read from the run plan, which records each fault that fired.
 fn list_isolations(probe: &Scenario) -> Vec<u64> {
-    // A system file states its election timeout, and each probe of real servers would take many seconds.
-    if registry::find_system_file().is_some_and(|(system, _)| system.name == probe.known.system) {
+    if !registry::find_traits(probe.known.system).is_pace_probed {
         return Vec::new();
     }
     let options = RunOptions {

@@ -3,20 +3,22 @@
 //! A host is a system that runs other people's programs as its nodes: `squall-binary`, `squall-program` and
 //! `squall-tokio`.
 
+pub use super::traits::{Declaration, Traits};
+
 use super::Cluster;
 use super::own_client::OwnClient;
 use super::own_workload::{FinishedRun, OwnWorkload};
-use super::shorthands::{Overrides, Shorthands};
+use super::shorthands::Shorthands;
 use crate::verdict::Failure;
-use simulator::{ClientId, ClientOf, Exposure, FaultAction, NodeId, Process, Time};
+use simulator::{ClientId, ClientOf, Exposure, FaultAction, NodeId, Process, Time, World};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 /// The hooks of a system whose nodes are `P`, in the order in which the engine calls them. No default has an effect.
 pub trait HostHooks<P: Process> {
-    /// Returns the file that describes the system, if one does.
-    fn system_file(&self) -> Option<&'static SystemFile> {
-        None
+    /// Returns what the system is like.
+    fn traits(&self) -> &'static Traits {
+        &Traits::USUAL
     }
 
     /// Returns the options of another tool that the command line should accept for this system.
@@ -55,6 +57,9 @@ pub trait HostHooks<P: Process> {
         None
     }
 
+    /// Brings the nodes up, if that takes a time of its own. The world has been built, and has handled no event yet.
+    fn boot_cluster<C: ClientOf<P>>(&self, _world: &mut World<P, C>) {}
+
     /// Returns the test that directs the run in which a node boots with this configuration, if one does.
     fn test_script(&self, _config: &P::Config) -> Option<Arc<dyn TestScript>> {
         None
@@ -89,28 +94,6 @@ pub trait HostHooks<P: Process> {
     /// Returns what usually makes two runs of one seed differ, if that is not what it is for a state machine.
     fn nondeterminism_causes(&self) -> Option<&'static str> {
         None
-    }
-}
-
-/// What the command line needs to know of a system that `--system FILE` has described.
-#[derive(Debug)]
-pub struct SystemFile {
-    /// The path as the user gave it.
-    pub path: String,
-    /// Its values for the keys that a scenario file leaves out. The built-in scenarios have them already.
-    pub defaults: Overrides,
-    /// About how many runs a sweep makes by default.
-    pub runs: u64,
-    /// Each name in braces that looks misspelt, with its warning.
-    pub stray_names: Vec<(String, String)>,
-}
-
-impl SystemFile {
-    /// Returns the warnings about names in braces, but for those that the scenario has among its choices.
-    pub fn list_warnings(&self, scenario: &Scenario) -> Vec<String> {
-        let choices = scenario.named_choices();
-        let strays = self.stray_names.iter().filter(|(name, _)| choices.fill(name) == *name);
-        strays.map(|(_, warning)| warning.clone()).collect()
     }
 }
 

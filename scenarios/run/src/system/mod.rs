@@ -16,6 +16,7 @@ pub(crate) mod quorums;
 pub(crate) mod shorthands;
 mod steadiness;
 mod survivors;
+mod traits;
 mod watched;
 
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};

@@ -54,12 +54,25 @@ pub struct Position {
     pub beat: Beat,
     /// How long it has been there, as [`BusyMeter`](squall_base::clock::BusyMeter) counts.
     pub still: Duration,
+    /// What its cluster waits for, if it is still booting. The event and its time are then those of the boot.
+    #[serde(default)]
+    pub awaited: Option<Awaited>,
+}
+
+/// A phrase such as `etcd on n1`. It is interned, so that a position can be copied.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Awaited(&'static str);
+
+impl<'de> Deserialize<'de> for Awaited {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(|phrase| Self(squall_base::names::intern(&phrase)))
+    }
 }
 
 impl Position {
     /// Returns the latest event, as numbered in the trace.
     pub fn event(&self) -> Option<u64> {
-        Some(self.beat.event).filter(|event| *event > 0)
+        Some(self.beat.event).filter(|event| *event > 0 && self.awaited.is_none())
     }
 
     /// Returns the node of the latest event.
@@ -100,6 +113,10 @@ impl Position {
     }
 
     fn describe_place(&self) -> String {
+        if let Some(Awaited(awaited)) = self.awaited {
+            let time = simulator::Duration(self.beat.time.0);
+            return format!("in its boot (boot+{time}), waiting for {awaited}");
+        }
         let Some(event) = self.event() else {
             return "before its first event".to_owned();
         };
@@ -108,8 +125,6 @@ impl Position {
         match self.beat.stage {
             Stage::Preparing | Stage::Handling => format!("in {event}"),
             Stage::Checking => format!("in the checks after {event}"),
-            // No history is long before any time has passed. The servers of a system file boot in this stage too.
-            Stage::Concluding if self.beat.time.0 == 0 => "in the first boot of its nodes".to_owned(),
             Stage::Concluding => format!("in the check of its history after {event}"),
         }
     }

@@ -1,6 +1,6 @@
 //! What each thread shows of the run that it is making, and the list of all such threads in the process.
 
-use super::Position;
+use super::{Awaited, Position};
 use simulator::pulse::{Beat, Pulse, Stage};
 use squall_base::clock::{BusyMeter, ThreadHandle};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -35,6 +35,7 @@ struct State {
     remote_cpu: Duration,
     /// The thread or process that makes the run while this thread waits.
     delegate: Option<ThreadHandle>,
+    awaited: Option<Awaited>,
     /// The beat at the last look: the run's latest event, and its stage within that event. Each new run clears it,
     /// since two runs may well be seen at equal beats.
     seen: Option<Beat>,
@@ -46,7 +47,8 @@ impl State {
     /// Returns whether the run has made no progress since the last look.
     fn stands_still_at(&self, beat: Beat) -> bool {
         // The harness's own checks have a budget of steps, and may take long after a long run.
-        self.seen == Some(beat) && beat.stage != Stage::Concluding
+        // So may one event of a boot, in which each kernel finds out by itself if a process is stuck.
+        self.seen == Some(beat) && beat.stage != Stage::Concluding && self.awaited.is_none()
     }
 }
 
@@ -112,7 +114,11 @@ impl Progress {
             state.meter = None;
             still = Duration::ZERO;
         }
-        Position { beat, still }
+        Position {
+            beat,
+            still,
+            awaited: state.awaited,
+        }
     }
 }
 
@@ -146,6 +152,11 @@ impl WatchedRun {
         self.0.pulse.show(beat);
     }
 
+    /// Shows what the run's cluster waits for while it boots, or that it does not boot any more.
+    pub fn show_awaited(&self, awaited: Option<&'static str>) {
+        lock(&self.0.state).awaited = awaited.map(Awaited);
+    }
+
     /// Shows how much processor time that process has used for runs, so that a time limit spares a starved one.
     pub fn mirror_cpu(&self, cpu: Duration) {
         lock(&self.0.state).remote_cpu = cpu;
@@ -159,6 +170,7 @@ impl Drop for WatchedRun {
         state.run = None;
         state.remote = None;
         state.delegate = None;
+        state.awaited = None;
     }
 }
 

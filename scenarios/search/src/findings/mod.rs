@@ -113,8 +113,9 @@ impl<'a> Findings<'a> {
 
     /// Returns whether a release has opened a finding for the same run, which then had a shorter signature.
     fn has_under_older_signature(self, record: &Record) -> bool {
-        // Only the signatures of system files have changed, and there may be many records to read.
-        if squall_engine::system::binding::find_system_file().is_none() {
+        // Only signatures that name a process have changed, and there may be many records to read.
+        let system = record.run.system.as_deref();
+        if !system.is_some_and(|system| squall_engine::system::binding::traits_of(system).names_processes) {
             return false;
         }
         self.list_open().unwrap_or_default().iter().any(|stored| {

@@ -19,6 +19,7 @@ use squall_engine::judge::Evidence;
 use squall_engine::retry::{self, Attempt, EndedAttempt, Finding, Hit, Outcome, Retry};
 use squall_engine::scenario::Scenario;
 use squall_engine::system::Info;
+use squall_engine::system::binding;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, Cut, PoolOptions, Position};
@@ -139,9 +140,10 @@ struct Loaded {
 
 impl Loaded {
     fn is_unchanged(&self, record: &Record) -> bool {
-        // No hash covers the servers of a system file.
-        let is_all_hashed = squall_engine::system::binding::find_system_file().is_none();
-        is_all_hashed && !self.has_scenario_changed && record.code == Some(identify_code([&self.subject.scenario]))
+        let traits = binding::traits_of(self.subject.scenario.known.system);
+        traits.hashes_all_code
+            && !self.has_scenario_changed
+            && record.code == Some(identify_code([&self.subject.scenario]))
     }
 }
 
@@ -356,7 +358,7 @@ fn list_notes(stored: &StoredFinding, loaded: &Loaded, now: Option<FailureStatus
         Some(FailureStatus::Fails | FailureStatus::Otherwise)
             if loaded.has_scenario_changed
                 && stored.record.kind != Some(FailureKind::Inconclusive)
-                && squall_engine::system::binding::find_system_file().is_none() =>
+                && binding::find_declaration(subject.scenario.known.system).is_none() =>
         {
             format!(
                 "{} has changed or is gone, and this was retried as it was found. If the scenario was at fault, delete {}",

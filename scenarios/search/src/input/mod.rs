@@ -128,7 +128,7 @@ impl Input {
     }
 
     /// Reads the whole text, and drops the byte order marks that joining files leaves at the beginnings of lines.
-    pub(crate) fn read_without_marks(self, noun: &str, bytes_max: usize) -> Result<String, FileError> {
+    pub fn read_without_marks(self, noun: &str, bytes_max: usize) -> Result<String, FileError> {
         let text = self.read_whole(noun, bytes_max)?;
         let lines = text.split_inclusive('\n');
         Ok(lines.map(|line| line.trim_start_matches('\u{feff}')).collect())

@@ -10,7 +10,7 @@ use crate::store::trace::{Length, TraceReader};
 use simulator::TraceEvent;
 use simulator::trace::events::{Append, TypedEvent as _};
 use simulator::trace::format::Trace;
-use squall_base::names::SYSTEM_FILE_SCHEMA;
+use squall_base::names;
 use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -29,7 +29,8 @@ const EARLIER_MAX: usize = 20_000;
 const AFTERMATH: u64 = 1_000;
 
 /// The kinds that leave no state behind.
-const STATELESS_KINDS: [&str; 17] = [
+const STATELESS_KINDS: [&str; 18] = [
+    names::BOOT_EVENT,
     "send",
     "deliver",
     "request",
@@ -96,7 +97,8 @@ impl TracePart {
         let mut reader = reader.abbreviating();
         let end = failed_at.map_or(u64::MAX, |event| event.saturating_add(AFTERMATH));
         let mut window = Window::new(RECENT_MAX);
-        window.is_of_servers = reader.header().run.as_ref().is_some_and(has_system_file);
+        let scenario = reader.header().run.as_ref().and_then(|run| run["toml"].as_str());
+        window.is_of_servers = scenario.is_some_and(names::is_of_servers);
         let mut verdicts = Vec::new();
         while let Some(event) = reader.next_event()? {
             // Verdicts are kept apart, since one may come after `end` or be larger than the whole window. They come
@@ -129,12 +131,6 @@ impl TracePart {
         let (reader, _) = record_capsule(&capsule, path)?;
         Self::read_last(reader, failed_at)
     }
-}
-
-fn has_system_file(run: &serde_json::Value) -> bool {
-    run["toml"]
-        .as_str()
-        .is_some_and(|text| text.contains(SYSTEM_FILE_SCHEMA))
 }
 
 /// A node or a client, or neither.

@@ -265,8 +265,10 @@ impl<'a> Fold<'a> {
         // A new failure is saved before it is reported, so that a kill cannot lose one that the user has seen.
         self.unsaved.found(&group);
         self.save_progress(observer);
+        // If the very first boot fails, the system file is most likely wrong, and each further run would only say so.
+        let cannot_boot = index == 0 && group.failure.is_failed_boot();
         self.add_group(group, observer);
-        self.is_over = has_reached_max_fail(self.groups.len(), self.sweep.max_fail);
+        self.is_over = cannot_boot || has_reached_max_fail(self.groups.len(), self.sweep.max_fail);
     }
 
     /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.

@@ -316,8 +316,9 @@ impl SweepReport {
     #[doc(hidden)]
     pub fn to_evidence<'a>(&'a self, scenarios: &'a [Scenario]) -> Evidence<'a> {
         let mut evidence = Evidence::of(scenarios, &self.scenarios);
-        let of_runs = self.groups.iter().filter(|group| group.seed.is_some());
-        evidence.failures.extend(of_runs.map(|group| group.failure.kind));
+        for group in self.groups.iter().filter(|group| group.seed.is_some()) {
+            evidence.add_failure(&group.failure);
+        }
         evidence
     }
 

@@ -7,6 +7,7 @@
 //! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
 pub(crate) mod basics;
+pub(crate) mod boot;
 mod event;
 mod first_schema;
 #[cfg(test)]
@@ -18,6 +19,7 @@ pub(crate) use event::Event;
 
 use crate::lookup::LookupMap;
 use basics::Row;
+use boot::BootFilter;
 use checker::sort;
 use event::Packer;
 use simulator::trace::events::Violated;
@@ -53,17 +55,24 @@ pub struct Chronicle {
 pub struct ChronicleBuilder {
     packer: Packer,
     events: Vec<Event>,
+    boot: BootFilter,
 }
 
 impl ChronicleBuilder {
     /// Adds the next event of the trace.
     pub fn push(&mut self, event: &TraceEvent) {
-        self.events.push(self.packer.pack(event));
+        let Self { packer, events, boot } = self;
+        boot.push(event, &mut |event| events.push(packer.pack(event)));
     }
 
     /// Orders and links the events.
     pub fn finish(self, header: TraceHeader, footer: TraceFooter) -> Chronicle {
-        let Self { packer, mut events } = self;
+        let Self {
+            mut packer,
+            mut events,
+            mut boot,
+        } = self;
+        boot.flush(&mut |event| events.push(packer.pack(event)));
         events.shrink_to_fit();
         // Whoever the header declares gets a lane, and so does whoever has an event.
         let nodes = (0..header.nodes.min(DECLARED_MAX)).map(|node| Endpoint::Node(NodeId(node)));

@@ -350,10 +350,10 @@ impl Chronicle {
     }
 }
 
-/// Returns whether a trace is of the real servers of a system file, whose schema its scenario then names.
+/// Returns whether a trace is of the real servers of a system file.
 fn is_of_servers(header: &TraceHeader) -> bool {
     let scenario = header.run.as_ref().and_then(|run| run.get("toml")?.as_str());
-    scenario.is_some_and(|scenario| scenario.contains(names::SYSTEM_FILE_SCHEMA))
+    scenario.is_some_and(names::is_of_servers)
 }
 
 fn property(signature: &str) -> PropertyDescription {

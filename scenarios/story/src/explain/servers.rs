@@ -33,13 +33,14 @@ const LAST_LINES: usize = 3;
 /// For so many nanoseconds before a crash, a node's lines say what it was doing then.
 const BEFORE_CRASH: u64 = 50_000_000;
 /// The kinds of events that rank with faults.
-const TROUBLES: [&str; 10] = [
+const TROUBLES: [&str; 11] = [
     "sync-failed",
     "sync-lies",
     "rot",
     "misdirected",
     "unreadable",
     "squall:no-space",
+    "process-ready",
     "process-ends",
     "process-restarts",
     "child-dies",

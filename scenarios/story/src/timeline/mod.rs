@@ -16,6 +16,7 @@ pub use crate::chronicle::basics::{Row, cut_short, place, seconds};
 
 use crate::chronicle::Chronicle;
 use crate::chronicle::basics::name_peer_field;
+use crate::chronicle::boot;
 use simulator::trace::events::Violated;
 use simulator::trace::format::Trace;
 use simulator::{Endpoint, TraceEvent};
@@ -38,8 +39,8 @@ impl<'a> Timeline<'a> {
     /// Builds the timeline of a trace.
     pub fn new(trace: &'a Trace) -> Self {
         let chronicle = Chronicle::new(trace);
-        let mut events: Vec<&TraceEvent> = trace.events.iter().collect();
-        for (row, event) in chronicle.rows_in_file().zip(&trace.events) {
+        let mut events: Vec<&TraceEvent> = boot::list_shown(&trace.events).collect();
+        for (row, event) in chronicle.rows_in_file().zip(events.clone()) {
             events[row] = event;
         }
         Self {

@@ -202,10 +202,8 @@ pub fn escaped(text: &str) -> String {
 /// Leaves out the line of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
 /// secrets.
 fn without_system_text(toml: &str) -> String {
-    let is_system_text =
-        |line: &str| line.starts_with("file = ") && line.contains(squall_base::names::SYSTEM_FILE_SCHEMA);
     toml.split_inclusive('\n')
-        .filter(|line| !is_system_text(line))
+        .filter(|line| !squall_base::names::records_servers(line))
         .collect()
 }
 

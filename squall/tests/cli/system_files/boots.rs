@@ -11,14 +11,14 @@ fn describe_cluster() -> Lab {
     Lab::new(&format!("{CLIENT}{SERVER}{beside}{short}"))
 }
 
-/// Also returns how often the cluster has booted, beside the trial that Squall makes first.
+/// Also returns how often the cluster has booted.
 fn count_boots(lab: &Lab, line: &str) -> (Called, usize) {
     let mut squall = unsaved_command();
     squall.env("SQUALL_PRINT", "all");
     let called = lab.call_with(squall, &format!("{line} --system system.toml"));
     let is_of_boot = |line: &&str| line.starts_with("n0 boot+") && line.ends_with("app: boots");
     let count = called.err.lines().filter(is_of_boot).count();
-    (called, count - 1)
+    (called, count)
 }
 
 #[test]

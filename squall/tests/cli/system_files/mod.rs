@@ -7,6 +7,7 @@ mod boots;
 mod braces;
 mod crashes;
 mod definite_errors;
+mod failed_boots;
 mod failures;
 mod known;
 mod limits;

@@ -17,9 +17,9 @@ pub(crate) use schema::json_schema;
 
 use regex_lite::Regex;
 use simulator::NodeId;
-use squall_engine::scenario::{Scenario, ScenarioError};
+use squall_base::plain;
+use squall_engine::scenario::{Place, ScenarioError};
 use squall_engine::situations::Sometimes;
-use squall_engine::system::binding;
 
 /// How many clients a run has unless the file says otherwise, and the most that start in a warm-up.
 pub(crate) const CLIENTS: u16 = 3;
@@ -132,12 +132,12 @@ impl File {
         names
     }
 
-    /// Prints those warnings at once. They usually come before the first run, but may explain why there is none.
-    pub(crate) fn warn_of_stray_names(&self, scenario: &Scenario) {
-        if let Some(file) = binding::find_file_of(&self.name) {
-            for warning in file.list_warnings(scenario) {
-                binding::warn_once(&warning);
-            }
+    /// Returns the file, the line and the column of the key at a dotted path, as in `system.toml:6:9`.
+    pub(crate) fn name_place(&self, key: &str) -> String {
+        let path = plain::line(&self.path);
+        match ScenarioError::at(&self.path, &self.text, key, String::new(), "").place() {
+            Place::Text { line, column, .. } => format!("{path}:{line}:{column}"),
+            _ => path.into_owned(),
         }
     }
 

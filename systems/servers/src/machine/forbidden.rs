@@ -21,7 +21,7 @@ pub(super) struct Sighting {
     pub further: Vec<String>,
 }
 
-/// Returns whether a situation is ruled out at a time of the run. The warm-up counts as its first instant.
+/// Returns whether a situation is ruled out at a time of the run. The boot counts as its first instant.
 pub(super) fn is_forbidden(situation: &str, time: Option<Time>, scenario: &Scenario) -> bool {
     let expect = &scenario.expect;
     expect.never.iter().any(|name| name == situation) && time.map_or(0, |time| time.0) >= expect.never_from_ns

@@ -8,16 +8,14 @@ use crate::disk::IdealDisk;
 use crate::file::{Command, Names, Process, Readiness};
 use crate::setup::Setup;
 use output::{EventOwner, Job};
-use serde_json::{Value, json};
 use simulator::delays::Delays;
-use simulator::trace::LogLevel;
 use simulator::volume::VOLUME_BYTES_MAX;
-use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken, Time};
-use squall_base::names::DISTURBANCE;
+use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_engine::machine::Identity;
 use squall_engine::verdict::Failure;
-use squall_fs::{Controller, Device, FileError, Volume, VolumeCopy};
+use squall_fs::{FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
+use squall_hosting::hosted::Port;
 use squall_hosting::linux::{self, Event, HostedKernel, Stop};
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
 use squall_linux::{Boot, JobId, Limit, Reading};
@@ -33,44 +31,13 @@ use std::sync::Arc;
 const SYNC_NS: u64 = 100_000;
 
 /// The shortest and the longest pause before TCP sends again, until a machine is exposed. Those of the scenario would
-/// keep its runs from sharing a warm-up with those of others.
+/// keep its runs from sharing a boot with those of others.
 const RETRY: u64 = 20_000_000;
 const RETRY_MAX: u64 = 400_000_000;
 
 pub(crate) const ALLOW_PTRACE: &str = ". With Docker, add --cap-add SYS_PTRACE --security-opt seccomp=unconfined";
 
 const NO_DELAYS: Delays = Delays { ppm: 0, longest: 0 };
-
-/// The world around a machine, during one event.
-pub(crate) trait Port {
-    fn read_clock(&mut self) -> Reading;
-    /// Returns the time of the run, or `None` in the warm-up.
-    fn true_time(&self) -> Option<Time>;
-    fn send(&mut self, to: Endpoint, packet: Packet);
-    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);
-    fn is_traced(&self) -> bool;
-    fn log(&mut self, level: LogLevel, job: &str, line: &str);
-    fn stream(&mut self) -> &mut Stream;
-
-    /// It is called only if the machine has no [`IdealDisk`].
-    fn serve_disk(&mut self, _controller: &mut Controller, _device: &Device) -> bool {
-        false
-    }
-
-    fn has_lost_power(&self) -> bool {
-        false
-    }
-
-    /// Only the machine of the tests asks for this.
-    fn has_fault_struck(&self) -> bool {
-        false
-    }
-
-    /// Adds a line to the story.
-    fn tell(&mut self, kind: &'static str, words: &str) {
-        self.trace(kind, &|| json!({ DISTURBANCE: words }));
-    }
-}
 
 /// What a job has done that its owner must deal with.
 pub(crate) enum Notice {

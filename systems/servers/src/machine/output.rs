@@ -1,7 +1,7 @@
 //! A machine as the owner of its kernel. Most of that is what becomes of the lines that its jobs write.
 
 use super::forbidden::{Sighting, is_forbidden};
-use super::{Notice, Port, Seen};
+use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::disk::IdealDisk;
 use crate::file::{Process, Readiness};
@@ -16,6 +16,7 @@ use squall_engine::system::binding;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
+use squall_hosting::hosted::Port;
 use squall_hosting::linux::Owner;
 use squall_linux::{Channel, JobId};
 use squall_net::packet::{Body, Packet};
@@ -30,7 +31,7 @@ const LOGGED_BYTES_MAX: usize = 4 << 10;
 const TRACED_BYTES_MAX: usize = 16 << 20;
 /// How many lines of one event can fail the run. A server may print the same known one in a loop.
 const FORBIDDEN_MAX: usize = 100;
-/// The most kinds of lines that are remembered of a warm-up.
+/// The most kinds of lines that are remembered of a boot.
 const ROUTINE_MAX: usize = 2_000;
 
 #[derive(Clone)]
@@ -141,8 +142,8 @@ impl EventOwner<'_> {
 
     fn log(&mut self, job: &str, line: &str) {
         let time = simulator::Duration(self.port.read_clock().local.0);
-        // The warm-up has a time of its own, which also begins at 0.
-        let clock = if self.setup.is_warming_up() { "boot+" } else { "t=" };
+        // The boot has a time of its own, which also begins at 0.
+        let clock = if self.setup.is_booting() { "boot+" } else { "t=" };
         let kept = format!("{clock}{time} {job}: {line}");
         if self.setup.prints {
             // A closed standard error is no fault of the node.
@@ -152,12 +153,13 @@ impl EventOwner<'_> {
         let log = record.logs.entry(self.me).or_default();
         log.add(kept);
         let fits = log.all_bytes <= TRACED_BYTES_MAX;
-        if self.setup.is_warming_up() {
-            if record.routine.len() < ROUTINE_MAX {
-                record.routine.insert(log_lines::to_pattern(line));
-            }
-        } else if fits && self.port.is_traced() {
-            let is_routine = record.routine.contains(&log_lines::to_pattern(line));
+        let is_booting = self.setup.is_booting();
+        if is_booting && record.routine.len() < ROUTINE_MAX {
+            record.routine.insert(log_lines::to_pattern(line));
+        }
+        if fits && self.port.is_traced() {
+            // The lines of a boot are told only if it fails, and then none of them is routine.
+            let is_routine = !is_booting && record.routine.contains(&log_lines::to_pattern(line));
             let level = if is_routine { LogLevel::Debug } else { LogLevel::Info };
             self.port.log(level, job, line);
         }
@@ -223,7 +225,7 @@ impl Owner for EventOwner<'_> {
     }
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {
-        if self.setup.is_warming_up() {
+        if self.setup.is_booting() {
             self.setup.record().real_files.push((path.to_owned(), is_declared));
         }
         if !is_declared {

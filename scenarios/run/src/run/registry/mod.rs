@@ -11,7 +11,7 @@ use super::handlers::Handler;
 use super::runner::Runner;
 use super::sandbox::Sandbox;
 use crate::system::System;
-use crate::system::hooks::{HostHooks, Origin, SystemFile};
+use crate::system::hooks::{HostHooks, Origin, Traits};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
@@ -30,7 +30,7 @@ struct Registration {
     /// Its own properties, each with whether it is a conformance check.
     properties: Vec<(&'static str, bool)>,
     shorthands: Option<&'static Shorthands>,
-    file: Option<&'static SystemFile>,
+    traits: &'static Traits,
 }
 
 /// In the order of registration, so the default system is first.
@@ -83,7 +83,7 @@ fn find_or_add<'a, S: System>(registry: &'a mut Vec<Registration>, system: &S) -
         shares: system.shares(),
         properties,
         shorthands: system.host_hooks().shorthands(),
-        file: system.host_hooks().system_file(),
+        traits: system.host_hooks().traits(),
     });
     registry.last_mut().expect("one was just added")
 }
@@ -183,10 +183,9 @@ pub(crate) fn find_shorthands() -> Option<&'static Shorthands> {
     read_registry().iter().find_map(|registration| registration.shorthands)
 }
 
-/// Returns the system that a file describes. A program has at most one.
-pub(crate) fn find_system_file() -> Option<(&'static Info, &'static SystemFile)> {
-    let registry = read_registry();
-    registry.iter().find_map(|it| Some((it.info, it.file?)))
+/// Returns what the system of this name is like.
+pub(crate) fn find_traits(system: &str) -> &'static Traits {
+    look_up(system, |registration| Some(registration.traits)).unwrap_or(&Traits::USUAL)
 }
 
 /// Returns the sandbox of the scenario's system, if it has one.

@@ -20,6 +20,7 @@ use squall_engine::watchdog::{self, PoolOptions, Position, WatchedRun};
 use std::ffi::OsString;
 use std::fmt;
 use std::io::{self, BufRead, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -135,6 +136,8 @@ enum WorkerReply {
     Reached(Position),
     /// The job is done. `Early` serves here as the serializable form of a job's number and outcome.
     Done(Box<Early>),
+    /// Its own code has panicked, and it is about to exit.
+    Panicked,
 }
 
 /// Runs the worker's side of the pipe: reads one job number per line and replies to each, until the input ends.
@@ -152,6 +155,20 @@ pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, answers: impl Write + 
 /// Returns an error if the other end has closed the pipe.
 #[doc(hidden)]
 pub fn work_from(
+    sweep: &Sweep<'_>,
+    begun: &SweepState,
+    jobs: impl BufRead + Send,
+    mut answers: impl Write + Send,
+) -> io::Result<()> {
+    let served = catch_unwind(AssertUnwindSafe(|| serve_jobs(sweep, begun, jobs, &mut answers)));
+    served.unwrap_or_else(|panic| {
+        // Without this, the sweep would blame the worker's death on the run.
+        _ = send_reply(&mut answers, &WorkerReply::Panicked);
+        resume_unwind(panic)
+    })
+}
+
+fn serve_jobs(
     sweep: &Sweep<'_>,
     begun: &SweepState,
     jobs: impl BufRead + Send,

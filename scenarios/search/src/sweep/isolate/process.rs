@@ -38,6 +38,8 @@ pub(super) enum WorkerExit {
     TimedOut(Position),
     /// The worker was killed because its run made no progress.
     Stuck(Position),
+    /// The worker itself has panicked, as when its memory has no room for a thread. A run's own panic is caught.
+    Panicked(ExitStatus, Vec<String>),
     /// The worker exited or was killed externally. Includes the last lines of its standard error.
     Died(ExitStatus, Vec<String>),
 }
@@ -58,8 +60,7 @@ impl WorkerExit {
                 position.locate(Failure::new(FailureKind::Liveness, PROCESS, TIMEOUT, what))
             }
             Self::Stuck(position) => position.to_failure(watchdog::limit()),
-            // A run's own panic is caught, so this is the worker's, as when its memory has no room for a thread.
-            Self::Died(status, lines) if lines.iter().any(|line| line.contains("itself panicked")) => {
+            Self::Panicked(status, lines) => {
                 Self::NotStarted(describe_failed_start(*status, lines, limits)).failure(limits)
             }
             Self::Died(status, lines) => {
@@ -226,6 +227,7 @@ impl Worker {
         watched: &WatchedRun,
     ) -> Result<JobOutcome, WorkerExit> {
         let mut position = Position::default();
+        let mut has_panicked = false;
         let mut slept = Duration::ZERO;
         // The wall time stands in for the CPU time where the OS does not report that.
         let mut wall = Duration::ZERO;
@@ -243,8 +245,10 @@ impl Worker {
                     position = reached;
                     watched.mirror(position);
                 }
+                Ok(Ok(WorkerReply::Panicked)) => has_panicked = true,
                 Err(RecvTimeoutError::Disconnected) => {
                     return Err(match self.collect_exit() {
+                        Ok((status, lines)) if has_panicked => WorkerExit::Panicked(status, lines),
                         Ok((status, lines)) => WorkerExit::Died(status, lines),
                         // Without a status nothing can be blamed on the run, and this variant makes it inconclusive.
                         Err(error) => WorkerExit::NotStarted(error.to_string()),

@@ -1,17 +1,17 @@
 //! Keeps the latest clusters that a thread has booted, so that further runs can start from copies of them.
 //!
-//! It is only a cache. A [`Key`] has all that a warm-up depends on, and a copy goes on exactly as its original does. So
+//! It is only a cache. A [`Key`] has all that a boot depends on, and a copy goes on exactly as its original does. So
 //! a run is the same whether or not it finds its cluster here.
 
-use crate::client_machine::ClientMachine;
+use super::Booted;
 use crate::record::Record;
-use crate::servers::Servers;
 use crate::setup::Setup;
 use simulator::LocalTime;
 use squall_engine::machine::DATE;
 use squall_engine::scenario::{Setting, SettingValue};
 use squall_engine::{machine, real_files};
 use squall_fs::Volume;
+use squall_hosting::hosted::BootReport;
 use squall_hosting::settings::TIMER_SLACK;
 use squall_linux::{Launcher, SavedMemory};
 use squall_net::sockets::LinkCopies;
@@ -29,19 +29,13 @@ thread_local! {
     static HAS_COPIED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The machines of a cluster at the end of its warm-up.
-pub(crate) struct Booted {
-    pub nodes: Vec<Servers>,
-    pub clients: Vec<ClientMachine>,
-}
-
 #[derive(PartialEq, Eq)]
 pub(crate) struct Key {
     settings: [SettingValue; 6],
     has_ordered_listings: bool,
     patience: u64,
     offsets: Vec<LocalTime>,
-    /// These decide what fails in a warm-up.
+    /// These decide what fails in a boot.
     known: Vec<String>,
     never: Vec<String>,
 }
@@ -50,6 +44,7 @@ pub(crate) struct Key {
 struct Kept {
     key: Key,
     cluster: Booted,
+    report: BootReport,
     launcher: Rc<Launcher>,
     memory: SavedMemory,
     record: Record,
@@ -100,7 +95,7 @@ impl Key {
 }
 
 /// Returns a copy of the cluster with this key, if there is one. Its nodes get the run's `volumes` as their disks.
-pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<Booted> {
+pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<(Booted, BootReport)> {
     let mut kept = KEPT.with_borrow_mut(|all| {
         let place = all.iter().position(|kept| kept.key == *key && IS_ALLOWED.get())?;
         Some(all.remove(place))
@@ -119,13 +114,14 @@ pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<B
         real_files::note(path, *is_declared);
     }
     *setup.record() = kept.record.clone();
+    let report = kept.report;
     KEPT.with_borrow_mut(|all| all.push(kept));
     HAS_COPIED.set(true);
-    Some(copy)
+    Some((copy, report))
 }
 
 /// Keeps a copy of a cluster that has just booted, if it can be copied.
-pub(crate) fn keep(key: Key, cluster: &mut Booted, setup: &Rc<Setup>) {
+pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &Rc<Setup>) {
     let Ok(launcher) = setup.launcher() else { return };
     // Such a run ends at its first event.
     if !IS_ALLOWED.get() || setup.record().has_failed() {
@@ -141,6 +137,7 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, setup: &Rc<Setup>) {
             Ok(cluster) => all.push(Kept {
                 key,
                 cluster,
+                report,
                 launcher: Rc::clone(launcher),
                 memory,
                 record: setup.record().clone(),

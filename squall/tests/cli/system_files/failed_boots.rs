@@ -1,0 +1,161 @@
+//! The boot before a run: its trace, its progress, and what becomes of one that fails.
+
+use super::{Lab, assert_ends};
+use crate::command;
+use serde_json::Value;
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
+const TEST: &str = "[[test]]\nname = 'nothing'\nphase = 'end'\ncommand = 'true'\n";
+
+/// Returns a file whose server runs a script, and is ready when that prints `up`.
+fn with_script(top: &str, script: &str) -> String {
+    let process = "[[process]]\nname = 'server'\ncommand = 'sh start.sh'\nready = '^up'";
+    format!("time.chaos = '1s'\n{top}\n{process}\nfiles.'start.sh' = '''\n{script}\n'''\n{TEST}")
+}
+
+fn trace_calls(lab: &Lab) -> (crate::Called, String) {
+    let mut squall = command();
+    squall.env("SQUALL_CALLS", "all");
+    let called = lab.call_with(squall, "run calm --seed 0 --trace t.jsonl --system system.toml");
+    (called, lab.read("t.jsonl"))
+}
+
+#[test]
+fn a_trace_has_the_calls_of_the_boot_even_if_that_fails() {
+    let lab = Lab::new(&with_script(
+        "",
+        ": >/in-boot; echo up; sleep 0.5; : >/in-run; exec sleep 999",
+    ));
+    let (called, trace) = trace_calls(&lab);
+    assert_ends(&called, 0, &[]);
+    let find = |word: &str| trace.lines().position(|line| line.contains(word)).expect(word);
+    assert!(find("execve") < find("/in-boot") && find("/in-boot") < find("squall:booted"));
+    assert!(find("squall:booted") < find("/in-run"));
+
+    lab.describe(&with_script("", ": >/in-boot; exit 1"));
+    let (called, trace) = trace_calls(&lab);
+    assert_ends(&called, 3, &["squall explain t.jsonl"]);
+    assert!(trace.contains("execve") && trace.contains("/in-boot") && !trace.contains("squall:booted"));
+}
+
+#[test]
+fn an_event_has_one_number_with_and_without_a_trace() {
+    let lab = Lab::new(&with_script("", "echo one; sleep 1; echo up; sleep 0.5; exit 1"));
+    let run = |more: &str| -> Value {
+        serde_json::from_str(&lab.squall(&format!("run calm --seed 0 --format json{more}")).out).unwrap()
+    };
+    let (plain, traced) = (run(""), run(" --trace t.jsonl"));
+    assert_eq!(plain["failure"], traced["failure"]);
+    assert_eq!(plain["digest"], traced["digest"]);
+    let start = format!("{{\"seq\":{},", plain["failure"]["event"]);
+    let trace = lab.read("t.jsonl");
+    let event = trace.lines().find(|line| line.starts_with(&start)).unwrap();
+    assert!(
+        event.contains("\"kind\":\"timer\"") && !event.contains("squall:boot"),
+        "{event}"
+    );
+    // The boot has succeeded, so the story is of the run alone.
+    let story = lab.call("explain t.jsonl");
+    assert_ends(&story, 0, &["has exited with code 1"]);
+    assert!(!story.out.contains("is ready"), "{}", story.out);
+}
+
+#[test]
+fn a_run_boots_once() {
+    let lab = Lab::new(&with_script("", "echo up; exec sleep 999"));
+    let mut squall = command();
+    squall.env("SQUALL_PRINT", "all");
+    let called = lab.call_with(squall, "run calm --seed 0 --system system.toml");
+    assert_ends(&called, 0, &[]);
+    assert_eq!(called.err.matches("server: up").count(), 1, "{}", called.err);
+}
+
+#[test]
+fn the_advice_does_not_depend_on_what_a_server_prints() {
+    let lab = Lab::new("");
+    for word in ["within", "below"] {
+        let panic = format!(
+            "panic: the folder must lie {word} the root\n\ngoroutine 1 [running]:\nmain.main()\n\t/src/main.go:7"
+        );
+        lab.describe(&with_script("", &format!("echo \"{panic}\" >&2; exit 2")));
+        let called = lab.run_calm();
+        assert_ends(
+            &called,
+            3,
+            &["error: system.toml:7:", "main.go:7", "read what it has printed"],
+        );
+        assert!(!called.err.contains("`ready`"), "{}", called.err);
+    }
+}
+
+#[test]
+fn one_cause_gives_one_verdict_for_every_seed_and_scenario() {
+    let script = "[ {mode} = good ] || exit 1; echo up; exec sleep 999";
+    let lab = Lab::new("");
+    for modes in ["good,good,bad", "bad,good,good"] {
+        lab.describe(&with_script(&format!("system.choices = 'mode={modes}'"), script));
+        for scenario in ["calm", "first-boot"] {
+            let code = |seed: u64| lab.squall(&format!("run {scenario} --seed {seed}")).code.unwrap();
+            let mut codes: Vec<i32> = (0..6).map(code).collect();
+            codes.sort_unstable();
+            codes.dedup();
+            assert_eq!(codes, [0, 3], "{modes} in {scenario}");
+        }
+        let swept = lab.squall_unsaved("sweep calm --seeds 0..6");
+        assert_ends(
+            &swept,
+            3,
+            &["error: system.toml:7:", "stay in the foreground", "replay: "],
+        );
+    }
+}
+
+#[test]
+fn a_sweep_ends_at_once_if_its_first_boot_fails() {
+    let lab = Lab::new(&with_script("", "exit 1"));
+    let swept = lab.squall_unsaved("sweep --max-fail 0 --jobs 1");
+    assert_ends(&swept, 3, &["did not boot, after 1 run"]);
+}
+
+#[test]
+fn a_failed_boot_has_a_story_with_its_own_times() {
+    let other = "[[process]]\nname = 'cache'\ncommand = \"sh -c 'echo warm; exec sleep 999'\"\nready = 'warm'\n";
+    let script = "echo reading the config; sleep 2; echo no such user; exit 4";
+    let lab = Lab::new(&format!("{}{other}", with_script("", script)));
+    assert_ends(&lab.squall("run calm --seed 0 --trace t.jsonl"), 3, &[]);
+    let story = lab.call("explain t.jsonl");
+    let parts = [
+        "cache is ready",
+        "server: reading the config",
+        "server: no such user",
+        "exited with code 4",
+    ];
+    assert_ends(&story, 0, &parts);
+    assert!(story.out.contains("The nodes at 2.0"), "{}", story.out);
+}
+
+#[test]
+fn a_crash_of_a_server_that_is_ready_is_a_bug_while_another_still_boots() {
+    let slow = "[[process]]\nname = 'slow'\ncommand = \"sh -c 'sleep 9; echo warm; exec sleep 999'\"\nready = 'warm'\n";
+    let panic = "thread 'worker' panicked at src/pool.rs:3:1:\nno job\nnote: run with RUST_BACKTRACE=1";
+    let script = format!("echo up; sleep 1; echo \"{panic}\" >&2; exec sleep 999");
+    let lab = Lab::new(&format!("{}{slow}", with_script("", &script)));
+    assert_ends(&lab.run_calm(), 101, &["src/pool.rs:3"]);
+}
+
+#[test]
+fn a_long_boot_names_the_process_that_it_waits_for() {
+    // Each round starts a real process, and no machine starts 600,000 before the first line of progress.
+    let lab = Lab::new(&with_script("time.settle = '10m'", "while sleep 0.001; do :; done"));
+    let mut squall = command();
+    squall.current_dir(&lab.0).stdout(Stdio::null()).stderr(Stdio::piped());
+    let arguments = "run calm --seed 0 --progress plain --system system.toml".split(' ');
+    let mut child = squall.args(arguments).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    let progress = lines.find(|line| line.as_ref().unwrap().contains("boot"));
+    child.kill().unwrap();
+    child.wait().unwrap();
+    let progress = progress.unwrap().unwrap();
+    assert!(progress.contains("waiting for server on n0"), "{progress}");
+}

@@ -1,0 +1,261 @@
+//! Makes one of the engine's systems of a hosted one. All that is only there to please that trait is in this file.
+
+use super::client::Client;
+use super::node::{Node, Shared};
+use super::{BootRequest, HostedCluster, HostedSystem};
+use crate::workload::to_body;
+use send_wrapper::SendWrapper;
+use serde_json::json;
+use simulator::{ClientOf, Endpoint, Exposure, TraceEvent, World};
+use squall_base::names::{BOOT_EVENT, BOOTED, intern};
+use squall_engine::prelude::*;
+use squall_engine::run::sandbox::Sandbox;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::Info;
+use squall_engine::system::hooks::{HostHooks, Origin, Traits};
+use squall_engine::system::own_client::OwnClient;
+use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::verdict::Failure;
+use squall_engine::{Registered, panics};
+use squall_net::packet::{Body, KINDS, Packet};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+/// Registers a hosted system, whose runs are made in `sandbox`.
+pub fn register(system: impl HostedSystem, sandbox: &'static dyn Sandbox) -> &'static Info {
+    Registered::in_sandbox(Adapter(system), sandbox).info()
+}
+
+struct Adapter<H>(H);
+
+type NodeOf<H> = Node<<H as HostedSystem>::Cluster>;
+
+impl<H: HostedSystem> System for Adapter<H> {
+    type Process = NodeOf<H>;
+
+    fn name(&self) -> &'static str {
+        self.0.description().name
+    }
+
+    fn about(&self) -> &'static str {
+        self.0.description().about
+    }
+
+    fn shape(&self) -> SystemShape {
+        let description = self.0.description();
+        let shape = SystemShape::default().nodes([description.nodes]);
+        if description.has_clients {
+            shape
+        } else {
+            shape.without_clients()
+        }
+    }
+
+    /// Makes what all nodes of a run share. `boot_all` calls this once, and gives each a clone.
+    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> Shared<H::Cluster> {
+        Shared {
+            cluster: SendWrapper::new(self.0.create_cluster(cluster)),
+            clients: cluster.clients().into(),
+        }
+    }
+
+    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+        self.0.description().scenarios.clone()
+    }
+
+    fn message_kinds(&self) -> &'static [&'static str] {
+        &KINDS
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        self.0.description().settings
+    }
+
+    fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
+        self.0.assumptions(cluster)
+    }
+
+    fn status(&self, node: &NodeOf<H>) -> Option<NodeStatus> {
+        node.cluster.is_leader(node.id).map(|is_leader| NodeStatus {
+            word: if is_leader { "leader" } else { "follower" },
+            epoch: 0,
+            is_primary: Some(is_leader),
+        })
+    }
+
+    fn sometimes(&self) -> &'static [Sometimes] {
+        self.0.description().situations
+    }
+
+    fn observe<T: Reporter>(&self, node: &mut NodeOf<H>, tell: &mut T) -> Result<(), T::Stop> {
+        for name in node.cluster.take_situations(node.id) {
+            tell.sometimes(name);
+        }
+        Ok(())
+    }
+
+    fn properties(&self) -> Vec<OwnProperty<NodeOf<H>>> {
+        let to_property = |&(name, about)| OwnProperty::with(name, about, move |_| Reported(name));
+        self.0.description().properties.iter().map(to_property).collect()
+    }
+
+    fn obstacle(&self, survivors: &Survivors<'_, NodeOf<H>>) -> Option<Obstacle> {
+        let (_, node) = survivors.up().next()?;
+        node.cluster.find_obstacle()
+    }
+
+    fn waits_until(&self, node: &NodeOf<H>) -> Option<LocalTime> {
+        node.cluster.stalled_until(node.id)
+    }
+
+    fn catch_up(&self, _: &Survivors<'_, NodeOf<H>>, cluster: &Cluster<'_>) -> Duration {
+        self.0.recovery_time(cluster.scenario)
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<NodeOf<H>> {
+        self
+    }
+
+    // The rest are stubs.
+
+    /// The system's own workload takes the place of the model, but a scenario must name one.
+    fn models(&self) -> &'static [Model] {
+        &[Model::Kv]
+    }
+
+    /// Only tells the engine whether a client takes an operation. The packet is never sent.
+    fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
+        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        to_body(&operation).map(|_| Packet {
+            body: Body::Unreachable {
+                from: nowhere,
+                to: nowhere,
+            },
+            describe: |_| None,
+        })
+    }
+
+    /// Only a client's own process reads packets, so this answers no operation.
+    fn answer(&self, _: Packet) -> Answer {
+        Answer::new(0, Reply::Unknown)
+    }
+
+    fn is_idempotent(&self, _: &Operation) -> bool {
+        false
+    }
+
+    /// The shares of the generic scenarios were measured on state machines.
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        &[]
+    }
+
+    /// A change of roles may go unnoticed, so only the clients tell whether the cluster works.
+    fn is_led(&self, _: &Survivors<'_, NodeOf<H>>) -> bool {
+        true
+    }
+}
+
+impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
+    fn traits(&self) -> &'static Traits {
+        self.0.description().traits
+    }
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        self.0.bind(scenario, origin)
+    }
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        self.0.runs_by_default(scenario)
+    }
+
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<Shared<H::Cluster>>> {
+        Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
+    }
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.0.workload(scenario)
+    }
+
+    fn own_client<C: ClientOf<NodeOf<H>>>(
+        &self,
+        nodes: &[Shared<H::Cluster>],
+        id: ClientId,
+    ) -> Option<Box<dyn OwnClient<C>>> {
+        Some(Box::new(Client::new(nodes.first()?.clone(), id)))
+    }
+
+    fn boot_cluster<C: ClientOf<NodeOf<H>>>(&self, world: &mut World<NodeOf<H>, C>) {
+        let first = world.process(NodeId(0)).expect("no fault has struck yet");
+        let cluster = std::rc::Rc::clone(&first.cluster);
+        if cluster.starts_under_faults() {
+            return;
+        }
+        let Node { seed, is_traced, .. } = *first;
+        let offsets: Vec<LocalTime> = world.nodes().map(|node| world.local_now(node)).collect();
+        let before = world.last_event();
+        let mut record = |event: TraceEvent| record_boot_event(world, event, before);
+        let report = cluster.boot(BootRequest {
+            offsets: &offsets,
+            seed,
+            trace: is_traced.then_some(&mut record),
+        });
+        // An event has the same number with and without a trace, and after a copy as after a boot.
+        world.skip_event_numbers(before + report.events - world.last_event());
+        if let Some(took) = report.took {
+            world.note(None, BOOTED, || json!({ "took": took.0 }));
+        }
+    }
+
+    fn count_activity(&self, shared: &Shared<H::Cluster>, counts: &mut Exposure) {
+        shared.cluster.network().count_cuts(counts);
+        shared.cluster.count_activity(counts);
+    }
+
+    fn explain_failure(&self, id: NodeId, node: &NodeOf<H>, failure: &mut Failure) -> bool {
+        node.cluster.explain(id, failure)
+    }
+
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        Some(self.0.description().nondeterminism_causes)
+    }
+}
+
+/// Adds an event of the boot to the run's trace, which has had so many events `before` the boot.
+///
+/// The times of a trace never decrease, and the run begins at 0. So the event is wrapped in one of that instant.
+fn record_boot_event<P: Process, C: ClientOf<P>>(world: &mut World<P, C>, mut event: TraceEvent, before: u64) {
+    event.seq += before;
+    event.cause = event.cause.map(|cause| cause + before);
+    let at_node = event.node.map(|node| Endpoint::Node(NodeId(node)));
+    let at = at_node.or(event.client.map(|client| ClientId(client).into()));
+    world.note(at, BOOT_EVENT, || json!({ "event": event }));
+}
+
+/// The property of this name, whose violations the cluster finds by itself.
+#[derive(Clone)]
+struct Reported(&'static str);
+
+impl<C: HostedCluster> Property<Node<C>> for Reported {
+    fn judge(&mut self, moment: &Moment<'_, Node<C>>) -> Result<(), Broken> {
+        // A property sees only nodes. While all are down, a violation waits for the first that comes back.
+        let violation = moment
+            .up()
+            .next()
+            .and_then(|(_, node)| node.cluster.take_violation(self.0));
+        let Some(failure) = violation else {
+            return Ok(());
+        };
+        let mut broken = Broken::new(intern(failure.rule()), failure.message);
+        broken.nodes.extend(failure.node.map(|node| NodeId(node as u16)));
+        Err(broken.reported_as(failure.kind, failure.details))
+    }
+
+    fn at_rest(&mut self, moment: &Moment<'_, Node<C>>) -> Result<(), Broken> {
+        self.judge(moment)?;
+        // A doubt is no violation of this property, so it takes the way of a panic.
+        match moment.up().next().and_then(|(_, node)| node.cluster.find_doubt()) {
+            Some(doubt) => panics::raise(doubt),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! A client as the engine sees it. It passes each operation and each event on to the cluster.
+
+use super::node::{Node, Shared, stop_if_halted};
+use super::{Arrival, Call, ClientPort, HostedCluster};
+use crate::stalls::Stalls;
+use crate::workload::to_body;
+use simulator::{ClientContext, ClientOf};
+use squall_engine::prelude::*;
+use squall_engine::system::own_client::{Outcome, OwnClient};
+use squall_net::packet::Packet;
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+
+pub(super) struct Client<C> {
+    shared: AssertUnwindSafe<Shared<C>>,
+    id: ClientId,
+    stalls: Stalls,
+    has_run: bool,
+}
+
+impl<C: HostedCluster> Client<C> {
+    pub(super) fn new(shared: Shared<C>, id: ClientId) -> Self {
+        shared.cluster.network().add_client();
+        Self {
+            shared: AssertUnwindSafe(shared),
+            id,
+            stalls: Stalls::default(),
+            has_run: false,
+        }
+    }
+
+    fn run<A: ClientOf<Node<C>>>(&mut self, arrival: Option<Arrival>, ctx: &mut ClientContext<'_, A>) {
+        let cluster = &**self.shared.cluster;
+        self.has_run = true;
+        stop_if_halted(cluster);
+        let mut port = ClientPort {
+            ctx,
+            stalls: Some(&mut self.stalls),
+            mask: C::MASK,
+        };
+        cluster.run_client(self.id, arrival, &mut port);
+        stop_if_halted(cluster);
+    }
+}
+
+impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
+    fn call(
+        &mut self,
+        node: NodeId,
+        operation: Operation,
+        attempt: Attempt,
+        stall: Duration,
+        ctx: &mut ClientContext<'_, A>,
+    ) {
+        self.stalls.begin_call(ctx.now(), stall);
+        let call = Call {
+            node,
+            body: to_body(&operation).expect("the system has accepted this operation"),
+            sequence: attempt.sequence,
+        };
+        let mut port = ClientPort {
+            ctx,
+            stalls: Some(&mut self.stalls),
+            mask: C::MASK,
+        };
+        self.shared.cluster.call(self.id, call, &mut port);
+        self.run(None, ctx);
+    }
+
+    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut ClientContext<'_, A>) {
+        self.run(Some((from.into(), packet)), ctx);
+    }
+
+    fn deadline(&self) -> Option<Time> {
+        // The engine first asks before the boot, which may leave the machine with something to do.
+        if !self.has_run {
+            return Some(Time::ZERO);
+        }
+        self.shared.cluster.client_deadline(self.id)
+    }
+
+    /// Its code runs only in events, since any call may need a decision.
+    fn poll(&mut self, _: Time) -> bool {
+        true
+    }
+
+    fn wake(&mut self, ctx: &mut ClientContext<'_, A>) {
+        self.run(None, ctx);
+    }
+
+    fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
+        self.shared.cluster.take_outcome(self.id, now)
+    }
+
+    fn find_lasting_error(&self) -> Option<String> {
+        self.shared.cluster.find_lasting_error(self.id)
+    }
+}
+
+impl<C> fmt::Debug for Client<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the machine of {}", self.id)
+    }
+}

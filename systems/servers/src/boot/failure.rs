@@ -1,0 +1,187 @@
+//! Why a boot has failed, and what the user can do about it.
+//!
+//! A process that does not get ready without any fault says nothing about the servers under faults, and most often
+//! shows a mistake in the system file. So whatever the seed, the run has no verdict, and the exit code of a bad file.
+
+use crate::file::{File, Readiness};
+use crate::record::{ASSERTION, Record};
+use crate::servers::{Servers, Slot};
+use simulator::{Duration, Endpoint};
+use squall_base::names::{BOOT, MUST_NOT_HAPPEN};
+use squall_base::signatures::covers;
+use squall_engine::account::NOT_EXERCISED;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::add_lines;
+use squall_hosting::endings::KEEPS_RUNNING;
+use squall_hosting::endings::quote_output_tail;
+
+const STAY_IN_FOREGROUND: &str =
+    "it must stay in the foreground. It starts in an empty folder, so write {here}/NAME for a file beside this one";
+const READ_ITS_OUTPUT: &str =
+    "read what it has printed. It starts in an empty folder, so write {here}/NAME for a file beside this one";
+const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it is \
+                         only slow, raise `time.settle`";
+const NAME_THE_FOLDER: &str = "a program in the folder of this file is {here}/NAME";
+const OUR_GAP: &str =
+    "that is a gap of Squall, and no bug of the server. Turn the feature off, if the server has an option";
+const REAL_LIMIT: &str = "that is a limit of this machine, and no bug of the server";
+
+/// Why a process is not ready. A failure is the one that a run would have ended with.
+#[derive(Debug)]
+enum Unready {
+    /// It has exited, in the way that the words say.
+    Exited(String),
+    /// It has panicked, aborted or spun.
+    Crashed(Failure),
+    /// No line has matched `ready` in this time.
+    NoReadyLine(Duration),
+    /// It has listened on no port in this time.
+    NoPort(Duration),
+    MissingTool(Failure),
+    /// It needs something that Squall does not simulate.
+    Gap(Failure),
+    /// It has met a limit of the real machine, or that machine starts no traced process at all.
+    Limit(Failure),
+}
+
+impl Unready {
+    /// Tells the kinds of failure apart by their properties and rules, and never by what a process has printed.
+    fn of_failure(failure: Failure) -> Self {
+        if failure.is_unsupported() && ["limit", "ptrace"].contains(&failure.rule()) {
+            Self::Limit(failure)
+        } else if failure.is_unsupported() {
+            Self::Gap(failure)
+        } else if failure.property == NOT_EXERCISED {
+            Self::MissingTool(failure)
+        } else {
+            Self::Crashed(failure)
+        }
+    }
+
+    /// Returns the key of the process to look at, and the remedy.
+    fn advise(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Exited(_) => ("command", STAY_IN_FOREGROUND),
+            Self::Crashed(_) => ("command", READ_ITS_OUTPUT),
+            Self::NoReadyLine(_) | Self::NoPort(_) => ("ready", SET_READY),
+            Self::MissingTool(_) => ("command", NAME_THE_FOLDER),
+            Self::Gap(_) => ("command", OUR_GAP),
+            Self::Limit(_) => ("command", REAL_LIMIT),
+        }
+    }
+}
+
+pub(super) struct FailedBoot {
+    why: Box<Unready>,
+    /// `None` if no process could be started.
+    culprit: Option<Box<Culprit>>,
+}
+
+struct Culprit {
+    name: &'static str,
+    /// Its place among the processes of the file.
+    place: usize,
+    node: Endpoint,
+    /// Its last lines, and what its machine has missed.
+    details: String,
+}
+
+/// Returns why the boot has failed after it has `waited` for the `nodes`, unless it has not or has found a bug.
+pub(super) fn find(nodes: &[Servers], record: &Record, waited: Duration) -> Option<FailedBoot> {
+    // A wrong option often ends in a panic or an abort, but never in one of these.
+    let is_ruled_out = record
+        .halt
+        .as_ref()
+        .is_some_and(|halt| halt.property == MUST_NOT_HAPPEN);
+    if is_ruled_out || record.has_undefined_behaviour || record.broken.contains_key(ASSERTION) {
+        return None;
+    }
+    let unready = nodes
+        .iter()
+        .flat_map(|node| node.list_unready().map(move |slot| (node, slot)));
+    // A process that has failed may be why the others are not ready.
+    let (node, slot) = unready.min_by_key(|(_, slot)| !slot.has_failed())?;
+    let death = record.broken.get(KEEPS_RUNNING);
+    let death = death.filter(|failure| covers("keeps-running/dies", &failure.signature));
+    let why = match (record.halt.as_ref().or(death), &slot.last_end, &slot.process.ready) {
+        // The crash of a process that is ready is a bug, however far the others have come.
+        (Some(_), ..) if !slot.has_failed() && nodes.iter().any(Servers::has_crashed_when_ready) => return None,
+        (Some(failure), ..) => Unready::of_failure(failure.clone()),
+        (None, Some((how, _)), _) => Unready::Exited(how.clone()),
+        (None, None, Readiness::Prints(_)) => Unready::NoReadyLine(waited),
+        (None, None, _) => Unready::NoPort(waited),
+    };
+    Some(FailedBoot {
+        why: Box::new(why),
+        culprit: Some(Box::new(Culprit::new(node, slot))),
+    })
+}
+
+impl Culprit {
+    fn new(node: &Servers, slot: &Slot) -> Self {
+        let mut details = quote_output_tail(&node.find_output_tail(slot));
+        add_lines(
+            &mut details,
+            "What may have troubled it",
+            &node.machine.kernel.describe_gaps(),
+        );
+        Self {
+            name: &slot.process.name,
+            place: slot.job.into(),
+            node: node.machine.me,
+            details,
+        }
+    }
+}
+
+impl FailedBoot {
+    #[expect(clippy::boxed_local, reason = "it is for `map_err`")]
+    pub(super) fn without_process(failure: Box<Failure>) -> Self {
+        Self {
+            why: Box::new(Unready::of_failure(*failure)),
+            culprit: None,
+        }
+    }
+
+    /// Returns the end of the run, with the place in the file and the remedy.
+    pub(super) fn describe(self, file: &File) -> Failure {
+        let (key, remedy) = self.why.advise();
+        let (name, who) = match &self.culprit {
+            Some(culprit) => (culprit.name, format!("{} on {}", culprit.name, culprit.node)),
+            None => ("", String::new()),
+        };
+        let unready = format!("{who} did not get ready, although there was no fault");
+        let (rule, mut what, own_details) = match *self.why {
+            Unready::Exited(how) => (format!("exits/{name}"), format!("{unready}: it has {how}"), None),
+            Unready::NoReadyLine(waited) => {
+                let what = format!("{unready}: no line of it matched `ready` within {waited}");
+                (format!("no-ready-line/{name}"), what, None)
+            }
+            Unready::NoPort(waited) => {
+                let what = format!("{unready}: it listened on no TCP port within {waited}");
+                (format!("no-port/{name}"), what, None)
+            }
+            Unready::Crashed(it) | Unready::MissingTool(it) | Unready::Gap(it) | Unready::Limit(it) => {
+                (it.signature, it.message, Some(it.details))
+            }
+        };
+        let mut details = String::new();
+        if let Some(culprit) = self.culprit {
+            what = format!(
+                "{}: {what}",
+                file.name_place(&format!("process.{}.{key}", culprit.place))
+            );
+            // A crash has the lines of the process that has crashed, which may be a child.
+            let output = match own_details {
+                Some(own) if !culprit.details.contains(&own) => own,
+                _ if culprit.details.is_empty() => "it printed nothing".to_owned(),
+                _ => culprit.details,
+            };
+            details = format!("{output}\nSQUALL_PRINT=all shows all lines of all processes");
+        }
+        Failure {
+            details: format!("remedy: {remedy}\n{details}").trim_end().to_owned(),
+            ..Failure::new(FailureKind::Inconclusive, BOOT, &rule, what)
+        }
+    }
+}

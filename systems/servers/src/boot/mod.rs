@@ -1,0 +1,232 @@
+//! Brings a cluster up before the first event of its run: all processes get ready, and the tests of `setup` pass.
+//!
+//! How long that takes depends on the servers, but a scenario's faults have fixed times. So the boot has a world of its
+//! own. The machines then move to the run's world as they are, and their clocks stay ahead of the run's by the time that
+//! has passed. One number decides the whole boot, `system.boot`. So shrinking a run does not disturb its start, and many
+//! runs can share one. Whatever else the boot reads of the scenario must be in [`cache::Key`].
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | `world` | the simulator's world of the boot |
+//! | `failure` | why a boot has failed, and the advice for that |
+//! | [`progress`] | the process that a boot waits for, for other threads |
+//! | [`cache`] | copies of booted clusters |
+
+pub(crate) mod cache;
+mod failure;
+pub(crate) mod progress;
+mod world;
+
+use crate::client_machine::ClientMachine;
+use crate::machine::Start;
+use crate::servers::Servers;
+use crate::setup::Setup;
+use failure::FailedBoot;
+use simulator::pulse::Pulse;
+use simulator::{Client as _, ClientId, Duration, LocalTime, NodeId, Time, TraceEvent};
+use squall_engine::scenario::Setting;
+use squall_engine::verdict::Failure;
+use squall_fs::Volume;
+use squall_hosting::hosted::BootReport;
+use squall_linux::Reading;
+use std::rc::Rc;
+use world::{BootWorld, BootingClient, Machines, START_SPREAD};
+
+/// How long to wait for an instant at which no packet is on its way. After that TCP must send those again.
+const QUIET_WITHIN: Duration = Duration::from_millis(100);
+/// Servers that keep each other this busy would take hours of real time to reach the limit of simulated time.
+const EVENTS_MAX: u64 = 2_000_000;
+
+/// The machines of a cluster, during its boot or at the end of it.
+#[derive(Default)]
+pub(crate) struct Booted {
+    pub nodes: Vec<Servers>,
+    /// They boot once the servers are ready. The first has the tests.
+    pub clients: Vec<ClientMachine>,
+}
+
+struct Boot<'a> {
+    setup: &'a Rc<Setup>,
+    seed: u64,
+    machines: Machines,
+    world: BootWorld,
+    trace: Option<&'a mut dyn FnMut(TraceEvent)>,
+}
+
+/// Boots a node on each volume. `offsets` has what the clock of each shows when the run begins.
+///
+/// Whatever fails is left in the run's record, and ends the run at its first event.
+pub(crate) fn boot(
+    setup: &Rc<Setup>,
+    volumes: &[Volume],
+    offsets: &[LocalTime],
+    trace: Option<&mut dyn FnMut(TraceEvent)>,
+) -> (Booted, BootReport) {
+    let seed = setup.cluster_at(NodeId(0).into()).number(Setting::BOOT.name);
+    let machines = Machines::default();
+    let clients = setup.file.count_warm_clients();
+    let mut boot = Boot {
+        setup,
+        seed,
+        world: world::create(&machines, seed, offsets, clients, trace.is_some()),
+        machines,
+        // The cast shortens the closure's lifetime to that of the other borrows.
+        trace: trace.map(|trace| trace as &mut dyn FnMut(TraceEvent)),
+    };
+    let ready = boot.start_nodes(volumes, offsets).and_then(|()| boot.await_servers());
+    if let Err(failed) = ready {
+        setup.record().halt_alone(failed.describe(setup.file));
+    } else if !boot.has_failed()
+        && let Err(failure) = boot.set_up()
+    {
+        setup.record().halt(*failure);
+    }
+    boot.finish(offsets)
+}
+
+impl Boot<'_> {
+    fn has_failed(&self) -> bool {
+        self.setup.record().has_failed()
+    }
+
+    fn find_patience(&self) -> Duration {
+        Duration(self.setup.scenario.time.settle_ns)
+    }
+
+    fn start_nodes(&mut self, volumes: &[Volume], offsets: &[LocalTime]) -> Result<(), FailedBoot> {
+        for (node, (volume, offset)) in (0..).map(NodeId).zip(volumes.iter().zip(offsets)) {
+            let start = Start {
+                me: node.into(),
+                boots: 1,
+                reading: Reading {
+                    local: *offset,
+                    stepped: 0,
+                },
+                seed: self.seed,
+                volume: volume.clone(),
+                is_new: true,
+            };
+            let servers = Servers::boot(self.setup, node, start).map_err(FailedBoot::without_process)?;
+            self.machines.borrow_mut().nodes.push(servers);
+        }
+        Ok(())
+    }
+
+    /// Runs the nodes until all processes are ready, or until one has a bug that is reported as in any run.
+    fn await_servers(&mut self) -> Result<(), FailedBoot> {
+        // A process that is ready at once has not run yet.
+        self.run_until(Time::ZERO + START_SPREAD, |_| false);
+        self.run_until(Time::ZERO + self.find_patience(), |boot| {
+            let nodes = &boot.machines.borrow().nodes;
+            nodes.iter().all(|node| node.find_unready().is_none())
+        });
+        let waited = Duration(self.world.now().0);
+        match failure::find(&self.machines.borrow().nodes, &self.setup.record(), waited) {
+            Some(failed) => Err(failed),
+            None => Ok(()),
+        }
+    }
+
+    /// Runs the tests of the phase `setup`, one after the other, and then starts the clients.
+    fn set_up(&mut self) -> Result<(), Box<Failure>> {
+        for id in self.world.clients() {
+            let client = ClientMachine::boot(self.setup, id, self.seed, self.world.now())?;
+            self.machines.borrow_mut().clients.push(client);
+        }
+        if self.setup.file.count_warm_clients() > 0 {
+            self.wake(ClientId(0));
+        }
+        self.run_until(self.world.now() + self.find_patience(), Self::is_set_up);
+        if self.has_failed() {
+            return Ok(());
+        } else if !self.is_set_up() {
+            world::time_out_setup(&mut self.world);
+            return Ok(());
+        }
+        // An interpreter takes longer to start than to make all its requests.
+        for id in self.world.clients() {
+            let mut machines = self.machines.borrow_mut();
+            let ClientMachine { driven, machine, .. } = &mut machines.clients[id.index()];
+            if let Some(driven) = driven {
+                driven.start(machine);
+                drop(machines);
+                self.wake(id);
+            }
+        }
+        Ok(())
+    }
+
+    fn is_set_up(&self) -> bool {
+        let clients = &self.machines.borrow().clients;
+        clients.first().is_none_or(|client| client.tests.is_setup_over())
+    }
+
+    /// Makes the machines fit for the run's world.
+    fn finish(mut self, offsets: &[LocalTime]) -> (Booted, BootReport) {
+        self.run_until(self.world.now() + QUIET_WITHIN, Self::is_quiet);
+        self.pass_on_trace();
+        let mut booted = self.machines.take();
+        for (node, offset) in booted.nodes.iter_mut().zip(offsets) {
+            node.machine.settle(*offset);
+        }
+        let took = Duration(self.world.now().0);
+        // It also tells the run from the boot, so it must not be 0.
+        self.setup.head_start.set(took.0 + 1);
+        let mut record = self.setup.record();
+        record.was_ready = true;
+        record.is_set_up = true;
+        progress::show(None);
+        let report = BootReport {
+            events: self.world.last_event(),
+            took: (!record.has_failed()).then_some(took),
+        };
+        (booted, report)
+    }
+
+    /// Returns whether no packet is on its way, and no sync. A machine that waits for one cannot be copied.
+    fn is_quiet(&self) -> bool {
+        let Booted { nodes, clients } = &*self.machines.borrow();
+        let of_clients = clients.iter().map(|client| &client.machine);
+        let mut machines = nodes.iter().map(|node| &node.machine).chain(of_clients);
+        self.world.kinds_in_flight().next().is_none() && !machines.any(|machine| machine.kernel.is_syncing())
+    }
+
+    fn run_until(&mut self, limit: Time, is_done: impl Fn(&Self) -> bool) {
+        let pulse = Pulse::of_this_thread();
+        // Nobody waits for a run that a signal or `--time` has cut off.
+        while !is_done(self) && !self.has_failed() && self.world.steps() < EVENTS_MAX && !pulse.is_abandoned() {
+            progress::show(Some(self.name_awaited()));
+            if self.world.step_until(limit).is_none() {
+                return;
+            }
+            self.pass_on_trace();
+        }
+    }
+
+    fn wake(&mut self, client: ClientId) {
+        self.world.wake_client(client, BootingClient::on_timer);
+        self.pass_on_trace();
+    }
+
+    /// The events leave at once, so that a boot which never ends has a trace too, and a long one needs no memory.
+    fn pass_on_trace(&mut self) {
+        if let Some(trace) = &mut self.trace {
+            for event in self.world.take_trace() {
+                trace(event);
+            }
+        }
+    }
+
+    fn name_awaited(&self) -> progress::Awaited {
+        let Booted { nodes, clients } = &*self.machines.borrow();
+        for node in nodes {
+            if let Some(slot) = node.find_unready() {
+                return progress::Awaited::Process(&slot.process.name, node.machine.me);
+            }
+        }
+        match clients.first().filter(|client| !client.tests.is_setup_over()) {
+            Some(client) if let Some(test) = client.tests.find_unfinished() => progress::Awaited::Test(&test.name),
+            _ => progress::Awaited::Start,
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The end of a run: whether a pass rests on anything, whose fault a failure is, and what the nodes know of it.
+
+use crate::boot;
+use crate::driven::{describe_slow, describe_unserved};
+use crate::record::Record;
+use crate::servers::Servers;
+use crate::settings::has_first_boot_faults;
+use crate::setup::Setup;
+use simulator::{Duration, LocalTime, NodeId};
+use squall_base::plain;
+use squall_base::signatures::covers;
+use squall_engine::account::NOT_EXERCISED;
+use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
+use squall_fs::Volume;
+use squall_hosting::add_lines;
+use squall_hosting::endings::KEEPS_RUNNING;
+use squall_hosting::incidents::Excuse;
+use std::rc::Rc;
+
+/// How many of each process's last lines the failure of a stalled cluster shows.
+const LAST_LINES: usize = 3;
+
+/// Returns why a run in which nothing has failed is no pass.
+pub(crate) fn find_doubt(record: &Record) -> Option<Failure> {
+    // Another property is about to fail the run.
+    if !record.broken.is_empty() {
+        return None;
+    }
+    if record.doubt.is_some() || record.has_served || record.has_checked {
+        return record.doubt.clone();
+    }
+    let message = "the servers got ready and kept running, but nothing was checked. Add a [client], or a [[test]] of \
+                   the phase \"faults\" or \"end\"";
+    Some(Failure::new(
+        FailureKind::Inconclusive,
+        NOT_EXERCISED,
+        "nothing",
+        message.to_owned(),
+    ))
+}
+
+/// Replaces a failure that is no new bug of the servers. Returns whether the nodes have nothing to add to it.
+pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
+    if failure.property == LINE_PROTOCOL {
+        failure.kind = FailureKind::Inconclusive;
+        failure.details = "That is a mistake of the [client], and says nothing about the servers.".to_owned();
+        return true;
+    }
+    if let Some(of_boot) = try_boot_without_faults(setup) {
+        *failure = Failure {
+            event: failure.event,
+            time: failure.time,
+            ..of_boot
+        };
+    } else if failure.property == RECOVERS
+        && let Some(other) = find_cause_of_stall(setup, failure)
+    {
+        *failure = other;
+    }
+    failure.is_failed_boot()
+}
+
+/// Returns the failed boot of a cluster that has started under faults, if it would not get ready without them either.
+fn try_boot_without_faults(setup: &Setup) -> Option<Failure> {
+    let mut record = setup.record();
+    // Each node that is up asks, and one boot is enough.
+    if !has_first_boot_faults(&setup.scenario) || record.was_ready || std::mem::replace(&mut record.was_tried, true) {
+        return None;
+    }
+    let trial = Rc::new(setup.renew());
+    let nodes = setup.file.nodes.into();
+    let volumes: Vec<Volume> = std::iter::repeat_with(Volume::default).take(nodes).collect();
+    drop(boot::boot(&trial, &volumes, &vec![LocalTime::ZERO; nodes], None));
+    trial.release_processor();
+    trial.record().halt.take().filter(Failure::is_failed_boot)
+}
+
+/// Returns what ends the run in place of a missed recovery, if that is no new bug of the servers.
+fn find_cause_of_stall(setup: &Setup, stall: &Failure) -> Option<Failure> {
+    let scenario = &setup.scenario;
+    let mut record = setup.record();
+    if let Some(known) = record.known_outages.values().next().cloned() {
+        record.incidents.excuse("the recovery", Excuse::KnownOutage);
+        return Some(known);
+    }
+    // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
+    if setup.file.client.is_none() || !record.was_ready {
+        return None;
+    }
+    // A result that a fault has held up says nothing, so the servers must have been slow to the end.
+    let midway = u64::midpoint(scenario.time.chaos_ns, stall.time.unwrap_or(0));
+    match record.late_result {
+        Some((at, took)) if at >= midway || !record.has_served => {
+            Some(describe_slow(Duration(took), Duration(scenario.workload.timeout_ns)))
+        }
+        _ => (!record.has_served).then(|| describe_unserved(&record.client_error)),
+    }
+}
+
+/// Adds what a node knows to a failure, if that is on the node or of the whole cluster.
+pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Volume, failure: &mut Failure) {
+    let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING
+        || failure.signature == "not-exercised/client";
+    let is_own = failure.node == Some(node.0.into());
+    if is_own || is_stalled {
+        let torn: Vec<String> = volume.list_torn().iter().map(|path| plain::line(path).into()).collect();
+        add_lines(
+            &mut failure.details,
+            &format!("A write was torn in these files of {node}"),
+            &torn,
+        );
+    }
+    let Some(servers) = servers else { return };
+    if is_stalled {
+        add_last_lines(node, servers, &mut failure.details);
+    }
+    if is_stalled || is_own && covers("keeps-running/stops", &failure.signature) {
+        let gaps = servers.machine.kernel.describe_gaps();
+        add_lines(&mut failure.details, &format!("What may have troubled {node}"), &gaps);
+    }
+}
+
+fn add_last_lines(node: NodeId, servers: &Servers, details: &mut String) {
+    if let Some(slot) = servers.find_unready() {
+        let name = &slot.process.name;
+        let unready = format!("{name} on {node} has not got ready since it was last started.");
+        *details = format!("{details}\n{unready}").trim().to_owned();
+    }
+    for (name, tail) in servers.list_output_tails() {
+        let lines: Vec<String> = tail.lines().map(|line| plain::line(line).into()).collect();
+        let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
+        add_lines(details, &format!("{name} on {node} last printed"), last);
+    }
+}
