@@ -78,6 +78,7 @@ impl HostedKernel {
     pub fn start_job(&mut self, id: JobId, command: Command, launcher: &Launcher) -> Result<(), Box<Failure>> {
         // A first process needs no such limit: the watchdog of its run asks `find_running_process`.
         self.kernel.limit_computing(watchdog::limit());
+        self.monitor.add_job(id);
         let started = self.kernel.start_job(id, command, launcher);
         started.map_err(|error| Box::new(describe_unstarted(&error, self.remedy)))
     }

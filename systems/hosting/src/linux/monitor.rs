@@ -13,13 +13,11 @@ const ECHO_WITHIN: u64 = 200_000_000;
 /// A program may panic in a loop, and its owner learns of that only after the event.
 const UNTAKEN_MAX: usize = 100;
 
-static NO_OUTPUT: Output = Output::EMPTY;
-
 #[derive(Clone, Default)]
 pub(super) struct Monitor {
     /// What the processes without a job have printed together.
     console: Output,
-    /// The same for each job that has printed, with the channel of its last write.
+    /// The same for each job, with the channel of its last write.
     jobs: BTreeMap<JobId, (Output, Channel)>,
     /// What each process has printed by itself. Processes print in turns, which would break up their reports.
     watches: BTreeMap<i32, Watch>,
@@ -31,6 +29,10 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
+    pub(super) fn add_job(&mut self, id: JobId) {
+        self.jobs.insert(id, (Output::default(), Channel::Output));
+    }
+
     /// Takes what a process has written in one call.
     pub(super) fn add_output(&mut self, writer: ProcessInfo<'_>, destination: Destination, bytes: &[u8]) {
         let now = writer.now();
@@ -38,7 +40,7 @@ impl Monitor {
             Destination::Console => self.console.add(bytes, now),
             Destination::Job { is_log: false, .. } => return,
             Destination::Job { job, channel, .. } => {
-                let (output, last) = self.jobs.entry(job).or_insert((Output::EMPTY, Channel::Output));
+                let (output, last) = self.jobs.get_mut(&job).expect("only a running job has channels");
                 // A panic is known by how its line begins, so what is left on the other channel must not lead it.
                 if std::mem::replace(last, channel) != channel {
                     output.end_line();
@@ -48,7 +50,8 @@ impl Monitor {
             }
             Destination::Redirected => {}
         }
-        if self.watch(writer).is_full() {
+        // The next bytes would push out lines that may not have been searched.
+        if self.watch(writer).output.is_full() {
             self.search(writer, false);
         }
         self.watch(writer).add(bytes, now, &|| writer.list_mapped_files());
@@ -99,7 +102,7 @@ impl Monitor {
         self.unsearched.remove(&process.id());
     }
 
-    /// Call this before the number of a job can be used again. The job's processes need its output while they die.
+    /// Call this only between events: the processes of a job that has ended need its output while they are removed.
     pub(super) fn forget_ended_jobs(&mut self, kernel: &Kernel) {
         self.jobs.retain(|id, _| kernel.has_job(*id));
     }
@@ -126,7 +129,7 @@ impl Monitor {
     /// Returns the output that a process shares with the others of its job or its node.
     pub(super) fn shared_output(&self, process: ProcessInfo<'_>) -> &Output {
         match process.job() {
-            Some(job) => self.jobs.get(&job).map_or(&NO_OUTPUT, |(output, _)| output),
+            Some(job) => &self.jobs[&job].0,
             None => &self.console,
         }
     }

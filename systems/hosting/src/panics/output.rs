@@ -57,15 +57,6 @@ pub struct Output {
 }
 
 impl Output {
-    /// That of a process which has printed nothing.
-    pub const EMPTY: Self = Self {
-        latest: Vec::new(),
-        start: 0,
-        burst: 0,
-        added_at: 0,
-        earlier_of_go: None,
-    };
-
     /// Adds the bytes of one write.
     pub fn add(&mut self, bytes: &[u8], now: u64) {
         if self.is_full() {
@@ -80,7 +71,7 @@ impl Output {
     }
 
     /// Returns whether the next bytes will push out the oldest.
-    pub(super) fn is_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.latest.len() > 2 * KEPT_BYTES
     }
 

@@ -75,11 +75,6 @@ impl Watch {
         self.output.add(bytes, now);
     }
 
-    /// Returns whether the output must be searched now, since the next bytes will push out the oldest.
-    pub fn is_full(&self) -> bool {
-        self.output.is_full()
-    }
-
     /// Returns whether a report has just been printed after which the runtime may exit or abort.
     pub fn has_just_reported(&self, now: u64) -> bool {
         self.reported_at.is_some_and(|at| now <= at + ABORT_WITHIN)

@@ -1,0 +1,7 @@
+//! The tests of `squall-hosting`. None starts a process.
+
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+mod endings;
+mod panics;
+#[cfg(feature = "workloads")]
+mod workloads;
