@@ -6,7 +6,7 @@
 //! | `settings`, `source` | what the user asks for, and the module or command that it names |
 //! | `guest` | one running copy of the program: on the simulated Linux, as a WASI module, or as a child process |
 //! | `node` | the simulator's process around a guest: its messages, services, files and reports |
-//! | `maelstrom` | that tool's options, schemas and grades, and the exercises of Gossip Glomers |
+//! | `maelstrom` | that tool's options and schemas, and the exercises of Gossip Glomers |
 //! | `text` | the phrases that error messages share |
 
 #![warn(unreachable_pub)]

@@ -3,7 +3,7 @@
 //! The checker does not have all of these levels. One that it lacks lies between two that it has, in Elle's hierarchy:
 //! a history that breaks the weaker breaks it, and one that keeps the stronger keeps it. Any other is left undecided.
 
-use super::settings::describe_unknown;
+use super::describe_unknown;
 use checker::transactions::Isolation;
 
 /// A level by its name, with the checker's nearest ones. They are equal if the checker has this level.

@@ -26,9 +26,10 @@ use checker::transactions::Isolation;
 use protocol::strip_numbers;
 use serde_json::{Value, json};
 use simulator::{ClientId, Ratio};
+use squall_base::plain;
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::parameters::Parameters;
-use squall_engine::scenario::Scenario;
+use squall_engine::scenario::{Scenario, nearest};
 use squall_engine::system::Answer;
 use squall_engine::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
 use squall_engine::verdict::Failure;
@@ -205,4 +206,11 @@ fn to_response(reply: &Reply) -> Value {
 /// Returns the items of a list. Go writes an empty one as `null`, or leaves it out.
 fn list_items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Says that `name` is none of the `known` names of `what`.
+pub fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
+    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
+    let name: String = plain::line(name).chars().take(64).collect();
+    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
 }

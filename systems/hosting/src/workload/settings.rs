@@ -1,9 +1,8 @@
 //! The keys of `[system]` that choose a workload and shape it.
 
-use super::{Service, levels};
-use squall_base::plain;
+use super::{Service, describe_unknown, levels};
 use squall_engine::prelude::{Duration, Setting, SettingValue, Time};
-use squall_engine::scenario::{Scenario, nearest};
+use squall_engine::scenario::Scenario;
 use std::fmt;
 
 const SECOND: u64 = 1_000_000_000;
@@ -178,11 +177,4 @@ pub fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
 /// Reads a number that is off at 0.
 pub fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
     Some(read_number(scenario, setting)).filter(|number| *number > 0)
-}
-
-/// Says that `name` is none of the `known` names of `what`.
-pub fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
-    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
-    let name: String = plain::line(name).chars().take(64).collect();
-    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
 }

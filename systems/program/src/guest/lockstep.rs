@@ -6,7 +6,7 @@
 use super::child::{Child, count_step};
 use super::step_meter::StepMeter;
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
-use crate::guest::{BUILD, Host, NATIVE};
+use crate::guest::{BUILD, NATIVE, NodeContext};
 use serde::Deserialize;
 use serde_json::Value;
 use squall_base::plain;
@@ -121,7 +121,7 @@ impl Guest for Lockstep {
         self.is_due = self.wake_at.is_some_and(|at| at <= clocks.monotonic);
     }
 
-    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn NodeContext) -> Stop {
         if std::mem::take(&mut self.is_due) {
             let wake = format!(r#"{{"src":"squall","dest":"{}","body":{{"type":"wake"}}}}"#, self.name);
             self.input.push_front(wake);

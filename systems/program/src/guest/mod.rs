@@ -141,15 +141,15 @@ pub(crate) trait Guest {
     /// Begins an event, with a fresh allowance of work and output.
     fn begin_event(&mut self, clocks: Clocks);
 
-    /// Takes the result of a sync that it has begun through its [`Host`].
+    /// Takes the result of a sync that it has begun through its [`NodeContext`].
     fn end_sync(&mut self, _token: SyncToken, _result: Result<(), FileError>, _now: LocalTime) {}
 
     /// Runs the guest until it stops. After an ending, this is not called again.
-    fn run(&mut self, output: &mut Output, host: &mut dyn Host) -> Stop;
+    fn run(&mut self, output: &mut Output, node: &mut dyn NodeContext) -> Stop;
 }
 
 /// The node of a guest, for one that needs the simulator while it runs.
-pub(crate) trait Host {
+pub(crate) trait NodeContext {
     /// Returns the node's clock, and the nanoseconds by which steps have moved it.
     fn read_clock(&mut self) -> (LocalTime, i64);
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);

@@ -1,12 +1,9 @@
 //! Maelstrom's own words: `options` reads those of `maelstrom test`, `exercises` has the tests of Gossip Glomers as
-//! scenarios, and `schema` says which messages it rejects. `grading` holds a run to its availability and its
-//! thresholds, by what the nodes wrote into the `ledger`. The workloads themselves are in `squall-hosting`.
+//! scenarios, and `schema` says which messages it rejects. The workloads themselves are in `squall-hosting`.
 //!
 //! This module has what options and exercises share: how a latency and a nemesis are written in a scenario.
 
 pub(crate) mod exercises;
-pub(crate) mod grading;
-pub(crate) mod ledger;
 pub(crate) mod options;
 pub(crate) mod schema;
 

@@ -4,17 +4,20 @@
 //! | module | owns |
 //! |---|---|
 //! | `line`, `numbers`, `setup` | a message, its long numbers, and the requests that begin each boot |
-//! | `clients` | replies to clients, and what became of each request |
+//! | `clients`, `ledger` | replies to clients, and what became of each request |
+//! | `grading` | whether a run has its availability, and keeps its thresholds |
 //! | `services`, `disk_service`, `reports` | the addresses other than nodes and clients |
 //! | `calls` | the way to a service and back |
-//! | `host` | the simulator, as a guest on the simulated Linux needs it |
+//! | `context` | the simulator, as a guest on the simulated Linux needs it |
 //! | `failure` | what a run says when a guest ends or breaks the protocol |
 
 mod calls;
 mod clients;
+mod context;
 mod disk_service;
 mod failure;
-mod host;
+mod grading;
+mod ledger;
 mod line;
 mod numbers;
 mod reports;
@@ -25,14 +28,14 @@ pub(crate) use failure::{PROGRAM, Unbroken};
 pub(crate) use line::Line;
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop, native};
-use crate::maelstrom::ledger::Ledger;
 use crate::settings::Settings;
 use crate::source::{Source, Variant};
 use crate::text::quote;
 use calls::Calls;
+use context::EventContext;
 use disk_service::DiskService;
 use failure::{Fault, OutputTail};
-use host::NodeHost;
+use ledger::Ledger;
 use line::{Envelope, Words, parse_name};
 use reports::{Reports, Slot};
 use serde_json::{Value, json};
@@ -389,7 +392,7 @@ impl Node {
             let old_stderr = self.output.stderr.len();
             let stop = guest.run(
                 &mut self.output,
-                &mut NodeHost {
+                &mut EventContext {
                     ctx,
                     disk: &mut self.disk,
                 },

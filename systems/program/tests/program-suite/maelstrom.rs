@@ -223,7 +223,7 @@ fn long_numbers_are_not_rounded_in_ids_or_in_services() {
 fn a_failure_names_the_exception_and_the_error_that_the_node_survived() {
     let ran = run("raises", "-w unique-ids --node-count 1 --time-limit 1");
     ran.exits(exit::LIVENESS)
-        .says("KeyError: 'nothing' (File")
+        .says("KeyError: 'nothing' (node.py:53)")
         .says("The last error that a client got, from n0");
 }
 

@@ -1,6 +1,6 @@
 //! Any executable, on a simulated Linux of its own. Its messages are its standard input and output.
 
-use super::{Boot, Clocks, Crash, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
+use super::{Boot, Clocks, Crash, Ending, Guest, NodeContext, OUTPUT_MAX, Output, Stop};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_engine::verdict::Failure;
@@ -170,8 +170,8 @@ impl Guest for Native {
         }
     }
 
-    fn run(&mut self, output: &mut Output, host: &mut dyn Host) -> Stop {
-        let (local, stepped) = host.read_clock();
+    fn run(&mut self, output: &mut Output, node: &mut dyn NodeContext) -> Stop {
+        let (local, stepped) = node.read_clock();
         let reading = Reading { local, stepped };
         if let Some((boot, command, declared)) = self.unstarted.take() {
             match start_kernel(boot, command, declared, reading) {
@@ -186,7 +186,7 @@ impl Guest for Native {
         }
         let mut owner = NodeOwner {
             name: &self.name,
-            host,
+            node,
             output,
             ending: None,
         };
@@ -243,7 +243,7 @@ fn convert_crash(crash: &endings::Crash, name: &str, gaps: &[String]) -> Crash {
 /// It lasts for one event.
 struct NodeOwner<'a> {
     name: &'a str,
-    host: &'a mut dyn Host,
+    node: &'a mut dyn NodeContext,
     output: &'a mut Output,
     ending: Option<Ending>,
 }
@@ -254,19 +254,19 @@ impl Owner for NodeOwner<'_> {
     }
 
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
-        self.host.trace(kind, fields);
+        self.node.trace(kind, fields);
     }
 
     fn stream(&mut self) -> &mut Stream {
-        self.host.stream()
+        self.node.stream()
     }
 
     fn serve_disk(&mut self, _: &mut Controller, device: &Device) -> bool {
-        self.host.serve_disk(device)
+        self.node.serve_disk(device)
     }
 
     fn has_lost_power(&self) -> bool {
-        self.host.has_lost_power()
+        self.node.has_lost_power()
     }
 
     fn take_output(&mut self, _: JobId, channel: Channel, bytes: &[u8]) -> bool {

@@ -19,7 +19,7 @@ mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
 use crate::guest::BUILD;
-use crate::guest::Host;
+use crate::guest::NodeContext;
 use host::{Port, State};
 use squall_base::plain;
 use stack::Stack;
@@ -219,7 +219,7 @@ impl Guest for Instance {
         port.written = 0;
     }
 
-    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn NodeContext) -> Stop {
         let polled = self.main.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         let mut port = self.port();
         output.stdout.append(&mut port.output.stdout);

@@ -20,7 +20,7 @@ pub(crate) use invocation::Invocation;
 pub(crate) use trial::{Finding, examine, open_untried};
 
 use super::child::{Child, count_step};
-use super::{Boot, Clocks, Ending, Guest, Host, Output, Stop};
+use super::{Boot, Clocks, Ending, Guest, NodeContext, Output, Stop};
 use invocation::Language;
 use squall_engine::machine::Identity;
 use std::collections::VecDeque;
@@ -168,7 +168,7 @@ impl Guest for Wrapped {
         self.steps = 0;
     }
 
-    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn NodeContext) -> Stop {
         self.resume(output)
     }
 }

@@ -1,17 +1,17 @@
 //! Lends a guest the simulator's context for one event.
 
 use super::Ctx;
-use crate::guest::Host;
+use crate::guest::NodeContext;
 use serde_json::Value;
 use simulator::{LocalTime, Stream};
 use squall_fs::{Controller, Device};
 
-pub(super) struct NodeHost<'a, 'c> {
+pub(super) struct EventContext<'a, 'c> {
     pub ctx: &'a mut Ctx<'c>,
     pub disk: &'a mut Controller,
 }
 
-impl Host for NodeHost<'_, '_> {
+impl NodeContext for EventContext<'_, '_> {
     fn read_clock(&mut self) -> (LocalTime, i64) {
         (self.ctx.now(), self.ctx.watch_clock_steps())
     }
