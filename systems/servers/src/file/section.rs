@@ -219,8 +219,9 @@ impl Section<'_> {
                 let what = format!("there is no {name} \"{}\"", shown(text));
                 return self.refuse(name, what, &format!("write {}", join_with_or(words)));
             }
-            (Form::Text | Form::Word(_) | Form::Pattern | Form::Variable | Form::Content, Some(_), _) => return Ok(()),
-            (Form::Variable, _, Value::Integer(_) | Value::Boolean(_)) => return Ok(()),
+            (Form::Text | Form::Word(_) | Form::Pattern | Form::Variable | Form::Content, Some(_), _)
+            | (Form::Variable, _, Value::Integer(_) | Value::Boolean(_))
+            | (Form::Flag, _, Value::Boolean(_)) => return Ok(()),
             // TOML takes `files.app.conf` for a table `app`.
             (Form::Content, _, Value::Table(_)) => {
                 let what = format!("the file \"{name_shown}\" has a table in place of a text");
@@ -230,7 +231,6 @@ impl Section<'_> {
                 "a text".to_owned()
             }
 
-            (Form::Flag, _, Value::Boolean(_)) => return Ok(()),
             (Form::Flag, ..) => "true or false".to_owned(),
 
             (Form::Count(most), _, Value::Integer(count)) if (1..=most.into()).contains(count) => return Ok(()),
