@@ -20,6 +20,7 @@ mod groups;
 mod known_verdicts;
 mod leases;
 mod lives;
+mod layers;
 mod modules;
 mod named;
 mod page_cache;

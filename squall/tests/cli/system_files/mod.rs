@@ -19,6 +19,7 @@ mod processes;
 mod sharing;
 mod stories;
 mod test_programs;
+mod two_files;
 
 use crate::{Called, command, folder, unsaved_command};
 use std::fs;

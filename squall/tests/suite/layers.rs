@@ -1,0 +1,99 @@
+//! The borders between the engine, the hosts and the kernel that no manifest shows. `architecture.rs` has the others.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+/// Returns the path and the text of each file of Rust below a folder, apart from tests and what is generated.
+fn read_sources(folder: &str) -> Vec<(String, String)> {
+    let mut sources = Vec::new();
+    let mut paths: Vec<PathBuf> = vec![root().join(folder)];
+    while let Some(path) = paths.pop() {
+        let name = path.file_name().unwrap().to_string_lossy();
+        if ["target", "tests", "tests.rs", "released"].contains(&&*name) || name.starts_with('.') {
+            continue;
+        }
+        if path.is_dir() {
+            paths.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if name.ends_with(".rs") {
+            let relative = path.strip_prefix(root()).unwrap().display().to_string();
+            sources.push((relative, fs::read_to_string(&path).unwrap()));
+        }
+    }
+    assert!(!sources.is_empty(), "{folder} has no sources");
+    sources.sort();
+    sources
+}
+
+/// Returns a file's path for each line of code in `folders` that has one of `words`.
+fn find(folders: &[&str], words: &[&str]) -> Vec<String> {
+    let mut found = Vec::new();
+    for (path, text) in folders.iter().flat_map(|folder| read_sources(folder)) {
+        for line in text.lines().filter(|line| !line.trim_start().starts_with("//")) {
+            if words.iter().any(|word| line.contains(word)) {
+                found.push(path.clone());
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn the_engine_asks_what_a_system_is_like_and_not_whether_it_has_a_system_file() {
+    let found = find(&["scenarios"], &["system_file", "SystemFile", "SYSTEM_FILE"]);
+    assert_eq!(found, [""; 0], "read a field of `Traits`, or add one");
+}
+
+#[test]
+fn one_host_boots_all_kernels() {
+    let folders = ["systems", "simulator", "scenarios", "squall"];
+    for words in [&["Kernel::boot("][..], &["impl Host for", "> Host for", "squall_linux::Host for"]] {
+        let found = find(&folders, words);
+        assert!(found.len() == 1 && found[0].starts_with("systems/hosting/"), "{words:?}: {found:?}");
+    }
+}
+
+#[test]
+fn only_the_adapter_makes_a_state_machine_of_real_servers() {
+    let found = find(&["systems/servers", "systems/hosting"], &[" System for ", "HostHooks<"]);
+    assert!(!found.is_empty());
+    assert!(found.iter().all(|path| path == "systems/hosting/src/hosted/adapter.rs"), "{found:?}");
+}
+
+#[test]
+fn the_kernel_knows_no_language() {
+    let found = find(&["simulator/linux"], &["panicked at", "Traceback", "goroutine", "Exception in thread"]);
+    assert_eq!(found, [""; 0], "the parsers of panics are in `squall-hosting`");
+}
+
+#[test]
+fn no_library_mounts_a_file_from_elsewhere() {
+    let mut found = find(&["simulator", "scenarios", "systems", "checker", "raft-core"], &["#[path"]);
+    found.retain(|path| path.contains("/src/"));
+    assert_eq!(found, [""; 0], "that would bypass the lints of its own crate");
+}
+
+#[test]
+fn the_simulator_reaches_up_to_no_system() {
+    let workspace: toml::Table = include_str!("../../../Cargo.toml").parse().unwrap();
+    let shared = &workspace["workspace"]["dependencies"];
+    for folder in ["", "fs", "net", "linux", "linux/tracer", "trace"] {
+        let path = root().join("simulator").join(folder).join("Cargo.toml");
+        let manifest = fs::read_to_string(&path).unwrap();
+        for (name, dependency) in shared.as_table().unwrap() {
+            let is_system = dependency.get("path").is_some_and(|it| it.as_str().unwrap().starts_with("systems/"));
+            let is_used = manifest.lines().any(|line| line.starts_with(name.as_str()));
+            assert!(!(is_system && is_used), "{} uses {name}", path.display());
+        }
+    }
+}
+
+#[test]
+fn there_are_fewer_hidden_items_than_in_release_be3b190() {
+    let folders = ["simulator", "scenarios", "systems", "checker", "raft-core", "exhaust", "fleet", "squall"];
+    let count = find(&folders, &["doc(hidden)"]).len();
+    assert!(count < 395, "{count} items are public but hidden: make one private");
+}
