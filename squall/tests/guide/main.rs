@@ -231,7 +231,10 @@ fn hold(page: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect("a page is text");
     if text.contains("$ cargo run -- ") {
-        assert!(my_store().exists(), "{page} runs a program that `make test-guide` builds");
+        assert!(
+            my_store().exists(),
+            "{page} runs a program that `make test-guide` builds"
+        );
     }
     for program in ["python3", "jq"] {
         if text.contains(&format!("$ {program}")) {

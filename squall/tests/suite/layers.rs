@@ -50,9 +50,15 @@ fn the_engine_asks_what_a_system_is_like_and_not_whether_it_has_a_system_file() 
 #[test]
 fn one_host_boots_all_kernels() {
     let folders = ["systems", "simulator", "scenarios", "squall"];
-    for words in [&["Kernel::boot("][..], &["impl Host for", "> Host for", "squall_linux::Host for"]] {
+    for words in [
+        &["Kernel::boot("][..],
+        &["impl Host for", "> Host for", "squall_linux::Host for"],
+    ] {
         let found = find(&folders, words);
-        assert!(found.len() == 1 && found[0].starts_with("systems/hosting/"), "{words:?}: {found:?}");
+        assert!(
+            found.len() == 1 && found[0].starts_with("systems/hosting/"),
+            "{words:?}: {found:?}"
+        );
     }
 }
 
@@ -60,18 +66,27 @@ fn one_host_boots_all_kernels() {
 fn only_the_adapter_makes_a_state_machine_of_real_servers() {
     let found = find(&["systems/servers", "systems/hosting"], &[" System for ", "HostHooks<"]);
     assert!(!found.is_empty());
-    assert!(found.iter().all(|path| path == "systems/hosting/src/hosted/adapter.rs"), "{found:?}");
+    assert!(
+        found.iter().all(|path| path == "systems/hosting/src/hosted/adapter.rs"),
+        "{found:?}"
+    );
 }
 
 #[test]
 fn the_kernel_knows_no_language() {
-    let found = find(&["simulator/linux"], &["panicked at", "Traceback", "goroutine", "Exception in thread"]);
+    let found = find(
+        &["simulator/linux"],
+        &["panicked at", "Traceback", "goroutine", "Exception in thread"],
+    );
     assert_eq!(found, [""; 0], "the parsers of panics are in `squall-hosting`");
 }
 
 #[test]
 fn no_library_mounts_a_file_from_elsewhere() {
-    let mut found = find(&["simulator", "scenarios", "systems", "checker", "raft-core"], &["#[path"]);
+    let mut found = find(
+        &["simulator", "scenarios", "systems", "checker", "raft-core"],
+        &["#[path"],
+    );
     found.retain(|path| path.contains("/src/"));
     assert_eq!(found, [""; 0], "that would bypass the lints of its own crate");
 }
@@ -84,7 +99,9 @@ fn the_simulator_reaches_up_to_no_system() {
         let path = root().join("simulator").join(folder).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).unwrap();
         for (name, dependency) in shared.as_table().unwrap() {
-            let is_system = dependency.get("path").is_some_and(|it| it.as_str().unwrap().starts_with("systems/"));
+            let is_system = dependency
+                .get("path")
+                .is_some_and(|it| it.as_str().unwrap().starts_with("systems/"));
             let is_used = manifest.lines().any(|line| line.starts_with(name.as_str()));
             assert!(!(is_system && is_used), "{} uses {name}", path.display());
         }
@@ -93,7 +110,16 @@ fn the_simulator_reaches_up_to_no_system() {
 
 #[test]
 fn there_are_fewer_hidden_items_than_in_release_be3b190() {
-    let folders = ["simulator", "scenarios", "systems", "checker", "raft-core", "exhaust", "fleet", "squall"];
+    let folders = [
+        "simulator",
+        "scenarios",
+        "systems",
+        "checker",
+        "raft-core",
+        "exhaust",
+        "fleet",
+        "squall",
+    ];
     let count = find(&folders, &["doc(hidden)"]).len();
     assert!(count < 395, "{count} items are public but hidden: make one private");
 }

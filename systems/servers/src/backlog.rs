@@ -3,7 +3,7 @@
 
 use simulator::{Endpoint, LocalTime, Topic};
 use squall_base::text::span;
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 
@@ -31,9 +31,9 @@ impl Backlog {
         &mut self,
         packet: Option<(Endpoint, Packet)>,
         longest: u64,
-        port: &mut dyn Port,
+        context: &mut dyn MachineContext,
     ) -> Option<(Endpoint, Packet)> {
-        let now = port.read_clock().local;
+        let now = context.read_clock().local;
         if self.due.is_some_and(|due| now.0 > due.0 + OVERDUE) {
             self.resumed_at = Some(now);
             self.late_until.clear();
@@ -43,11 +43,11 @@ impl Backlog {
             return Some((from, packet));
         };
         if self.resumed_at == Some(now) && !self.late_until.contains_key(&link.id) {
-            let delay = port.stream().on(Topic::Process, |stream| stream.range(0, longest));
+            let delay = context.stream().on(Topic::Process, |stream| stream.range(0, longest));
             self.late_until.insert(link.id, LocalTime(now.0 + delay));
             if delay > 0 {
                 let words = format!("gets to its connection with {from} only {} later", span(delay.into()));
-                port.tell("connection-late", &words);
+                context.tell("connection-late", &words);
             }
         }
         match self.late_until.get(&link.id) {

@@ -9,7 +9,7 @@ use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_linux::Reading;
 use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
@@ -77,15 +77,20 @@ impl ClientMachine {
     }
 
     /// Runs its jobs for one event, with those that become due in it.
-    pub(crate) fn advance(&mut self, mut packet: Option<(Endpoint, Packet)>, stage: Stage, port: &mut dyn Port) {
+    pub(crate) fn advance(
+        &mut self,
+        mut packet: Option<(Endpoint, Packet)>,
+        stage: Stage,
+        context: &mut dyn MachineContext,
+    ) {
         if packet.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
             self.note_contact();
         }
-        self.start_due(stage, port);
+        self.start_due(stage, context);
         loop {
             let sent_before = self.machine.sent;
-            let notices = self.machine.advance(packet.take(), port);
-            if self.machine.sent > sent_before && port.exposure().is_some_and(has_fault_struck) {
+            let notices = self.machine.advance(packet.take(), context);
+            if self.machine.sent > sent_before && context.exposure().is_some_and(has_fault_struck) {
                 self.machine
                     .setup
                     .record()
@@ -95,15 +100,17 @@ impl ClientMachine {
             }
             for notice in notices {
                 match (notice, &mut self.driven) {
-                    (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, port),
+                    (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, context),
                     (Notice::Crashed(driven::JOB, crash), Some(driven)) => driven.take_crash(&self.machine, &crash),
-                    (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash, port),
-                    (Notice::Ended(driven::JOB, ended), Some(driven)) => driven.take_end(&self.machine, &ended, port),
-                    (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, port),
+                    (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash, context),
+                    (Notice::Ended(driven::JOB, ended), Some(driven)) => {
+                        driven.take_end(&self.machine, &ended, context);
+                    }
+                    (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, context),
                     (Notice::Reply(_), None) => unreachable!("only a driven client replies"),
                 }
             }
-            if self.machine.setup.record().halt.is_some() || !self.start_due(stage, port) {
+            if self.machine.setup.record().halt.is_some() || !self.start_due(stage, context) {
                 return;
             }
         }
@@ -116,13 +123,13 @@ impl ClientMachine {
     }
 
     /// Returns whether any job has got something to do.
-    fn start_due(&mut self, stage: Stage, port: &mut dyn Port) -> bool {
+    fn start_due(&mut self, stage: Stage, context: &mut dyn MachineContext) -> bool {
         // After faults in the first boot, a request may come before there is anything that could serve it.
         let is_set_up = self.machine.setup.record().is_set_up;
         let has_request = match (&mut self.driven, stage) {
-            (Some(driven), Stage::Run { now, .. }) if is_set_up => driven.hand_over(&mut self.machine, now, port),
+            (Some(driven), Stage::Run { now, .. }) if is_set_up => driven.hand_over(&mut self.machine, now, context),
             _ => false,
         };
-        self.tests.start_due(&mut self.machine, stage, port) || has_request
+        self.tests.start_due(&mut self.machine, stage, context) || has_request
     }
 }

@@ -16,7 +16,7 @@ use squall_engine::system::binding;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{Crash, JobEnd, describe_exit, find_excuse};
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
@@ -103,7 +103,7 @@ impl Driven {
     }
 
     /// Gives the process the request that waits, if it is free for one. Returns whether it has.
-    pub(crate) fn hand_over(&mut self, machine: &mut Machine, now: Time, port: &mut dyn Port) -> bool {
+    pub(crate) fn hand_over(&mut self, machine: &mut Machine, now: Time, context: &mut dyn MachineContext) -> bool {
         if self.find_restart(machine).is_some_and(|at| at <= now) {
             let output_tail = machine.kernel.job_tail(JOB);
             self.note_error(
@@ -111,9 +111,9 @@ impl Driven {
                 "it was silent for twice `workload.timeout`. Does it flush its replies, each with a `body`?",
                 &output_tail,
             );
-            port.tell("client-restarts", "is silent, so its process is restarted");
+            context.tell("client-restarts", "is silent, so its process is restarted");
             machine.setup.record().incidents.excuse(NAME, Excuse::ClientSilent);
-            machine.kill(JOB, port);
+            machine.kill(JOB, context);
             self.busy = None;
         }
         let Some(call) = self.call.as_mut().filter(|_| self.busy.is_none()) else {
@@ -135,11 +135,11 @@ impl Driven {
         }
     }
 
-    pub(crate) fn take_reply(&mut self, machine: &Machine, line: &str, port: &mut dyn Port) {
+    pub(crate) fn take_reply(&mut self, machine: &Machine, line: &str, context: &mut dyn MachineContext) {
         let mut message: Value = serde_json::from_str(line).unwrap_or_default();
         if !replies::is_reply(&message) {
             // A library may log JSON to standard output.
-            return port.log(LogLevel::Info, NAME, line);
+            return context.log(LogLevel::Info, NAME, line);
         }
         let (sequence, since) = self.busy.take().unzip();
         if let Some(mistake) = replies::find_mistake(&message, sequence) {
@@ -153,7 +153,7 @@ impl Driven {
         if is_result(&body) {
             self.errors = 0;
             self.late_exits = 0;
-            let now = port.true_time().unwrap_or(Time::ZERO);
+            let now = context.true_time().unwrap_or(Time::ZERO);
             // A request may have waited for the process, while the engine's clock for it ran.
             let is_awaited = self.call.as_ref().filter(|call| Some(call.sequence) == sequence);
             let began = is_awaited.map(|call| call.began).or(since).unwrap_or(now);
@@ -170,7 +170,7 @@ impl Driven {
                 None => format!("error {}", body["code"]),
             };
             self.note_error(machine, &what, "");
-            port.log(LogLevel::Info, NAME, &self.last_error);
+            context.log(LogLevel::Info, NAME, &self.last_error);
         }
         if let Some(call) = self.call.as_mut().filter(|call| Some(call.sequence) == sequence) {
             call.outcome = Some(Outcome::Answered(call.node, to_answer(body)));
@@ -191,12 +191,12 @@ impl Driven {
         machine.setup.fail(failure);
     }
 
-    pub(crate) fn take_end(&mut self, machine: &Machine, ended: &JobEnd, port: &mut dyn Port) {
+    pub(crate) fn take_end(&mut self, machine: &Machine, ended: &JobEnd, context: &mut dyn MachineContext) {
         let mut how = format!("its process has {}", describe_exit(&ended.end));
         if let Some(gap) = &ended.gap {
             how += &format!(" right after {gap}");
         }
-        port.tell("process-ends", &how);
+        context.tell("process-ends", &how);
         self.note_error(machine, &how, &ended.output_tail);
         // The call is left to time out. If it ended now, a program that always exits would be started without a pause.
         self.busy = None;
@@ -204,7 +204,8 @@ impl Driven {
             return;
         }
         self.exits += 1;
-        let is_late = !machine.setup.is_booting() && port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
+        let is_late =
+            !machine.setup.is_booting() && context.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
         self.late_exits += u32::from(is_late);
         let mut record = machine.setup.record();
         record.incidents.excuse(NAME, Excuse::ClientExit);

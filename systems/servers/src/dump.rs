@@ -1,6 +1,7 @@
 //! `replay --dump`: writes each machine's files and log, and a core file of each of its processes, to a real folder.
 
-use crate::run::Run;
+use crate::machine::Machine;
+use crate::setup::Setup;
 use simulator::{Endpoint, NodeId};
 use squall_base::{plain, shell};
 use squall_engine::system::binding;
@@ -19,28 +20,38 @@ const KIND: u32 = 0o170_000;
 const LISTED_MAX: usize = 1_024;
 const UNMASKED: &str = "They have the values of `env` and `files`, so take care with whom you share them.";
 
+/// What a dump reads of a run.
+pub(crate) trait Dumped {
+    fn setup(&self) -> &Setup;
+    /// Returns the disks of the nodes.
+    fn volumes(&self) -> &[Volume];
+    /// Returns whether a machine is in the middle of an event.
+    fn is_busy(&self) -> bool;
+    fn visit_machines(&self, visit: &mut dyn FnMut(&Machine));
+}
+
 thread_local! {
     /// The latest run of this thread.
-    static RUN: RefCell<Weak<Run>> = const { RefCell::new(Weak::new()) };
+    static RUN: RefCell<Option<Weak<dyn Dumped>>> = const { RefCell::new(None) };
     /// The folder of a dump that was asked for in the middle of a machine's event.
     static DUE: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
 }
 
-pub(crate) fn follow(run: &Rc<Run>) {
-    RUN.set(Rc::downgrade(run));
+pub(crate) fn follow(run: &Rc<impl Dumped + 'static>) {
+    RUN.set(Some(Rc::downgrade(run) as Weak<dyn Dumped>));
 }
 
 /// Writes this thread's run to `folder`, now or once no machine is running.
 pub(crate) fn request(folder: &Path) {
     DUE.set(Some(folder.to_owned()));
-    if let Some(run) = RUN.with_borrow(Weak::upgrade) {
-        write_if_due(&run);
+    if let Some(run) = RUN.with_borrow(|run| run.as_ref()?.upgrade()) {
+        write_if_due(&*run);
     }
 }
 
-pub(crate) fn write_if_due(run: &Run) {
+pub(crate) fn write_if_due(run: &dyn Dumped) {
     // The machines belong to the boot until it is over.
-    let is_up = !run.setup.is_booting();
+    let is_up = !run.setup().is_booting();
     let Some(folder) = DUE.with_borrow_mut(|due| due.take_if(|_| is_up && !run.is_busy())) else {
         return;
     };
@@ -57,14 +68,14 @@ pub(crate) fn write_if_due(run: &Run) {
 }
 
 /// Returns the commands that open the core files.
-fn write(run: &Run, folder: &Path) -> io::Result<String> {
+fn write(run: &dyn Dumped, folder: &Path) -> io::Result<String> {
     let folder_of = |machine: Endpoint| folder.join(machine.to_string());
     // A node that is down still has its disk.
-    for (node, volume) in (0..).map(NodeId).zip(&run.volumes) {
+    for (node, volume) in (0..).map(NodeId).zip(run.volumes()) {
         write_volume(volume, &folder_of(node.into()))?;
     }
     let mut written = Ok(String::new());
-    run.visit_machines(|machine| {
+    run.visit_machines(&mut |machine| {
         let own = folder_of(machine.me);
         let write_machine = |commands: &mut String| {
             if machine.me.node().is_none() {
@@ -86,7 +97,7 @@ fn write(run: &Run, folder: &Path) -> io::Result<String> {
             written = Err(error);
         }
     });
-    for (machine, log) in &run.setup.record().logs {
+    for (machine, log) in &run.setup().record().logs {
         let lines: String = log.lines.iter().flat_map(|line| [line, "\n"]).collect();
         fs::write(folder_of(*machine).join("log"), lines)?;
     }

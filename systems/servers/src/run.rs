@@ -4,19 +4,20 @@ use crate::backlog::Backlog;
 use crate::boot::cache::{self, Key};
 use crate::boot::{self, Booted};
 use crate::client_machine::ClientMachine;
+use crate::dump::{self, Dumped};
 use crate::file::File;
 use crate::machine::{Machine, Start};
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{dump, secrets, verdict};
+use crate::{secrets, verdict};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
-use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, Mask, NodeStart, Port};
+use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};
 use squall_hosting::network::Network;
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -29,8 +30,8 @@ pub(crate) struct Run {
     nodes: Vec<RefCell<Option<Servers>>>,
     clients: Vec<RefCell<Option<ClientMachine>>>,
     backlogs: Vec<RefCell<Backlog>>,
-    pub volumes: Vec<Volume>,
-    pub setup: Rc<Setup>,
+    volumes: Vec<Volume>,
+    setup: Rc<Setup>,
 }
 
 impl Run {
@@ -83,14 +84,23 @@ impl Run {
             .iter()
             .all(|node| node.borrow().as_ref().is_some_and(is_ready))
     }
+}
 
-    /// Returns whether a machine is in the middle of an event.
-    pub(crate) fn is_busy(&self) -> bool {
+impl Dumped for Run {
+    fn setup(&self) -> &Setup {
+        &self.setup
+    }
+
+    fn volumes(&self) -> &[Volume] {
+        &self.volumes
+    }
+
+    fn is_busy(&self) -> bool {
         self.nodes.iter().any(|node| node.try_borrow().is_err())
             || self.clients.iter().any(|client| client.try_borrow().is_err())
     }
 
-    pub(crate) fn visit_machines(&self, mut visit: impl FnMut(&Machine)) {
+    fn visit_machines(&self, visit: &mut dyn FnMut(&Machine)) {
         for node in &self.nodes {
             if let Some(servers) = &*node.borrow() {
                 visit(&servers.machine);
@@ -136,7 +146,7 @@ impl HostedCluster for Run {
         report
     }
 
-    fn start_node(&self, node: NodeId, start: NodeStart, port: &mut dyn Port) {
+    fn start_node(&self, node: NodeId, start: NodeStart, context: &mut dyn MachineContext) {
         if self.setup.is_booting() {
             // The cluster starts under faults, and this is its first node. The tests must wait on their machine.
             self.setup.head_start.set(1);
@@ -147,7 +157,7 @@ impl HostedCluster for Run {
         let start = Start {
             me: node.into(),
             boots: start.boots,
-            reading: port.read_clock(),
+            reading: context.read_clock(),
             seed: start.seed,
             volume: self.volume(node).clone(),
             is_new: start.is_new,
@@ -155,22 +165,22 @@ impl HostedCluster for Run {
         match Servers::boot(&self.setup, node, start) {
             Ok(mut servers) => {
                 servers.machine.expose();
-                servers.await_ready(port);
+                servers.await_ready(context);
                 self.nodes[node.index()].replace(Some(servers));
             }
             Err(failure) => self.setup.record().halt(*failure),
         }
     }
 
-    fn run_node(&self, node: NodeId, arrival: Option<Arrival>, port: &mut dyn Port) -> Option<LocalTime> {
+    fn run_node(&self, node: NodeId, arrival: Option<Arrival>, context: &mut dyn MachineContext) -> Option<LocalTime> {
         dump::write_if_due(self);
         let mut servers = self.nodes[node.index()].borrow_mut();
         let mut backlog = self.backlogs[node.index()].borrow_mut();
         // A late read is no fault, so it must stay well below the servers' timeouts.
         let longest = LATE_READ_MAX.min(self.setup.scenario.cluster.election.min_ns / 8);
         let running = servers.as_mut()?;
-        let arrival = backlog.admit(arrival, longest, port);
-        running.advance(arrival.or_else(|| backlog.release(port.read_clock().local)), port);
+        let arrival = backlog.admit(arrival, longest, context);
+        running.advance(arrival.or_else(|| backlog.release(context.read_clock().local)), context);
         let deadline = backlog.plan(running.find_deadline());
         drop(servers);
         dump::write_if_due(self);
@@ -205,13 +215,13 @@ impl HostedCluster for Run {
     fn stalled_until(&self, node: NodeId) -> Option<LocalTime> {
         let servers = self.nodes[node.index()].borrow();
         let machine = &servers.as_ref()?.machine;
-        Some(machine.to_port_time(machine.kernel.stalled_until()?))
+        Some(machine.to_simulator_time(machine.kernel.stalled_until()?))
     }
 
-    fn call(&self, client: ClientId, call: Call, port: &mut dyn Port) {
-        let now = port.true_time().expect("operations begin after the boot");
+    fn call(&self, client: ClientId, call: Call, context: &mut dyn MachineContext) {
+        let now = context.true_time().expect("operations begin after the boot");
         if self.clients[client.index()].borrow().is_none() {
-            let seed = port.stream().on(Topic::Process, Stream::next_u64);
+            let seed = context.stream().on(Topic::Process, Stream::next_u64);
             self.start_client(client, seed, now);
         }
         if let Some(ClientMachine {
@@ -224,15 +234,15 @@ impl HostedCluster for Run {
         }
     }
 
-    fn run_client(&self, client: ClientId, arrival: Option<Arrival>, port: &mut dyn Port) {
+    fn run_client(&self, client: ClientId, arrival: Option<Arrival>, context: &mut dyn MachineContext) {
         let are_servers_ready = self.are_servers_ready();
         self.follow_first_start(are_servers_ready);
         let stage = Stage::Run {
-            now: port.true_time().expect("the boot has a world of its own"),
+            now: context.true_time().expect("the boot has a world of its own"),
             are_servers_ready,
         };
         if let Some(machine) = &mut *self.clients[client.index()].borrow_mut() {
-            machine.advance(arrival, stage, port);
+            machine.advance(arrival, stage, context);
         }
         dump::write_if_due(self);
     }

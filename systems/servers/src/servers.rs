@@ -10,7 +10,7 @@ use squall_engine::prelude::Obstacle;
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::panics::Origin;
 use squall_hosting::{GRACE, RESTART_AFTER, is_recent};
@@ -139,8 +139,8 @@ impl Servers {
     }
 
     /// Has the end of the run wait for its processes, which have just been started after a crash.
-    pub(crate) fn await_ready(&mut self, port: &mut dyn Port) {
-        let now = self.machine.now(port);
+    pub(crate) fn await_ready(&mut self, context: &mut dyn MachineContext) {
+        let now = self.machine.now(context);
         for slot in &mut self.slots {
             slot.await_ready(now, &self.machine);
         }
@@ -189,11 +189,11 @@ impl Servers {
         self.machine.find_deadline(own.min())
     }
 
-    pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, port: &mut dyn Port) {
-        let now = self.machine.now(port);
+    pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
+        let now = self.machine.now(context);
         for slot in &mut self.slots {
             if slot.restarts_at.take_if(|at| *at <= now).is_some() {
-                port.tell(
+                context.tell(
                     "process-restarts",
                     &format!("restarts its process {}", slot.process.name),
                 );
@@ -210,14 +210,14 @@ impl Servers {
         if let Some((Endpoint::Client(_), packet)) = &packet {
             self.machine.setup.record().coverage.datagrams += i64::from(matches!(packet.body, Body::Udp { .. }));
         }
-        let notices = self.machine.advance(packet, port);
-        let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
+        let notices = self.machine.advance(packet, context);
+        let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), context.read_clock().local);
         for notice in notices {
             let follows_disk_error =
                 |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
             match notice {
                 Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error(job), now),
-                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error(job), port),
+                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error(job), context),
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }
@@ -226,7 +226,7 @@ impl Servers {
                 slot.was_ready = true;
                 slot.awaited_until = None;
                 if self.machine.setup.is_booting() {
-                    port.tell("process-ready", &format!("its process {} is ready", slot.process.name));
+                    context.tell("process-ready", &format!("its process {} is ready", slot.process.name));
                 }
                 self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
             }
@@ -273,12 +273,12 @@ impl Servers {
         slot.last_crash = Some((RecentCrash::new(crash, now), judged));
     }
 
-    fn judge_end(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
-        let now = self.machine.now(port);
+    fn judge_end(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, context: &mut dyn MachineContext) {
+        let now = self.machine.now(context);
         let slot = find_slot(&mut self.slots, job);
         let name = slot.process.name.as_str();
         let how = describe_exit(&ended.end);
-        port.tell("process-ends", &format!("its process {name} has {how}"));
+        context.tell("process-ends", &format!("its process {name} has {how}"));
         slot.last_end = Some((how, ended.output_tail.clone()));
         let setup = &self.machine.setup;
         let who = format!("{name} on {}", self.node);
@@ -294,7 +294,7 @@ impl Servers {
                 setup.record().incidents.excuse(name, Excuse::DiskError);
                 None
             }
-            None if slot.process.is_supervised => slot.supervise(ended, &self.machine, port),
+            None if slot.process.is_supervised => slot.supervise(ended, &self.machine, context),
             None => {
                 let of_other = endings::find_other_party(ended, &who, "stopped");
                 Some(of_other.unwrap_or_else(|| endings::describe_stop(ended, name, self.node.into())))
@@ -358,9 +358,9 @@ impl Slot {
     }
 
     /// Notes an exit that a supervisor deals with. Returns a failure if the process has been in a loop for too long.
-    fn supervise(&mut self, ended: &JobEnd, machine: &Machine, port: &mut dyn Port) -> Option<Failure> {
+    fn supervise(&mut self, ended: &JobEnd, machine: &Machine, context: &mut dyn MachineContext) -> Option<Failure> {
         let time = &machine.setup.scenario.time;
-        let now = machine.now(port);
+        let now = machine.now(context);
         let has_worked = self.restarted_at.is_some_and(|at| now.0 >= at.0 + RECYCLED_AFTER.0);
         if ended.end == End::Exited(0) && has_worked {
             self.late_exits = 0;
@@ -372,7 +372,7 @@ impl Slot {
         // The run must have the time to see it stable.
         let stable_after = STABLE_AFTER.0.min(time.settle_ns / 4);
         self.stable_at = Some(LocalTime(now.0 + self.find_pause().0 + stable_after));
-        let since_faults = port.true_time()?.0.checked_sub(time.chaos_ns)?;
+        let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
         self.late_exits += 1;
         // Until then it may only be waiting for another process, which takes its time to recover.
         if self.late_exits < 2 || since_faults < time.settle_ns / 2 {

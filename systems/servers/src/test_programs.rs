@@ -7,7 +7,7 @@ use crate::machine::Machine;
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_linux::{End, JobId};
 
@@ -113,10 +113,14 @@ impl Tests {
     }
 
     /// Starts the tests whose time has come, and returns whether there were any.
-    pub(crate) fn start_due(&mut self, machine: &mut Machine, stage: Stage, port: &mut dyn Port) -> bool {
+    pub(crate) fn start_due(&mut self, machine: &mut Machine, stage: Stage, context: &mut dyn MachineContext) -> bool {
         for copy in self.copies.iter_mut().filter(|copy| copy.state == State::Running) {
-            if copy.attempt.cut_off_at.is_some_and(|at| port.true_time() >= Some(at)) {
-                copy.time_out(machine, "in half of the time that was left", port);
+            if copy
+                .attempt
+                .cut_off_at
+                .is_some_and(|at| context.true_time() >= Some(at))
+            {
+                copy.time_out(machine, "in half of the time that was left", context);
             }
         }
         let Some(first) = self.copies.iter().position(|copy| copy.state != State::Over) else {
@@ -125,7 +129,7 @@ impl Tests {
         };
         let phase = self.copies[first].test.phase;
         let Stage::Run { now, are_servers_ready } = stage else {
-            return phase == Phase::Setup && self.copies[first].start(machine, port);
+            return phase == Phase::Setup && self.copies[first].start(machine, context);
         };
         let scenario = &machine.setup.scenario;
         let faults_end = Time(scenario.time.chaos_ns);
@@ -135,7 +139,7 @@ impl Tests {
             self.time_out(
                 machine,
                 &format!("{settle} after the faults ended (`time.settle`)"),
-                port,
+                context,
             );
             return false;
         }
@@ -144,7 +148,7 @@ impl Tests {
             // A server need not print its line again after a restart, so the wait for that has an end.
             let has_waited = are_servers_ready || now >= faults_end + Duration(settle.0 / 2);
             if now >= faults_end + quiet && has_waited {
-                return self.copies[first].start(machine, port);
+                return self.copies[first].start(machine, context);
             }
             self.next_look = Some((faults_end + quiet).max(now + LOOK_EVERY));
             return false;
@@ -152,7 +156,7 @@ impl Tests {
         let mut has_started = false;
         for copy in self.copies.iter_mut().filter(|copy| copy.test.phase == Phase::Faults) {
             match copy.state {
-                State::Due(at) if at <= now => has_started |= copy.start(machine, port),
+                State::Due(at) if at <= now => has_started |= copy.start(machine, context),
                 State::Due(at) => self.next_look = self.next_look.min(Some(at)),
                 State::Running | State::Over => {}
             }
@@ -161,11 +165,11 @@ impl Tests {
     }
 
     /// Fails the tests that are not over by a time, which `when` describes.
-    pub(crate) fn time_out(&mut self, machine: &mut Machine, when: &str, port: &mut dyn Port) {
+    pub(crate) fn time_out(&mut self, machine: &mut Machine, when: &str, context: &mut dyn MachineContext) {
         let first = self.copies.iter().position(|copy| copy.state != State::Over);
         for (place, copy) in self.copies.iter_mut().enumerate() {
             if copy.state == State::Running || Some(place) == first {
-                copy.time_out(machine, when, port);
+                copy.time_out(machine, when, context);
             }
         }
         // The run goes on only if it skips this property, or knows the failure.
@@ -173,7 +177,13 @@ impl Tests {
         self.next_look = None;
     }
 
-    pub(crate) fn take_crash(&mut self, machine: &Machine, job: JobId, crash: &Crash, port: &mut dyn Port) {
+    pub(crate) fn take_crash(
+        &mut self,
+        machine: &Machine,
+        job: JobId,
+        crash: &Crash,
+        context: &mut dyn MachineContext,
+    ) {
         let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
             return;
         };
@@ -189,7 +199,7 @@ impl Tests {
         if let Some(excuse) = excuse {
             return machine.setup.record().incidents.excuse(name, excuse);
         }
-        let now = machine.now(port);
+        let now = machine.now(context);
         if endings::may_be_probe(crash) {
             let failure = endings::describe_crash_of_test(crash, name, &copy.describe());
             copy.attempt.missing_tool = Some((RecentCrash::new(crash, now), failure));
@@ -214,19 +224,19 @@ impl Tests {
         job: JobId,
         ended: &JobEnd,
         stage: Stage,
-        port: &mut dyn Port,
+        context: &mut dyn MachineContext,
     ) {
         let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
             return;
         };
         let how = describe_exit(&ended.end);
-        port.tell("test-ends", &format!("{} has {how}", copy.describe()));
+        context.tell("test-ends", &format!("{} has {how}", copy.describe()));
         copy.state = State::Over;
         let scenario = &machine.setup.scenario;
-        copy.judge_end(machine, ended, machine.now(port));
+        copy.judge_end(machine, ended, machine.now(context));
         let mut record = machine.setup.record();
         let before_faults = &mut record.coverage.tests_before_faults;
-        if port.exposure().is_some_and(has_fault_struck) {
+        if context.exposure().is_some_and(has_fault_struck) {
             before_faults.remove(copy.test.name.as_str());
         } else {
             before_faults.insert(&copy.test.name);
@@ -236,7 +246,7 @@ impl Tests {
         {
             let think = scenario.workload.think;
             // Shrinking makes this decision 0, and fewer starts are the simpler run.
-            let saved = port
+            let saved = context
                 .stream()
                 .on(Topic::Process, |stream| stream.range(0, think.max_ns - think.min_ns));
             let next = now + START + Duration(think.max_ns - saved);
@@ -289,7 +299,7 @@ impl Copy {
         }
     }
 
-    fn time_out(&mut self, machine: &mut Machine, when: &str, port: &mut dyn Port) {
+    fn time_out(&mut self, machine: &mut Machine, when: &str, context: &mut dyn MachineContext) {
         let name = &self.test.name;
         self.fail(
             machine,
@@ -297,7 +307,7 @@ impl Copy {
         );
         let was_running = std::mem::replace(&mut self.state, State::Over) == State::Running;
         if was_running && !machine.setup.record().has_failed() {
-            machine.kill(self.job, port);
+            machine.kill(self.job, context);
             let mut record = machine.setup.record();
             record.has_checked |= self.test.phase != Phase::Setup;
             record.tests.entry(name).or_default().0 -= 1;
@@ -321,20 +331,20 @@ impl Copy {
     }
 
     /// A test that is known to hang gets only half of the time that is left, so that the tests after it still run.
-    fn find_cut_off(&self, machine: &Machine, port: &dyn Port) -> Option<Time> {
+    fn find_cut_off(&self, machine: &Machine, context: &dyn MachineContext) -> Option<Time> {
         let scenario = &machine.setup.scenario;
-        let from = port.true_time()?.0.max(scenario.time.chaos_ns);
+        let from = context.true_time()?.0.max(scenario.time.chaos_ns);
         let left = (scenario.time.chaos_ns + scenario.time.settle_ns).saturating_sub(from);
         let is_known = endings::describe_hang(&self.test.name, "", "").is_known(scenario);
         is_known.then_some(Time(from + left / 2))
     }
 
     /// Starts it unless it runs, and returns whether it has.
-    fn start(&mut self, machine: &mut Machine, port: &mut dyn Port) -> bool {
+    fn start(&mut self, machine: &mut Machine, context: &mut dyn MachineContext) -> bool {
         if std::mem::replace(&mut self.state, State::Running) == State::Running {
             return false;
         }
-        port.tell("test-starts", &format!("starts {}", self.describe()));
+        context.tell("test-starts", &format!("starts {}", self.describe()));
         machine.setup.record().tests.entry(&self.test.name).or_default().0 += 1;
         let began_in_outage = !machine.setup.record().known_outages.is_empty();
         self.attempt = Attempt {
@@ -343,7 +353,7 @@ impl Copy {
             began_in_outage,
             crash: None,
             missing_tool: None,
-            cut_off_at: self.find_cut_off(machine, port),
+            cut_off_at: self.find_cut_off(machine, context),
         };
         let names = Names {
             number: self.number,

@@ -8,7 +8,8 @@ use squall_engine::system::binding::{self, DECLARATION_READER, Origin};
 #[test]
 fn each_of_two_system_files_in_one_process_has_its_own_runs() {
     let lab = Lab::new("");
-    let exits = "[[process]]\nname = 'quitter'\ncommand = \"sh -c 'echo $TOKEN; exit 7'\"\nenv.TOKEN = 'hunter2hunter2'\n";
+    let exits =
+        "[[process]]\nname = 'quitter'\ncommand = \"sh -c 'echo $TOKEN; exit 7'\"\nenv.TOKEN = 'hunter2hunter2'\n";
     let files = [("works", format!("{CLIENT}{SERVER}")), ("fails", exits.to_owned())];
     squall_binary::accept_system_files();
     let mut paths = Vec::new();
@@ -31,7 +32,11 @@ fn each_of_two_system_files_in_one_process_has_its_own_runs() {
     assert_eq!(failure.signature, "boot/exits/quitter");
     assert!(failure.details.contains("<env.TOKEN>"), "{failure:?}");
     let passed = run_calm(&paths[0]);
-    assert!(passed.failure.is_none() && passed.operations > 0, "{:?}", passed.failure);
+    assert!(
+        passed.failure.is_none() && passed.operations > 0,
+        "{:?}",
+        passed.failure
+    );
     // A system in Rust beside them has the usual traits.
     assert!(binding::traits_of("raft-kv").declaration.is_none());
 }

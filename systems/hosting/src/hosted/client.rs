@@ -1,7 +1,7 @@
 //! A client as the engine sees it. It passes each operation and each event on to the cluster.
 
 use super::node::{Node, Shared, stop_if_halted};
-use super::{Arrival, Call, ClientPort, HostedCluster};
+use super::{Arrival, Call, ClientMachineContext, HostedCluster};
 use crate::stalls::Stalls;
 use crate::workload::to_body;
 use simulator::{ClientContext, ClientOf};
@@ -33,12 +33,12 @@ impl<C: HostedCluster> Client<C> {
         let cluster = &**self.shared.cluster;
         self.has_run = true;
         stop_if_halted(cluster);
-        let mut port = ClientPort {
+        let mut context = ClientMachineContext {
             ctx,
             stalls: Some(&mut self.stalls),
             mask: C::MASK,
         };
-        cluster.run_client(self.id, arrival, &mut port);
+        cluster.run_client(self.id, arrival, &mut context);
         stop_if_halted(cluster);
     }
 }
@@ -58,12 +58,12 @@ impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
             body: to_body(&operation).expect("the system has accepted this operation"),
             sequence: attempt.sequence,
         };
-        let mut port = ClientPort {
+        let mut context = ClientMachineContext {
             ctx,
             stalls: Some(&mut self.stalls),
             mask: C::MASK,
         };
-        self.shared.cluster.call(self.id, call, &mut port);
+        self.shared.cluster.call(self.id, call, &mut context);
         self.run(None, ctx);
     }
 

@@ -1,22 +1,22 @@
 //! Systems whose nodes and clients are all machines that run other people's programs.
 //!
-//! The engine's [`System`](squall_engine::system::System) describes a state machine, with requests, answers and a model.
-//! A hosted system has none of those. It implements [`HostedSystem`] and [`HostedCluster`] instead, and [`register`]
-//! wraps it in the one adapter that has the stubs.
+//! The engine's [`System`] describes a state machine, with requests, answers and a model. A hosted system has none of
+//! those. It implements [`HostedSystem`] and [`HostedCluster`] instead, and [`register`] wraps it in the one adapter
+//! that has the stubs.
 //!
 //! | module | what it owns |
 //! |---|---|
 //! | `adapter` | the engine's `System` and its hooks |
 //! | `node`, `client` | the simulator's process and the engine's client, which pass each event on |
-//! | `port` | what a machine can do in the simulator during one event |
+//! | `context` | what a machine can do in the simulator during one event |
 
 mod adapter;
 mod client;
+mod context;
 mod node;
-mod port;
 
 pub use adapter::register;
-pub use port::{ClientPort, Mask, NodePort, Port};
+pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext};
 
 use crate::network::Network;
 use serde_json::Value;
@@ -109,10 +109,10 @@ pub trait HostedCluster: 'static {
     fn boot(&self, request: BootRequest<'_>) -> BootReport;
 
     /// Starts a node in the run, as after a crash.
-    fn start_node(&self, node: NodeId, start: NodeStart, port: &mut dyn Port);
+    fn start_node(&self, node: NodeId, start: NodeStart, context: &mut dyn MachineContext);
 
     /// Runs a node for one event. Returns when it must run next.
-    fn run_node(&self, node: NodeId, arrival: Option<Arrival>, port: &mut dyn Port) -> Option<LocalTime>;
+    fn run_node(&self, node: NodeId, arrival: Option<Arrival>, context: &mut dyn MachineContext) -> Option<LocalTime>;
 
     /// Tells a node that a sync is over. It [runs](Self::run_node) right after.
     fn end_sync(&self, node: NodeId, token: SyncToken, result: Result<(), FileError>, now: LocalTime);
@@ -130,10 +130,10 @@ pub trait HostedCluster: 'static {
     fn stalled_until(&self, node: NodeId) -> Option<LocalTime>;
 
     /// Gives a client an operation. It [runs](Self::run_client) right after.
-    fn call(&self, client: ClientId, call: Call, port: &mut dyn Port);
+    fn call(&self, client: ClientId, call: Call, context: &mut dyn MachineContext);
 
     /// Runs a client for one event.
-    fn run_client(&self, client: ClientId, arrival: Option<Arrival>, port: &mut dyn Port);
+    fn run_client(&self, client: ClientId, arrival: Option<Arrival>, context: &mut dyn MachineContext);
 
     /// Returns when a client must run next.
     fn client_deadline(&self, client: ClientId) -> Option<Time>;

@@ -1,6 +1,6 @@
 //! A node as the simulator's process. It passes each event on to the cluster.
 
-use super::{Arrival, HostedCluster, NodePort, NodeStart};
+use super::{Arrival, HostedCluster, NodeMachineContext, NodeStart};
 use crate::to_file_error;
 use send_wrapper::SendWrapper;
 use squall_engine::panics;
@@ -68,7 +68,7 @@ impl<C: HostedCluster> Process for Node<C> {
                 seed: node.seed,
                 is_new: ctx.boots() == 1 || ctx.wiped(),
             };
-            node.cluster.start_node(node.id, start, &mut node.open_port(ctx));
+            node.cluster.start_node(node.id, start, &mut node.open_context(ctx));
             let is_killed = false;
             node.cluster.network().boot(is_killed, ctx);
         }
@@ -105,8 +105,8 @@ impl<C: HostedCluster> Process for Node<C> {
 }
 
 impl<C: HostedCluster> Node<C> {
-    fn open_port<'a, 'c>(&self, ctx: &'a mut Context<'c, Self>) -> NodePort<'a, 'c, Self> {
-        NodePort {
+    fn open_context<'a, 'c>(&self, ctx: &'a mut Context<'c, Self>) -> NodeMachineContext<'a, 'c, Self> {
+        NodeMachineContext {
             ctx,
             clients: self.clients,
             mask: C::MASK,
@@ -117,7 +117,7 @@ impl<C: HostedCluster> Node<C> {
     fn run(&self, arrival: Option<Arrival>, ctx: &mut Context<'_, Self>) {
         // The boot or a restart may have failed, where no run can be ended.
         stop_if_halted(&*self.cluster);
-        let deadline = self.cluster.run_node(self.id, arrival, &mut self.open_port(ctx));
+        let deadline = self.cluster.run_node(self.id, arrival, &mut self.open_context(ctx));
         ctx.set_timer(deadline);
         stop_if_halted(&*self.cluster);
     }

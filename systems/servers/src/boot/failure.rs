@@ -135,10 +135,9 @@ impl Culprit {
 }
 
 impl FailedBoot {
-    #[expect(clippy::boxed_local, reason = "it is for `map_err`")]
-    pub(super) fn without_process(failure: Box<Failure>) -> Self {
+    pub(super) fn without_process(failure: Failure) -> Self {
         Self {
-            why: Box::new(Unready::of_failure(*failure)),
+            why: Box::new(Unready::of_failure(failure)),
             culprit: None,
         }
     }

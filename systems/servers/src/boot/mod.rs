@@ -1,9 +1,9 @@
 //! Brings a cluster up before the first event of its run: all processes get ready, and the tests of `setup` pass.
 //!
 //! How long that takes depends on the servers, but a scenario's faults have fixed times. So the boot has a world of its
-//! own. The machines then move to the run's world as they are, and their clocks stay ahead of the run's by the time that
-//! has passed. One number decides the whole boot, `system.boot`. So shrinking a run does not disturb its start, and many
-//! runs can share one. Whatever else the boot reads of the scenario must be in [`cache::Key`].
+//! own. The machines then move to the run's world as they are, and their clocks stay ahead of the run's by the time
+//! that has passed. One number decides the whole boot, `system.boot`. So shrinking a run does not disturb its start,
+//! and many runs can share one. Whatever else the boot reads of the scenario must be in [`cache::Key`].
 //!
 //! | module | what it owns |
 //! |---|---|
@@ -106,7 +106,8 @@ impl Boot<'_> {
                 volume: volume.clone(),
                 is_new: true,
             };
-            let servers = Servers::boot(self.setup, node, start).map_err(FailedBoot::without_process)?;
+            let servers =
+                Servers::boot(self.setup, node, start).map_err(|failure| FailedBoot::without_process(*failure))?;
             self.machines.borrow_mut().nodes.push(servers);
         }
         Ok(())

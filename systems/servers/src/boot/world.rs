@@ -9,7 +9,7 @@ use simulator::{
     Client, ClientContext, ClientId, Context, DiskImage, Duration, Latency, LocalTime, NodeId, Process, Stream, Time,
     World, WorldConfig,
 };
-use squall_hosting::hosted::{Arrival, ClientPort, NodePort};
+use squall_hosting::hosted::{Arrival, ClientMachineContext, NodeMachineContext};
 use squall_net::packet::Packet;
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -58,13 +58,13 @@ pub(super) struct BootingNode {
 impl BootingNode {
     fn run(&self, arrival: Option<Arrival>, ctx: &mut Context<'_, Self>) {
         let servers = &mut self.machines.borrow_mut().nodes[ctx.id().index()];
-        let mut port = NodePort {
+        let mut context = NodeMachineContext {
             ctx,
             clients: self.clients,
             mask: secrets::mask,
             boot_offset: Some(self.offset),
         };
-        servers.advance(arrival, &mut port);
+        servers.advance(arrival, &mut context);
         let deadline = servers.find_deadline();
         ctx.set_timer(deadline.map(|at| LocalTime(at.0.saturating_sub(self.offset.0))));
     }
@@ -103,12 +103,12 @@ impl BootingClient {
         let Some(client) = machines.clients.get_mut(ctx.id().index()) else {
             return;
         };
-        let mut port = ClientPort {
+        let mut context = ClientMachineContext {
             ctx,
             stalls: None,
             mask: secrets::mask,
         };
-        client.advance(arrival, Stage::Boot, &mut port);
+        client.advance(arrival, Stage::Boot, &mut context);
         ctx.set_timer(client.machine.find_deadline(None).map(|at| Time(at.0)));
     }
 }
@@ -133,12 +133,12 @@ pub(super) fn time_out_setup(world: &mut BootWorld) {
     world.wake_client(ClientId(0), |client, ctx| {
         let client = &mut client.0.borrow_mut().clients[0];
         let patience = Duration(client.machine.setup.scenario.time.settle_ns);
-        let mut port = ClientPort {
+        let mut context = ClientMachineContext {
             ctx,
             stalls: None,
             mask: secrets::mask,
         };
         let when = format!("within {patience} (`time.settle`)");
-        client.tests.time_out(&mut client.machine, &when, &mut port);
+        client.tests.time_out(&mut client.machine, &when, &mut context);
     });
 }

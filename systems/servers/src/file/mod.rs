@@ -21,7 +21,7 @@ use squall_base::plain;
 use squall_engine::scenario::{Place, ScenarioError};
 use squall_engine::situations::Sometimes;
 
-/// How many clients a run has unless the file says otherwise, and the most that start in a warm-up.
+/// How many clients a run has unless the file says otherwise, and the most that start in a boot.
 pub(crate) const CLIENTS: u16 = 3;
 const WARM_CLIENTS_MAX: i64 = 8;
 
@@ -106,7 +106,7 @@ impl File {
         self.client.iter().chain(self.tests.iter().map(|test| &test.command))
     }
 
-    /// Returns how many machines of clients a warm-up has. Whatever number a run draws, it can then share that warm-up.
+    /// Returns how many machines of clients a boot has. Whatever number a run draws, it can then share that boot.
     pub(crate) fn count_warm_clients(&self) -> u16 {
         if self.client.is_none() {
             return (!self.tests.is_empty()).into();

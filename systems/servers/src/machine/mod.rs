@@ -15,7 +15,7 @@ use squall_engine::machine::Identity;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::{self, Event, HostedKernel, Stop};
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
 use squall_linux::{Boot, JobId, Limit, Reading};
@@ -196,8 +196,8 @@ impl Machine {
         self.jobs.get(&id).is_some_and(|job| job.is_ready)
     }
 
-    pub(crate) fn kill(&mut self, id: JobId, port: &mut dyn Port) {
-        let (kernel, mut owner) = self.split(port);
+    pub(crate) fn kill(&mut self, id: JobId, context: &mut dyn MachineContext) {
+        let (kernel, mut owner) = self.split(context);
         kernel.kill_job(id, &mut owner);
         self.jobs.remove(&id);
     }
@@ -214,31 +214,35 @@ impl Machine {
     }
 
     /// Returns its own clock, which began before the run's.
-    pub(crate) fn now(&self, port: &mut dyn Port) -> LocalTime {
-        shift(port.read_clock(), &self.setup).local
+    pub(crate) fn now(&self, context: &mut dyn MachineContext) -> LocalTime {
+        shift(context.read_clock(), &self.setup).local
     }
 
     /// Returns when it next has something to do, or when its owner has at `also`. Unlike `also`, the result is on the
-    /// clock of its port.
+    /// clock of its context.
     pub(crate) fn find_deadline(&self, also: Option<LocalTime>) -> Option<LocalTime> {
         let next = [self.kernel.deadline(), self.synced_at, also]
             .into_iter()
             .flatten()
             .min()?;
-        Some(self.to_port_time(next))
+        Some(self.to_simulator_time(next))
     }
 
-    pub(crate) fn to_port_time(&self, own: LocalTime) -> LocalTime {
+    pub(crate) fn to_simulator_time(&self, own: LocalTime) -> LocalTime {
         LocalTime(own.0.saturating_sub(self.setup.head_start.get()))
     }
 
     /// Runs its jobs for one event.
-    pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, port: &mut dyn Port) -> Vec<Notice> {
-        let reading = shift(port.read_clock(), &self.setup);
+    pub(crate) fn advance(
+        &mut self,
+        packet: Option<(Endpoint, Packet)>,
+        context: &mut dyn MachineContext,
+    ) -> Vec<Notice> {
+        let reading = shift(context.read_clock(), &self.setup);
         if self.synced_at.is_some_and(|at| at <= reading.local) {
             self.end_ideal_syncs(reading.local);
         }
-        let (kernel, mut owner) = self.split(port);
+        let (kernel, mut owner) = self.split(context);
         let Event { crashes, stop } = kernel.run(reading, packet, &mut owner);
         let EventOwner {
             notices: later,
@@ -246,12 +250,12 @@ impl Machine {
             ..
         } = owner;
         for sighting in forbidden {
-            self.setup.fail(sighting.describe(self.me, port.true_time()));
+            self.setup.fail(sighting.describe(self.me, context.true_time()));
         }
         let to_notice = |crash: Crash| Some(Notice::Crashed(crash.job?, Box::new(crash)));
         let mut notices: Vec<Notice> = crashes.into_iter().filter_map(to_notice).collect();
         // After a cut of the power, a call fails only because the disk is gone. No code has run since.
-        if port.has_lost_power() {
+        if context.has_lost_power() {
             notices.extend(later.into_iter().filter(|notice| matches!(notice, Notice::Ended(..))));
             return notices;
         }
@@ -272,9 +276,9 @@ impl Machine {
         notices
     }
 
-    fn split<'a>(&'a mut self, port: &'a mut dyn Port) -> (&'a mut HostedKernel, EventOwner<'a>) {
+    fn split<'a>(&'a mut self, context: &'a mut dyn MachineContext) -> (&'a mut HostedKernel, EventOwner<'a>) {
         let owner = EventOwner {
-            port,
+            context,
             me: self.me,
             setup: &self.setup,
             jobs: &mut self.jobs,

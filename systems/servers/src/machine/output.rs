@@ -16,7 +16,7 @@ use squall_engine::system::binding;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
-use squall_hosting::hosted::Port;
+use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
 use squall_linux::{Channel, JobId};
 use squall_net::packet::{Body, Packet};
@@ -63,7 +63,7 @@ impl Job {
 
 /// It lasts for one event.
 pub(super) struct EventOwner<'a> {
-    pub port: &'a mut dyn Port,
+    pub context: &'a mut dyn MachineContext,
     pub me: Endpoint,
     pub setup: &'a Setup,
     pub jobs: &'a mut BTreeMap<JobId, Job>,
@@ -125,7 +125,7 @@ impl EventOwner<'_> {
 
     fn reach(&mut self, situation: &'static str, job: JobId, line: &str) {
         self.setup.record().coverage.situations.insert(situation);
-        if !is_forbidden(situation, self.port.true_time(), &self.setup.scenario) {
+        if !is_forbidden(situation, self.context.true_time(), &self.setup.scenario) {
             self.seen.situations.push(situation);
         } else if self.forbidden.len() < FORBIDDEN_MAX {
             // Unlike for other situations, the event goes on, so that the lines after this one are printed.
@@ -141,7 +141,7 @@ impl EventOwner<'_> {
     }
 
     fn log(&mut self, job: &str, line: &str) {
-        let time = simulator::Duration(self.port.read_clock().local.0);
+        let time = simulator::Duration(self.context.read_clock().local.0);
         // The boot has a time of its own, which also begins at 0.
         let clock = if self.setup.is_booting() { "boot+" } else { "t=" };
         let kept = format!("{clock}{time} {job}: {line}");
@@ -157,11 +157,11 @@ impl EventOwner<'_> {
         if is_booting && record.routine.len() < ROUTINE_MAX {
             record.routine.insert(log_lines::to_pattern(line));
         }
-        if fits && self.port.is_traced() {
+        if fits && self.context.is_traced() {
             // The lines of a boot are told only if it fails, and then none of them is routine.
             let is_routine = !is_booting && record.routine.contains(&log_lines::to_pattern(line));
             let level = if is_routine { LogLevel::Debug } else { LogLevel::Info };
-            self.port.log(level, job, line);
+            self.context.log(level, job, line);
         }
     }
 
@@ -179,7 +179,7 @@ impl EventOwner<'_> {
             }
             Line::SetupComplete => self.job(id).is_ready = true,
             Line::Event(event, details) => self
-                .port
+                .context
                 .trace("event", &|| json!({ "name": event, "details": details })),
             Line::Unreadable(what) => {
                 let message = format!("{name} on {} has written {what}. It may be a false assertion", self.me);
@@ -202,26 +202,26 @@ impl Owner for EventOwner<'_> {
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
             self.setup.record().coverage.datagrams -= 1;
         }
-        self.port.send(to, packet);
+        self.context.send(to, packet);
     }
 
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
-        self.port.trace(kind, fields);
+        self.context.trace(kind, fields);
     }
 
     fn stream(&mut self) -> &mut Stream {
-        self.port.stream()
+        self.context.stream()
     }
 
     fn serve_disk(&mut self, controller: &mut Controller, device: &Device) -> bool {
         match &mut self.ideal_disk {
             Some(disk) => controller.serve_on(device, *disk),
-            None => self.port.serve_disk(controller, device),
+            None => self.context.serve_disk(controller, device),
         }
     }
 
     fn has_lost_power(&self) -> bool {
-        self.port.has_lost_power()
+        self.context.has_lost_power()
     }
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {

@@ -16,7 +16,7 @@ use std::borrow::Cow;
 pub type Mask = fn(&str) -> Cow<'_, str>;
 
 /// What a machine can do in the simulator during one event.
-pub trait Port {
+pub trait MachineContext {
     /// Reads the machine's clock.
     fn read_clock(&mut self) -> Reading;
 
@@ -59,9 +59,9 @@ pub trait Port {
     }
 }
 
-/// The port of a node.
-pub struct NodePort<'a, 'c, P: Wired> {
-    /// The node's context.
+/// The context of a node.
+pub struct NodeMachineContext<'a, 'c, P: Wired> {
+    /// The simulator's context of the node.
     pub ctx: &'a mut Context<'c, P>,
     /// How many clients the world has.
     pub clients: usize,
@@ -71,7 +71,7 @@ pub struct NodePort<'a, 'c, P: Wired> {
     pub boot_offset: Option<LocalTime>,
 }
 
-impl<P: Wired> Port for NodePort<'_, '_, P> {
+impl<P: Wired> MachineContext for NodeMachineContext<'_, '_, P> {
     fn read_clock(&mut self) -> Reading {
         let reading = linux::read_clock(self.ctx);
         let offset = self.boot_offset.unwrap_or(LocalTime::ZERO);
@@ -118,9 +118,9 @@ impl<P: Wired> Port for NodePort<'_, '_, P> {
     }
 }
 
-/// The port of a client, whose clock shows the true time.
-pub struct ClientPort<'a, 'c, C: Client> {
-    /// The client's context.
+/// The context of a client, whose clock shows the true time.
+pub struct ClientMachineContext<'a, 'c, C: Client> {
+    /// The simulator's context of the client.
     pub ctx: &'a mut ClientContext<'c, C>,
     /// What makes its requests late. The boot has no such fault.
     pub stalls: Option<&'a mut Stalls>,
@@ -128,7 +128,7 @@ pub struct ClientPort<'a, 'c, C: Client> {
     pub mask: Mask,
 }
 
-impl<C: Client<Request = Packet>> Port for ClientPort<'_, '_, C> {
+impl<C: Client<Request = Packet>> MachineContext for ClientMachineContext<'_, '_, C> {
     fn read_clock(&mut self) -> Reading {
         Reading {
             local: LocalTime(self.ctx.now().0),
