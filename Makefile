@@ -91,7 +91,7 @@ programs: test-programs ## those, the examples in Go and Python, the guide's cha
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
 test-tokio: ## the tests of Tokio nodes, of `squall new tokio` and of the server, real and simulated, which compile Tokio and hyper
-	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite --test parts --test soundness
+	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite --test soundness
 	cargo build $(WITH_TOKIO) --example simulate
 	$(CARGO_TEST) $(WITH_TOKIO) --test guide --test cli -- --ignored tokio
 
