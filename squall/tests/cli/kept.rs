@@ -193,9 +193,13 @@ fn a_shrink_that_is_interrupted_keeps_its_best() {
     let out = folder("kept-shrink");
     let small = out.join("small.capsule.json");
     for signal in SIGNALS {
-        let mut running = Running::start(&[&["shrink"], &STALE[..], &["-o", small.to_str().unwrap()]].concat());
-        // The whole search takes seconds of processor time.
-        let shrink = running.wait_for_output("found").wait_for_cpu(100).stop(signal);
+        // A fast machine may finish the whole search first. Then nothing was tested, and the signal must come sooner.
+        let interrupt = |millis: u64| {
+            let mut running = Running::start(&[&["shrink"], &STALE[..], &["-o", small.to_str().unwrap()]].concat());
+            let shrink = running.wait_for_output("found").stop_after_cpu(millis, signal);
+            (shrink.code != Some(0)).then_some(shrink)
+        };
+        let shrink = [40, 20, 10, 10, 0, 0, 0, 0].into_iter().find_map(interrupt).unwrap();
         assert_eq!(shrink.code, Some(code_after(signal)), "{shrink:?}");
         told(&shrink.out);
         assert!(shrink.out.contains("INTERRUPTED after "), "{}", shrink.out);

@@ -51,7 +51,7 @@ fn the_engine_asks_what_a_system_is_like_and_not_whether_it_has_a_system_file() 
 fn one_host_boots_all_kernels() {
     let folders = ["systems", "simulator", "scenarios", "squall"];
     for words in [
-        &["Kernel::boot("][..],
+        &[" Kernel::boot(", "(Kernel::boot(", "::Kernel::boot("][..],
         &["impl Host for", "> Host for", "squall_linux::Host for"],
     ] {
         let found = find(&folders, words);

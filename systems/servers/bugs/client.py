@@ -1,1 +1,1 @@
-../servers/client.py
+../compatibility/client.py

@@ -3,6 +3,7 @@
 use crate::assertions::{Assertion, Outcome};
 use crate::basis::Coverage;
 use crate::endings::{TEST, place_on};
+use crate::secrets;
 use simulator::{Endpoint, Exposure, NodeId};
 use squall_engine::run::activity::Counter;
 use squall_engine::scenario::Scenario;
@@ -42,7 +43,9 @@ pub(crate) struct Record {
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
     pub is_set_up: bool,
-    /// Whether a cluster that has not got ready under faults was booted once more without them.
+    /// Whether a process has crashed or ended before it had come up.
+    pub has_failed_start: bool,
+    /// Whether a cluster that has not come up under faults was booted once more without them.
     pub was_tried: bool,
     /// Whether the cluster has recovered, and its processes were looked at for the last time.
     pub is_at_rest: bool,
@@ -89,11 +92,15 @@ impl Log {
 
 impl Record {
     /// Fails the run, unless the failure is known. Returns whether it is, and the run goes on.
-    pub(crate) fn fail(&mut self, failure: Failure, scenario: &Scenario) -> bool {
+    pub(crate) fn fail(&mut self, mut failure: Failure, scenario: &Scenario) -> bool {
+        // A signature has a program's own words, and ends up in the names of folders.
+        failure.signature = secrets::mask(&failure.signature).into_owned();
         if self.incidents.admit(&failure, scenario.known_failures()) {
             return true;
         }
         match PROPERTIES.into_iter().find(|name| *name == failure.property) {
+            // Nobody would take the violation of a property that is left out, and the run would seem to have failed.
+            Some(property) if !scenario.expect.properties.iter().any(|listed| listed == property) => {}
             Some(property) => _ = self.broken.entry(property).or_insert(failure),
             None => self.halt(failure),
         }
@@ -123,8 +130,7 @@ impl Record {
     pub(crate) fn take_halt(&mut self, scenario: &Scenario) -> Option<Failure> {
         let halt = self.halt.take()?;
         // The properties are asked only after the event, so a violation in it would be lost.
-        let is_checked = |failure: &&Failure| scenario.expect.properties.contains(&failure.property);
-        let violation = self.broken.values().find(is_checked).cloned();
+        let violation = self.broken.values().next().cloned();
         let is_minor = halt.kind == FailureKind::Inconclusive || halt.is_known(scenario);
         violation.filter(|_| is_minor).or(Some(halt))
     }

@@ -294,7 +294,7 @@ impl HostedCluster for Run {
                 node.borrow().iter().for_each(Servers::excuse_unready);
             }
         }
-        verdict::find_doubt(&self.setup.record())
+        verdict::find_doubt(&self.setup)
     }
 
     fn explain(&self, node: NodeId, failure: &mut Failure) -> bool {

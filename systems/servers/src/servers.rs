@@ -29,6 +29,10 @@ const RECYCLED_AFTER: Duration = Duration::from_millis(2_000);
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);
 
+/// A process that fails this soon after its start has never come up, even if it has seemed ready. Many bind their port
+/// before they read all their options, and `ready = ""` holds from the first instant.
+pub(crate) const STARTING_FOR: Duration = Duration::from_millis(30);
+
 pub(crate) struct Servers {
     pub machine: Machine,
     node: NodeId,
@@ -59,8 +63,12 @@ pub(crate) struct Slot {
     has_known_failure: bool,
     /// Its latest crash that it may end for, and what has become of that.
     last_crash: Option<(RecentCrash, Judged)>,
+    /// When it has first run since its last start.
+    started_at: Option<LocalTime>,
+    /// Whether it had come up when it last crashed or ended. `None` if it has done neither.
+    pub had_come_up: Option<bool>,
     /// How it has last ended, and what it printed then.
-    pub last_end: Option<(String, String)>,
+    pub last_end: Option<(End, String)>,
 }
 
 /// What has become of a crash.
@@ -89,6 +97,8 @@ impl Servers {
             was_stable: false,
             has_known_failure: false,
             last_crash: None,
+            started_at: None,
+            had_come_up: None,
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
@@ -118,10 +128,13 @@ impl Servers {
         self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job))
     }
 
-    /// Returns whether a process has had a crash that fails the run, and is ready all the same.
-    pub(crate) fn has_crashed_when_ready(&self) -> bool {
-        let mut ready = self.slots.iter().filter(|slot| self.machine.is_ready(slot.job));
-        ready.any(|slot| matches!(slot.last_crash, Some((_, Judged::Failed))))
+    /// Returns whether a process has failed that had come up, or that is ready in spite of a crash.
+    pub(crate) fn has_failed_after_start(&self) -> bool {
+        self.slots.iter().any(|slot| match slot.last_crash {
+            Some((_, Judged::Failed)) if self.machine.is_ready(slot.job) => true,
+            // A process that is to be started again has not failed the run.
+            _ => slot.had_come_up == Some(true) && slot.restarts_at.is_none() && !self.machine.is_ready(slot.job),
+        })
     }
 
     /// Returns the name and the last lines of each process.
@@ -202,6 +215,7 @@ impl Servers {
                 slot.start(&mut self.machine);
                 slot.await_ready(now, &self.machine);
             }
+            slot.started_at.get_or_insert(now);
             slot.awaited_until.take_if(|at| *at <= now);
             if slot.stable_at.take_if(|at| *at <= now).is_some() {
                 slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
@@ -262,6 +276,7 @@ impl Servers {
             slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
             return;
         }
+        slot.note_failure(now, setup);
         let is_known = setup.fail(failure.clone());
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
         setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
@@ -279,8 +294,9 @@ impl Servers {
         let name = slot.process.name.as_str();
         let how = describe_exit(&ended.end);
         context.tell("process-ends", &format!("its process {name} has {how}"));
-        slot.last_end = Some((how, ended.output_tail.clone()));
+        slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
         let setup = &self.machine.setup;
+        slot.note_failure(now, setup);
         let who = format!("{name} on {}", self.node);
         let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
@@ -325,9 +341,10 @@ fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
 }
 
 impl Slot {
-    /// Returns whether the process has ended, or has had a crash that fails the run.
-    pub(crate) fn has_failed(&self) -> bool {
-        self.last_end.is_some() || matches!(self.last_crash, Some((_, Judged::Failed)))
+    fn note_failure(&mut self, now: LocalTime, setup: &Setup) {
+        let has_come_up = self.was_ready && self.started_at.is_some_and(|at| now.0 >= at.0 + STARTING_FOR.0);
+        self.had_come_up = Some(has_come_up);
+        setup.record().has_failed_start |= !has_come_up;
     }
 
     fn start(&mut self, machine: &mut Machine) {
@@ -338,6 +355,7 @@ impl Slot {
             .fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
         self.was_ready = false;
+        self.started_at = None;
         self.last_crash = None;
     }
 

@@ -162,7 +162,10 @@ impl HostedSystem for Described {
         let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + wait;
         // The tests and a loop of restarts have deadlines of their own.
         let is_supervised = self.file.processes.iter().any(|process| process.is_supervised);
-        if self.file.tests.is_empty() && !is_supervised {
+        if settings::has_first_boot_faults(scenario) {
+            // The last fault may have sent the servers back to their very start.
+            of_clients + Duration(scenario.time.settle_ns)
+        } else if self.file.tests.is_empty() && !is_supervised {
             of_clients
         } else {
             of_clients.max(Duration(scenario.time.settle_ns))

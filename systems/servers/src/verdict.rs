@@ -2,11 +2,10 @@
 
 use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
-use crate::record::Record;
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
-use simulator::{Duration, LocalTime, NodeId};
+use simulator::{Duration, NodeId};
 use squall_base::plain;
 use squall_base::signatures::covers;
 use squall_engine::account::NOT_EXERCISED;
@@ -15,13 +14,17 @@ use squall_fs::Volume;
 use squall_hosting::add_lines;
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
-use std::rc::Rc;
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
 
 /// Returns why a run in which nothing has failed is no pass.
-pub(crate) fn find_doubt(record: &Record) -> Option<Failure> {
+pub(crate) fn find_doubt(setup: &Setup) -> Option<Failure> {
+    // A server that never gets ready, or whose exits are known or unchecked, fails nothing by itself.
+    if let Some(of_boot) = find_failed_boot(setup) {
+        return Some(of_boot);
+    }
+    let record = setup.record();
     // Another property is about to fail the run.
     if !record.broken.is_empty() {
         return None;
@@ -46,7 +49,7 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
         failure.details = "That is a mistake of the [client], and says nothing about the servers.".to_owned();
         return true;
     }
-    if let Some(of_boot) = try_boot_without_faults(setup) {
+    if let Some(of_boot) = find_failed_boot(setup) {
         *failure = Failure {
             event: failure.event,
             time: failure.time,
@@ -61,18 +64,14 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
 }
 
 /// Returns the failed boot of a cluster that has started under faults, if it would not get ready without them either.
-fn try_boot_without_faults(setup: &Setup) -> Option<Failure> {
+fn find_failed_boot(setup: &Setup) -> Option<Failure> {
     let mut record = setup.record();
+    let is_in_doubt = !record.was_ready || record.has_failed_start;
     // Each node that is up asks, and one boot is enough.
-    if !has_first_boot_faults(&setup.scenario) || record.was_ready || std::mem::replace(&mut record.was_tried, true) {
+    if !has_first_boot_faults(&setup.scenario) || !is_in_doubt || std::mem::replace(&mut record.was_tried, true) {
         return None;
     }
-    let trial = Rc::new(setup.renew());
-    let nodes = setup.file.nodes.into();
-    let volumes: Vec<Volume> = std::iter::repeat_with(Volume::default).take(nodes).collect();
-    drop(boot::boot(&trial, &volumes, &vec![LocalTime::ZERO; nodes], None));
-    trial.release_processor();
-    trial.record().halt.take().filter(Failure::is_failed_boot)
+    boot::try_without_faults(setup)
 }
 
 /// Returns what ends the run in place of a missed recovery, if that is no new bug of the servers.

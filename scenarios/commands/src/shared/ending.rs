@@ -15,6 +15,7 @@ use squall_report::sweep::circumstances::Circumstances;
 use squall_report::sweep::document::SweepResult;
 use squall_report::sweep::stored::SavedFailure;
 use squall_report::sweep::{list_failures, write_results};
+use squall_search::error::LoadError;
 use squall_search::findings::record::Record;
 use squall_search::findings::{Findings, OUT_DEFAULT};
 use squall_search::subject::Subject;
@@ -98,7 +99,8 @@ impl EndedSweep<'_> {
         if result.judgement == Judgement::Inconclusive(Doubt::FailedBoot)
             && let Some(group) = report.groups.iter().find(|group| group.failure.is_failed_boot())
         {
-            output::print_failed_boot(&group.failure, "");
+            // The result has the rest, but a mistake in a file belongs on standard error too.
+            output::print_error(&LoadError::Unbound(group.failure.message.clone()).into());
         }
         result.judgement.exit_code()
     }

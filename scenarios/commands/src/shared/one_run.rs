@@ -23,6 +23,7 @@ use squall_engine::swarm;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::Cut;
 use squall_report::run::RunResult;
+use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::history;
 use squall_search::store::recording::Recording;
@@ -196,7 +197,10 @@ fn print_verdict(global: &Global, result: &RunResult, is_more_to_come: bool) {
         } else {
             "\nadd --trace FILE for the story of the boot"
         };
-        output::print_failed_boot(failure, &format!("\nreplay: {}{for_story}", result.replay));
+        let Failure { message, details, .. } = failure;
+        // It is most likely a mistake in the system file, and so is shown as one.
+        let text = format!("{message}\n{details}\nreplay: {}{for_story}", result.replay);
+        output::print_error(&LoadError::Unbound(text).into());
     } else if global.format == OutputFormat::Human {
         output::ahead(&result.head(layout()));
     } else if let Some(failure) = result.failure.as_ref().filter(|_| is_more_to_come) {

@@ -196,12 +196,6 @@ pub(crate) fn print_error(error: &CliError) {
     let _ = writeln!(anstream::stderr(), "{}", layout().fit(&text, 5));
 }
 
-/// Prints a failed boot as the mistake in a file that it most likely is, and `more` after it.
-pub(crate) fn print_failed_boot(failure: &squall_engine::verdict::Failure, more: &str) {
-    let text = format!("{}\n{}{more}", failure.message, failure.details);
-    print_error(&squall_search::error::LoadError::Unbound(text).into());
-}
-
 /// Prints an error that does not affect the verdict as a warning.
 pub(crate) fn warn(error: &dyn Display) {
     let text = format!("{CAUTION}warning{CAUTION:#}: {}", plain::output(&error.to_string()));

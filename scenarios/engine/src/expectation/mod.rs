@@ -37,7 +37,8 @@ pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
         Verdict::Inconclusive => (FailureKind::Inconclusive, "inconclusive"),
     };
     match ended {
-        Some(failure) if failure.kind == expected => None,
+        // A scenario expects something of a run, and after a failed boot there has been none.
+        Some(failure) if failure.kind == expected && !failure.is_failed_boot() => None,
         Some(failure) => Some(failure),
         None => {
             let message = format!("the scenario expects `verdict = \"{name}\"`, and the run passed");

@@ -111,7 +111,7 @@ impl SweepResult {
                     some => format!("{} of {runs} {what}{more}{sample}", grouped(some)),
                 }
             }
-            Judgement::Inconclusive(Doubt::FailedBoot) => format!("a cluster did not boot, after {runs}{more}{sample}"),
+            Judgement::Inconclusive(Doubt::FailedBoot) => format!("a cluster did not boot, after {runs}{sample}"),
             Judgement::Inconclusive(Doubt::Omission) => {
                 let omitted: Vec<&str> = self.failures.iter().map(|group| group.failure.rule()).collect();
                 format!("{runs}, none failed; not exercised: {}{sample}", omitted.join(", "))

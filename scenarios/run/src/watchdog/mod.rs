@@ -114,7 +114,7 @@ impl Position {
 
     fn describe_place(&self) -> String {
         if let Some(Awaited(awaited)) = self.awaited {
-            let time = simulator::Duration(self.beat.time.0);
+            let time = simulator::Duration::from_millis(self.beat.time.0 / 1_000_000);
             return format!("in its boot (boot+{time}), waiting for {awaited}");
         }
         let Some(event) = self.event() else {

@@ -97,7 +97,7 @@ impl<'a> Findings<'a> {
     /// Writes the record of a finding, in place of an earlier one of the same run.
     pub fn open(self, record: &Record) {
         let path = self.path_of(record);
-        if read_record(&path).is_ok_and(|earlier| earlier == *record) {
+        if record.is_mistake() || read_record(&path).is_ok_and(|earlier| earlier == *record) {
             return;
         }
         let is_new = !self.has_under_older_signature(record);
@@ -127,7 +127,7 @@ impl<'a> Findings<'a> {
 
     /// Keeps the capsule of a finding, in place of any that it had.
     pub fn attach(self, record: &Record, capsule: &Capsule) {
-        if self.has_under_older_signature(record) {
+        if record.is_mistake() || self.has_under_older_signature(record) {
             return;
         }
         attempt(self.notices, || {
@@ -137,7 +137,7 @@ impl<'a> Findings<'a> {
 
     /// Keeps the capsule in the failure's directory, unless the finding has one already.
     pub fn adopt_capsule(self, record: &Record) {
-        if !self.capsule_of(record).exists() && !self.has_under_older_signature(record) {
+        if !record.is_mistake() && !self.capsule_of(record).exists() && !self.has_under_older_signature(record) {
             let found = earlier::find_capsule(self.out, record);
             attempt(self.notices, || self.copy_capsule(record, found.as_deref()));
         }

@@ -144,6 +144,15 @@ impl Record {
         }
     }
 
+    /// Returns whether it is a failed boot without a crash. Whoever mends the system file need not close that too.
+    pub(super) fn is_mistake(&self) -> bool {
+        let is_covered = |start: &str| squall_base::signatures::covers(start, &self.signature);
+        let is_crash = is_covered("boot/panic") || is_covered("boot/keeps-running");
+        // A record that is made from a failure's folder has no kind.
+        let is_inconclusive = self.kind.is_none_or(|kind| kind == FailureKind::Inconclusive);
+        is_inconclusive && is_covered(squall_base::names::BOOT) && !is_crash
+    }
+
     /// Describes a failure of which little is known.
     pub(crate) fn bare(signature: &str, run: ReplaySpec, seed: u64) -> Self {
         Self {

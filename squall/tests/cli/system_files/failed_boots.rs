@@ -1,6 +1,6 @@
 //! The boot before a run: its trace, its progress, and what becomes of one that fails.
 
-use super::{Lab, assert_ends};
+use super::{CLIENT, Lab, SERVER, assert_ends};
 use crate::command;
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
@@ -75,15 +75,13 @@ fn a_run_boots_once() {
 fn the_advice_does_not_depend_on_what_a_server_prints() {
     let lab = Lab::new("");
     for word in ["within", "below"] {
-        let panic = format!(
-            "panic: the folder must lie {word} the root\n\ngoroutine 1 [running]:\nmain.main()\n\t/src/main.go:7"
-        );
-        lab.describe(&with_script("", &format!("echo \"{panic}\" >&2; exit 2")));
+        let script = format!("echo 'the folder must lie {word} the root' >&2; kill -ABRT $$");
+        lab.describe(&with_script("", &script));
         let called = lab.run_calm();
         assert_ends(
             &called,
             3,
-            &["error: system.toml:7:", "main.go:7", "read what it has printed"],
+            &["error: system.toml:7:", "aborted", "read what it has printed"],
         );
         assert!(!called.err.contains("`ready`"), "{}", called.err);
     }
@@ -103,11 +101,7 @@ fn one_cause_gives_one_verdict_for_every_seed_and_scenario() {
             assert_eq!(codes, [0, 3], "{modes} in {scenario}");
         }
         let swept = lab.squall_unsaved("sweep calm --seeds 0..6");
-        assert_ends(
-            &swept,
-            3,
-            &["error: system.toml:7:", "stay in the foreground", "replay: "],
-        );
+        assert_ends(&swept, 3, &["error: system.toml:7:", "check its options", "replay: "]);
     }
 }
 
@@ -158,4 +152,103 @@ fn a_long_boot_names_the_process_that_it_waits_for() {
     child.wait().unwrap();
     let progress = progress.unwrap().unwrap();
     assert!(progress.contains("waiting for server on n0"), "{progress}");
+}
+
+#[test]
+fn each_reason_has_its_own_remedy() {
+    let lab = Lab::new("");
+    for (script, remedy) in [
+        ("sleep 999 & exit 0", "stay in the foreground"),
+        ("echo no such option; exit 1", "check its options"),
+        ("echo Up; exec sleep 999", "set `ready` to a pattern"),
+        ("exec sleep 999", "flush"),
+    ] {
+        lab.describe(&with_script("", script));
+        assert_ends(&lab.run_calm(), 3, &[remedy]);
+    }
+}
+
+#[test]
+fn nothing_makes_a_pass_of_a_server_that_never_comes_up() {
+    let lab = Lab::new("");
+    for (script, options) in [
+        ("exec sleep 999", ""),
+        ("exit 1", " --skip-property keeps-running"),
+        ("exit 1", " --set expect.known=[\"keeps-running\"]"),
+        ("exit 1", " --set expect.verdict=inconclusive"),
+    ] {
+        lab.describe(&with_script("time.settle = '8s'", script));
+        for scenario in ["calm", "first-boot"] {
+            let called = lab.squall(&format!("run {scenario} --seed 0{options}"));
+            assert_ends(&called, 3, &["did not get ready"]);
+        }
+    }
+}
+
+#[test]
+fn whether_a_server_has_come_up_depends_on_neither_the_seed_nor_its_neighbours() {
+    let slow = "[[process]]\nname = 'slow'\ncommand = \"sh -c 'sleep 9; echo warm; exec sleep 999'\"\nready = 'warm'\n";
+    let lab = Lab::new("");
+    for (lifetime, code) in [("0.02", 3), ("0.04", 100)] {
+        for neighbour in ["", slow] {
+            lab.describe(&(with_script("", &format!("echo up; sleep {lifetime}; exit 1")) + neighbour));
+            for run in ["calm --seed 0", "calm --seed 1", "calm --seed 2", "first-boot --seed 0"] {
+                assert_ends(&lab.squall(&format!("run {run}")), code, &["exited with code 1"]);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_boot_that_fails_only_with_wrong_clocks_has_found_a_bug() {
+    // Without an offset, the date is the same in every run.
+    let script = "[ $(date +%H%M) = 0000 ] || exit 1; echo up; exec sleep 999";
+    let lab = Lab::new(&with_script("system.date = '2027-01-01'", script));
+    assert_ends(&lab.run_calm(), 0, &[]);
+    let skewed = lab.squall("run calm --seed 0 --set clock.offset=1h");
+    assert_ends(&skewed, 100, &["keeps-running/stops/server"]);
+}
+
+/// Returns a command of the shell that reports a false assertion.
+fn assert_false(message: &str) -> String {
+    let fields = r#""hit":true,"must_hit":true,"assert_type":"always","display_type":"Always","condition":false"#;
+    let line = format!(r#"{{"antithesis_assert":{{{fields},"message":"{message}","id":"{message}"}}}}"#);
+    format!("echo '{line}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT")
+}
+
+#[test]
+fn a_property_that_is_left_out_does_not_end_a_boot() {
+    let script = format!("{}; sleep 1; echo up; exec sleep 999", assert_false("holds"));
+    let lab = Lab::new(&with_script("", &script).replace("'true'", "'false'"));
+    let called = lab.squall("run calm --seed 0 --skip-property assertion");
+    assert_ends(&called, 100, &["test/nothing/exit"]);
+}
+
+#[test]
+fn a_signature_has_no_secret() {
+    let script = format!("{}; echo up; exec sleep 999", assert_false("is hunter2hunter2"));
+    let lab = Lab::new(&with_script("", &script).replace("ready =", "env.TOKEN = 'hunter2hunter2'\nready ="));
+    let called = lab.squall("run calm --seed 0 --trace t.jsonl");
+    assert_ends(&called, 100, &["assertion/is <"]);
+    assert!(!(called.out + &lab.read("t.jsonl")).contains("hunter2"));
+}
+
+#[test]
+fn a_mended_system_file_leaves_nothing_open() {
+    let lab = Lab::new(&with_script("", "exit 1"));
+    assert_ends(&lab.squall("sweep calm --seeds 0..1"), 3, &["explained.txt"]);
+    lab.describe(&with_script("", "echo up; exec sleep 999"));
+    let retried = lab.squall("sweep --failed");
+    assert!(!(retried.out + &retried.err).contains("boot/exits"));
+}
+
+#[test]
+fn a_slow_server_has_the_time_to_start_after_faults_in_its_first_boot() {
+    let slow = SERVER.replace(
+        "{here}/store serve sync",
+        "sh -c 'sleep 90; exec \\\"$0\\\" serve sync' {here}/store",
+    );
+    let lab = Lab::new(&format!("time.chaos = '2s'\ntime.settle = '120s'\n{CLIENT}{slow}"));
+    let called = lab.squall("run first-boot --seed 0");
+    assert!([Some(0), Some(98)].contains(&called.code), "{called:?}");
 }

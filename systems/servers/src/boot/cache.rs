@@ -36,6 +36,7 @@ pub(crate) struct Key {
     patience: u64,
     offsets: Vec<LocalTime>,
     /// These decide what fails in a boot.
+    properties: Vec<String>,
     known: Vec<String>,
     never: Vec<String>,
 }
@@ -82,6 +83,7 @@ impl Key {
             has_ordered_listings: scenario.disk_model().ordered_listings,
             patience: scenario.time.settle_ns,
             offsets: offsets.to_vec(),
+            properties: scenario.expect.properties.clone(),
             known: scenario.known_failures().to_vec(),
             never: scenario
                 .expect

@@ -13,14 +13,16 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::add_lines;
 use squall_hosting::endings::KEEPS_RUNNING;
-use squall_hosting::endings::quote_output_tail;
+use squall_hosting::endings::{describe_exit, quote_output_tail};
+use squall_linux::End;
 
-const STAY_IN_FOREGROUND: &str =
-    "it must stay in the foreground. It starts in an empty folder, so write {here}/NAME for a file beside this one";
-const READ_ITS_OUTPUT: &str =
-    "read what it has printed. It starts in an empty folder, so write {here}/NAME for a file beside this one";
-const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it is \
-                         only slow, raise `time.settle`";
+const STAY_IN_FOREGROUND: &str = "it must stay in the foreground, so turn off any option like `daemonize`";
+const READ_ITS_OUTPUT: &str = "read what it has printed, and check its options. It starts in an empty folder, so write {here}/NAME for a file beside this one";
+const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it waits \
+                         for other nodes, check their addresses, and that it does not listen on 127.0.0.1 alone. If it \
+                         is only slow, raise `time.settle`";
+const FLUSH_OUTPUT: &str = "have it log to its standard output and flush that, as `python3 -u` does. Without `ready`, \
+                            Squall waits for its port. If it is only slow, raise `time.settle`";
 const NAME_THE_FOLDER: &str = "a program in the folder of this file is {here}/NAME";
 const OUR_GAP: &str =
     "that is a gap of Squall, and no bug of the server. Turn the feature off, if the server has an option";
@@ -29,12 +31,13 @@ const REAL_LIMIT: &str = "that is a limit of this machine, and no bug of the ser
 /// Why a process is not ready. A failure is the one that a run would have ended with.
 #[derive(Debug)]
 enum Unready {
-    /// It has exited, in the way that the words say.
-    Exited(String),
+    Exited(End),
     /// It has panicked, aborted or spun.
     Crashed(Failure),
     /// No line has matched `ready` in this time.
     NoReadyLine(Duration),
+    /// It has printed nothing at all in this time.
+    Silent(Duration),
     /// It has listened on no port in this time.
     NoPort(Duration),
     MissingTool(Failure),
@@ -61,9 +64,10 @@ impl Unready {
     /// Returns the key of the process to look at, and the remedy.
     fn advise(&self) -> (&'static str, &'static str) {
         match self {
-            Self::Exited(_) => ("command", STAY_IN_FOREGROUND),
-            Self::Crashed(_) => ("command", READ_ITS_OUTPUT),
+            Self::Exited(End::Exited(0)) => ("command", STAY_IN_FOREGROUND),
+            Self::Exited(_) | Self::Crashed(_) => ("command", READ_ITS_OUTPUT),
             Self::NoReadyLine(_) | Self::NoPort(_) => ("ready", SET_READY),
+            Self::Silent(_) => ("ready", FLUSH_OUTPUT),
             Self::MissingTool(_) => ("command", NAME_THE_FOLDER),
             Self::Gap(_) => ("command", OUR_GAP),
             Self::Limit(_) => ("command", REAL_LIMIT),
@@ -93,21 +97,22 @@ pub(super) fn find(nodes: &[Servers], record: &Record, waited: Duration) -> Opti
         .halt
         .as_ref()
         .is_some_and(|halt| halt.property == MUST_NOT_HAPPEN);
-    if is_ruled_out || record.has_undefined_behaviour || record.broken.contains_key(ASSERTION) {
+    let is_bug = is_ruled_out || record.has_undefined_behaviour || record.broken.contains_key(ASSERTION);
+    // The failure of a process that has come up is a bug too, however far the others have come.
+    if record.has_failed() && (is_bug || nodes.iter().any(Servers::has_failed_after_start)) {
         return None;
     }
     let unready = nodes
         .iter()
         .flat_map(|node| node.list_unready().map(move |slot| (node, slot)));
     // A process that has failed may be why the others are not ready.
-    let (node, slot) = unready.min_by_key(|(_, slot)| !slot.has_failed())?;
+    let (node, slot) = unready.min_by_key(|(_, slot)| slot.had_come_up.is_none())?;
     let death = record.broken.get(KEEPS_RUNNING);
     let death = death.filter(|failure| covers("keeps-running/dies", &failure.signature));
     let why = match (record.halt.as_ref().or(death), &slot.last_end, &slot.process.ready) {
-        // The crash of a process that is ready is a bug, however far the others have come.
-        (Some(_), ..) if !slot.has_failed() && nodes.iter().any(Servers::has_crashed_when_ready) => return None,
         (Some(failure), ..) => Unready::of_failure(failure.clone()),
-        (None, Some((how, _)), _) => Unready::Exited(how.clone()),
+        (None, Some((end, _)), _) => Unready::Exited(end.clone()),
+        (None, None, Readiness::Prints(_)) if node.find_output_tail(slot).is_empty() => Unready::Silent(waited),
         (None, None, Readiness::Prints(_)) => Unready::NoReadyLine(waited),
         (None, None, _) => Unready::NoPort(waited),
     };
@@ -142,6 +147,20 @@ impl FailedBoot {
         }
     }
 
+    /// Returns the end of a run whose cluster gets ready only if its clocks agree.
+    pub(super) fn blame_clocks(self) -> Failure {
+        let (who, details) = match self.culprit {
+            Some(it) => (format!("{} on {}", it.name, it.node), it.details),
+            None => ("the cluster".to_owned(), String::new()),
+        };
+        let message =
+            format!("{who} did not get ready while the nodes' clocks differed, as it does without that fault");
+        Failure {
+            details,
+            ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "not-ready", message)
+        }
+    }
+
     /// Returns the end of the run, with the place in the file and the remedy.
     pub(super) fn describe(self, file: &File) -> Failure {
         let (key, remedy) = self.why.advise();
@@ -151,8 +170,11 @@ impl FailedBoot {
         };
         let unready = format!("{who} did not get ready, although there was no fault");
         let (rule, mut what, own_details) = match *self.why {
-            Unready::Exited(how) => (format!("exits/{name}"), format!("{unready}: it has {how}"), None),
-            Unready::NoReadyLine(waited) => {
+            Unready::Exited(end) => {
+                let what = format!("{unready}: it has {}", describe_exit(&end));
+                (format!("exits/{name}"), what, None)
+            }
+            Unready::NoReadyLine(waited) | Unready::Silent(waited) => {
                 let what = format!("{unready}: no line of it matched `ready` within {waited}");
                 (format!("no-ready-line/{name}"), what, None)
             }

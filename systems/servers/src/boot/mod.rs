@@ -19,13 +19,13 @@ mod world;
 
 use crate::client_machine::ClientMachine;
 use crate::machine::Start;
-use crate::servers::Servers;
+use crate::servers::{STARTING_FOR, Servers};
 use crate::setup::Setup;
 use failure::FailedBoot;
 use simulator::pulse::Pulse;
 use simulator::{Client as _, ClientId, Duration, LocalTime, NodeId, Time, TraceEvent};
 use squall_engine::scenario::Setting;
-use squall_engine::verdict::Failure;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_linux::Reading;
@@ -74,14 +74,36 @@ pub(crate) fn boot(
         trace: trace.map(|trace| trace as &mut dyn FnMut(TraceEvent)),
     };
     let ready = boot.start_nodes(volumes, offsets).and_then(|()| boot.await_servers());
-    if let Err(failed) = ready {
-        setup.record().halt_alone(failed.describe(setup.file));
+    if Pulse::of_this_thread().is_abandoned() {
+        // The trace of a run that was cut off is kept, and must not blame a process that was only not ready yet.
+        let message = "the run was stopped in its boot".to_owned();
+        setup
+            .record()
+            .halt(Failure::new(FailureKind::Inconclusive, "run", "unfinished", message));
+    } else if let Err(failed) = ready {
+        // An offset is the only fault that a boot can have. If it is the cause, whatever has failed is a finding.
+        let has_offsets = offsets.iter().any(|offset| *offset != LocalTime::ZERO);
+        if !has_offsets || try_without_faults(setup).is_some() {
+            setup.record().halt_alone(failed.describe(setup.file));
+        } else if !boot.has_failed() {
+            setup.record().halt(failed.blame_clocks());
+        }
     } else if !boot.has_failed()
         && let Err(failure) = boot.set_up()
     {
         setup.record().halt(*failure);
     }
     boot.finish(offsets)
+}
+
+/// Boots another cluster like that of `setup`, with exact clocks, and returns the failed boot if there is one.
+pub(crate) fn try_without_faults(setup: &Setup) -> Option<Failure> {
+    let trial = Rc::new(setup.renew());
+    let nodes = setup.file.nodes.into();
+    let volumes: Vec<Volume> = std::iter::repeat_with(Volume::default).take(nodes).collect();
+    drop(boot(&trial, &volumes, &vec![LocalTime::ZERO; nodes], None));
+    trial.release_processor();
+    trial.record().halt.take().filter(Failure::is_failed_boot)
 }
 
 impl Boot<'_> {
@@ -115,8 +137,8 @@ impl Boot<'_> {
 
     /// Runs the nodes until all processes are ready, or until one has a bug that is reported as in any run.
     fn await_servers(&mut self) -> Result<(), FailedBoot> {
-        // A process that is ready at once has not run yet.
-        self.run_until(Time::ZERO + START_SPREAD, |_| false);
+        // A process that is ready at once has not come up before this.
+        self.run_until(Time::ZERO + START_SPREAD + STARTING_FOR, |_| false);
         self.run_until(Time::ZERO + self.find_patience(), |boot| {
             let nodes = &boot.machines.borrow().nodes;
             nodes.iter().all(|node| node.find_unready().is_none())
