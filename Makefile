@@ -30,8 +30,8 @@ help-more:
 	@$(DESCRIBED) | grep -Ev '^($(DAILY)):' | $(AS_TABLE)
 
 # These flags overrule the profile's level for each crate. Level 0 alone would turn debug assertions on. Without lints,
-# the compiler has less to do.
-DEMO_FLAGS = -C opt-level=0 -C debug-assertions=off --cap-lints allow
+# and with each crate in one piece, the compiler has less to do.
+DEMO_FLAGS = -C opt-level=0 -C debug-assertions=off -C codegen-units=1 --cap-lints allow
 
 demo: ## from a fresh clone: run a seed under faults, then find, shrink, replay and explain a planted bug
 	RUSTFLAGS="$$RUSTFLAGS $(DEMO_FLAGS)" cargo build --profile demo --no-default-features --features bugs

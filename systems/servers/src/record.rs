@@ -43,8 +43,8 @@ pub(crate) struct Record {
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
     pub is_set_up: bool,
-    /// Whether a process has crashed or ended before it had come up.
-    pub has_failed_start: bool,
+    /// Whether a server has crashed or exited without an excuse, even if that is known or unchecked.
+    pub has_process_failed: bool,
     /// Whether a cluster that has not come up under faults was booted once more without them.
     pub was_tried: bool,
     /// Whether the cluster has recovered, and its processes were looked at for the last time.

@@ -294,7 +294,7 @@ impl HostedCluster for Run {
                 node.borrow().iter().for_each(Servers::excuse_unready);
             }
         }
-        verdict::find_doubt(&self.setup)
+        verdict::find_doubt(&self.setup, self.are_servers_ready())
     }
 
     fn explain(&self, node: NodeId, failure: &mut Failure) -> bool {

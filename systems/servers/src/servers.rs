@@ -65,8 +65,10 @@ pub(crate) struct Slot {
     last_crash: Option<(RecentCrash, Judged)>,
     /// When it has first run since its last start.
     started_at: Option<LocalTime>,
-    /// Whether it had come up when it last crashed or ended. `None` if it has done neither.
-    pub had_come_up: Option<bool>,
+    /// Whether it has ever been ready [some time](STARTING_FOR) after a start.
+    has_come_up: bool,
+    /// Whether a crash or an exit of it has failed the run.
+    pub has_failed_run: bool,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(End, String)>,
 }
@@ -98,7 +100,8 @@ impl Servers {
             has_known_failure: false,
             last_crash: None,
             started_at: None,
-            had_come_up: None,
+            has_come_up: false,
+            has_failed_run: false,
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
@@ -124,17 +127,19 @@ impl Servers {
         self.list_unready().next()
     }
 
-    pub(crate) fn list_unready(&self) -> impl Iterator<Item = &Slot> {
+    fn list_unready(&self) -> impl Iterator<Item = &Slot> {
         self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job))
     }
 
-    /// Returns whether a process has failed that had come up, or that is ready in spite of a crash.
+    /// Returns the processes that a boot waits for. What becomes of one that has come up is a matter for the run.
+    pub(crate) fn list_awaited(&self) -> impl Iterator<Item = &Slot> {
+        self.list_unready().filter(|slot| !slot.has_come_up)
+    }
+
+    /// Returns whether the run has failed for a process that had come up, or that is ready in spite of its crash.
     pub(crate) fn has_failed_after_start(&self) -> bool {
-        self.slots.iter().any(|slot| match slot.last_crash {
-            Some((_, Judged::Failed)) if self.machine.is_ready(slot.job) => true,
-            // A process that is to be started again has not failed the run.
-            _ => slot.had_come_up == Some(true) && slot.restarts_at.is_none() && !self.machine.is_ready(slot.job),
-        })
+        let mut failed = self.slots.iter().filter(|slot| slot.has_failed_run);
+        failed.any(|slot| slot.has_come_up || self.machine.is_ready(slot.job))
     }
 
     /// Returns the name and the last lines of each process.
@@ -215,7 +220,9 @@ impl Servers {
                 slot.start(&mut self.machine);
                 slot.await_ready(now, &self.machine);
             }
-            slot.started_at.get_or_insert(now);
+            let started_at = *slot.started_at.get_or_insert(now);
+            slot.has_come_up |=
+                self.machine.is_ready(slot.job) && slot.was_ready && now.0 >= started_at.0 + STARTING_FOR.0;
             slot.awaited_until.take_if(|at| *at <= now);
             if slot.stable_at.take_if(|at| *at <= now).is_some() {
                 slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
@@ -276,8 +283,7 @@ impl Servers {
             slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
             return;
         }
-        slot.note_failure(now, setup);
-        let is_known = setup.fail(failure.clone());
+        let is_known = slot.fail(failure.clone(), setup);
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
         setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
         let judged = if is_known {
@@ -296,7 +302,6 @@ impl Servers {
         context.tell("process-ends", &format!("its process {name} has {how}"));
         slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
         let setup = &self.machine.setup;
-        slot.note_failure(now, setup);
         let who = format!("{name} on {}", self.node);
         let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
@@ -317,7 +322,7 @@ impl Servers {
             }
         };
         if let Some(failure) = failure {
-            if !setup.fail(failure.clone()) {
+            if !slot.fail(failure.clone(), setup) {
                 return;
             }
             slot.has_known_failure = true;
@@ -341,10 +346,13 @@ fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
 }
 
 impl Slot {
-    fn note_failure(&mut self, now: LocalTime, setup: &Setup) {
-        let has_come_up = self.was_ready && self.started_at.is_some_and(|at| now.0 >= at.0 + STARTING_FOR.0);
-        self.had_come_up = Some(has_come_up);
-        setup.record().has_failed_start |= !has_come_up;
+    /// As [`Setup::fail`], for a crash or an exit of this process.
+    fn fail(&mut self, failure: Failure, setup: &Setup) -> bool {
+        let is_known = setup.fail(failure);
+        let mut record = setup.record();
+        record.has_process_failed = true;
+        self.has_failed_run |= !is_known && record.has_failed();
+        is_known
     }
 
     fn start(&mut self, machine: &mut Machine) {

@@ -19,7 +19,7 @@ use squall_hosting::incidents::Excuse;
 const LAST_LINES: usize = 3;
 
 /// Returns why a run in which nothing has failed is no pass.
-pub(crate) fn find_doubt(setup: &Setup) -> Option<Failure> {
+pub(crate) fn find_doubt(setup: &Setup, are_servers_ready: bool) -> Option<Failure> {
     // A server that never gets ready, or whose exits are known or unchecked, fails nothing by itself.
     if let Some(of_boot) = find_failed_boot(setup) {
         return Some(of_boot);
@@ -28,6 +28,15 @@ pub(crate) fn find_doubt(setup: &Setup) -> Option<Failure> {
     // Another property is about to fail the run.
     if !record.broken.is_empty() {
         return None;
+    }
+    if !record.was_ready && !are_servers_ready && !record.has_process_failed {
+        let message = "after faults in their first start, the servers have never all been ready".to_owned();
+        return Some(Failure::new(
+            FailureKind::Inconclusive,
+            NOT_EXERCISED,
+            "not-ready",
+            message,
+        ));
     }
     if record.doubt.is_some() || record.has_served || record.has_checked {
         return record.doubt.clone();
@@ -66,7 +75,7 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
 /// Returns the failed boot of a cluster that has started under faults, if it would not get ready without them either.
 fn find_failed_boot(setup: &Setup) -> Option<Failure> {
     let mut record = setup.record();
-    let is_in_doubt = !record.was_ready || record.has_failed_start;
+    let is_in_doubt = !record.was_ready || record.has_process_failed;
     // Each node that is up asks, and one boot is enough.
     if !has_first_boot_faults(&setup.scenario) || !is_in_doubt || std::mem::replace(&mut record.was_tried, true) {
         return None;

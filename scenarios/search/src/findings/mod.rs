@@ -97,10 +97,11 @@ impl<'a> Findings<'a> {
     /// Writes the record of a finding, in place of an earlier one of the same run.
     pub fn open(self, record: &Record) {
         let path = self.path_of(record);
-        if record.is_mistake() || read_record(&path).is_ok_and(|earlier| earlier == *record) {
+        if read_record(&path).is_ok_and(|earlier| earlier == *record) {
             return;
         }
-        let is_new = !self.has_under_older_signature(record);
+        // A mistake is still marked as seen, or its folder would be imported as that of an earlier release.
+        let is_new = !record.is_mistake() && !self.has_under_older_signature(record);
         attempt(self.notices, || {
             files::create_folder(&self.folder().join(SEEN))?;
             let _lock = FolderLock::take(&self.folder());

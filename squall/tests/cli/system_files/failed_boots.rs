@@ -192,7 +192,8 @@ fn whether_a_server_has_come_up_depends_on_neither_the_seed_nor_its_neighbours()
     for (lifetime, code) in [("0.02", 3), ("0.04", 100)] {
         for neighbour in ["", slow] {
             lab.describe(&(with_script("", &format!("echo up; sleep {lifetime}; exit 1")) + neighbour));
-            for run in ["calm --seed 0", "calm --seed 1", "calm --seed 2", "first-boot --seed 0"] {
+            // A pause strikes in the first millisecond of that seed of `first-boot`.
+            for run in ["calm --seed 0", "calm --seed 1", "calm --seed 2", "first-boot --seed 2"] {
                 assert_ends(&lab.squall(&format!("run {run}")), code, &["exited with code 1"]);
             }
         }
@@ -251,4 +252,30 @@ fn a_slow_server_has_the_time_to_start_after_faults_in_its_first_boot() {
     let lab = Lab::new(&format!("time.chaos = '2s'\ntime.settle = '120s'\n{CLIENT}{slow}"));
     let called = lab.squall("run first-boot --seed 0");
     assert!([Some(0), Some(98)].contains(&called.code), "{called:?}");
+}
+
+/// A server that comes up and exits. When it is started again, it runs `again`.
+fn with_restart(again: &str, neighbour: &str) -> String {
+    let script = format!("[ -e mark ] && {{ {again}; }}; touch mark; echo up; sleep 0.1; exit 0");
+    let neighbour = format!("[[process]]\nname = 'other'\ncommand = \"sh -c '{neighbour}'\"\nready = 'warm'\n");
+    with_script("", &script).replace("ready =", "supervised = true\nready =") + &neighbour
+}
+
+#[test]
+fn a_restart_in_the_boot_changes_no_verdict() {
+    let lab = Lab::new(&with_restart("sleep 9; echo up; exec sleep 999", "sleep 1.5; exit 2"));
+    assert_ends(&lab.run_calm(), 3, &["other on n0 did not get ready"]);
+    lab.describe(&with_restart("kill -ABRT $$", "sleep 3; echo warm; exec sleep 999"));
+    assert_ends(&lab.run_calm(), 100, &["keeps-running/dies/server"]);
+    assert_ends(&lab.squall("run calm --seed 0 --skip-property keeps-running"), 0, &[]);
+}
+
+#[test]
+fn a_server_that_a_fault_has_kept_from_ever_getting_ready_is_no_pass() {
+    let script = "[ -e lock ] && exec sleep 999; touch lock; sync; sleep 0.9; echo up; exec sleep 999";
+    let lab = Lab::new(&with_script("system.durable = true", script));
+    let crash = "[[fault]]\nkind = 'crash'\nat = '500ms'\ntarget = 'n0'\nfor = '100ms'\n";
+    let head = "schema = 'squall-scenario/1'\nname = 'early'\nsystem.first_boot_faults = true\n";
+    lab.write("early.toml", &format!("{head}{crash}"));
+    assert_ends(&lab.squall("run early.toml --seed 0"), 98, &["not-exercised/not-ready"]);
 }

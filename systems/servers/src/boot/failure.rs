@@ -104,9 +104,9 @@ pub(super) fn find(nodes: &[Servers], record: &Record, waited: Duration) -> Opti
     }
     let unready = nodes
         .iter()
-        .flat_map(|node| node.list_unready().map(move |slot| (node, slot)));
+        .flat_map(|node| node.list_awaited().map(move |slot| (node, slot)));
     // A process that has failed may be why the others are not ready.
-    let (node, slot) = unready.min_by_key(|(_, slot)| slot.had_come_up.is_none())?;
+    let (node, slot) = unready.min_by_key(|(_, slot)| (!slot.has_failed_run, slot.last_end.is_none()))?;
     let death = record.broken.get(KEEPS_RUNNING);
     let death = death.filter(|failure| covers("keeps-running/dies", &failure.signature));
     let why = match (record.halt.as_ref().or(death), &slot.last_end, &slot.process.ready) {

@@ -141,7 +141,7 @@ impl Boot<'_> {
         self.run_until(Time::ZERO + START_SPREAD + STARTING_FOR, |_| false);
         self.run_until(Time::ZERO + self.find_patience(), |boot| {
             let nodes = &boot.machines.borrow().nodes;
-            nodes.iter().all(|node| node.find_unready().is_none())
+            nodes.iter().all(|node| node.list_awaited().next().is_none())
         });
         let waited = Duration(self.world.now().0);
         match failure::find(&self.machines.borrow().nodes, &self.setup.record(), waited) {
@@ -243,7 +243,7 @@ impl Boot<'_> {
     fn name_awaited(&self) -> progress::Awaited {
         let Booted { nodes, clients } = &*self.machines.borrow();
         for node in nodes {
-            if let Some(slot) = node.find_unready() {
+            if let Some(slot) = node.list_awaited().next() {
                 return progress::Awaited::Process(&slot.process.name, node.machine.me);
             }
         }
