@@ -75,15 +75,18 @@ fn a_run_boots_once() {
 fn the_advice_does_not_depend_on_what_a_server_prints() {
     let lab = Lab::new("");
     for word in ["within", "below"] {
-        let script = format!("echo 'the folder must lie {word} the root' >&2; kill -ABRT $$");
-        lab.describe(&with_script("", &script));
-        let called = lab.run_calm();
-        assert_ends(
-            &called,
-            3,
-            &["error: system.toml:7:", "aborted", "read what it has printed"],
+        let panic = format!("thread 'main' panicked at src/main.rs:7:5:\nit must lie {word} the root");
+        lab.describe(&with_script("", &format!("echo \"{panic}\" >&2; exit 101")));
+        // `Called` would take the server's panic for one of Squall.
+        let arguments = "run calm --seed 0 --system system.toml".split(' ');
+        let output = command().current_dir(&lab.0).args(arguments).output().unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(3), "{error}");
+        assert!(
+            error.contains("src/main.rs:7") && error.contains("read what it has printed"),
+            "{error}"
         );
-        assert!(!called.err.contains("`ready`"), "{}", called.err);
+        assert!(!error.contains("`ready`"), "{error}");
     }
 }
 
