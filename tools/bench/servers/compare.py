@@ -118,7 +118,7 @@ def measure_real(path: Path, operations: int, seconds: float) -> list[float]:
 
 
 def measure_simulated(squall: str, path: Path, seeds: range, options: list[str]) -> float:
-    """Returns the CPU-seconds of one run, with its share of Squall's start and of the trial boot."""
+    """Returns the CPU-seconds of one run, with its share of Squall's start."""
     sweep = ["sweep", "calm", "--seeds", f"{seeds.start}..{seeds.stop}", "--jobs", "1", "--verify-determinism", "off"]
     with tempfile.TemporaryDirectory() as out:
         process = subprocess.Popen(
