@@ -11,7 +11,7 @@ use squall_run::run::activity::Basis;
 pub enum Extent {
     /// One run, which is no sample of its scenario.
     Run,
-    /// A sweep, for which [`find_omissions`] has the graver doubts.
+    /// A sweep, for which `find_omissions` has the graver doubts.
     Sweep,
 }
 
