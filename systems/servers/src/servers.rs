@@ -105,7 +105,7 @@ impl Servers {
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
-        let commands: Vec<&Command> = slots.iter().map(|slot| &slot.process.command).collect();
+        let commands: Vec<&Command> = slots.iter().flat_map(|slot| slot.process.list_commands()).collect();
         let mut machine = Machine::boot(setup, start, &commands)?;
         for slot in &mut slots {
             slot.start(&mut machine);

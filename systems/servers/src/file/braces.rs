@@ -79,8 +79,7 @@ pub(super) fn find_strays(section: &Section<'_>, choices: &str) -> Vec<Stray> {
     strays
 }
 
-fn list_texts(section: &Section<'_>) -> Vec<Text> {
-    let words = read_words(section).unwrap_or_default();
+fn list_arguments(key: &str, words: &[String]) -> Vec<Text> {
     let mut texts = Vec::new();
     for (index, word) in words.iter().enumerate().skip(1) {
         // Such as `python3 -c CODE` and `sh -c 'python3 -c CODE'`. The other arguments are plain values.
@@ -88,12 +87,24 @@ fn list_texts(section: &Section<'_>) -> Vec<Text> {
         let is_code = follows_option && words[..index].iter().any(|it| is_interpreter(it)) || embeds_code(word);
         if !is_filter(&words[0]) {
             texts.push(Text {
-                key: "command".to_owned(),
-                title: "the command".to_owned(),
+                key: key.to_owned(),
+                title: format!("the {key}"),
                 text: word.clone(),
                 is_code,
             });
         }
+    }
+    texts
+}
+
+fn list_texts(section: &Section<'_>) -> Vec<Text> {
+    let words = read_words(section, "command").unwrap_or_default();
+    let mut texts = list_arguments("command", &words);
+    if section.table.contains_key("upgrade") {
+        texts.extend(list_arguments(
+            "upgrade",
+            &read_words(section, "upgrade").unwrap_or_default(),
+        ));
     }
     for (table, kind) in [("env", "variable"), ("files", "file")] {
         let entries = section.table.get(table).and_then(toml::Value::as_table);

@@ -43,9 +43,10 @@ impl Names<'_> {
 }
 
 impl Command {
-    pub(super) fn read(section: &Section<'_>, here: &str) -> Result<Self> {
+    /// `key` has its command line: `command` or `upgrade`.
+    pub(super) fn read(section: &Section<'_>, key: &str, here: &str) -> Result<Self> {
         let files = read_files(section)?;
-        let mut words = read_words(section)?;
+        let mut words = read_words(section, key)?;
         let program = NamedChoices::replace(&words[0], "here", here);
         let on_disk = from_root(&program);
         let mut readable = Vec::new();
@@ -53,9 +54,9 @@ impl Command {
             words[0] = on_disk;
         } else if files.iter().any(|(path, _)| *path == on_disk) && programs::locate(&program).is_none() {
             let what = format!("\"{}\" is one of `files`, and not on the PATH", shown(&program));
-            return section.refuse("command", what, &format!("write ./{}", shown(&program)));
+            return section.refuse(key, what, &format!("write ./{}", shown(&program)));
         } else {
-            words[0] = find_program(section, &program, here)?;
+            words[0] = find_program(section, key, &program, here)?;
             readable = programs::list_readable(Path::new(&words[0]));
         }
 
@@ -81,10 +82,17 @@ impl Command {
     }
 
     /// Refuses a program that is a script which Linux could not start. The `neighbours` share its disk.
-    pub(super) fn check_script(&self, section: &Section<'_>, here: &str, neighbours: &[&Self]) -> Result<()> {
+    pub(super) fn check_script(
+        &self,
+        section: &Section<'_>,
+        key: &str,
+        here: &str,
+        neighbours: &[&Self],
+    ) -> Result<()> {
         let files = neighbours.iter().flat_map(|other| &other.files).chain(&self.files);
         let search_path = self.variables.iter().find(|(name, _)| name == "PATH");
         let around = Surroundings {
+            key,
             here,
             search_path: search_path.map_or("", |(_, value)| value),
             files: files.map(|(path, _)| path.as_str()).collect(),
@@ -93,9 +101,9 @@ impl Command {
         match own
             .into_iter()
             .flatten()
-            .find(|(key, _)| from_root(key) == self.words[0])
+            .find(|(path, _)| from_root(path) == self.words[0])
         {
-            Some((key, text)) => script::check_own(section, key, text.as_str().unwrap_or_default(), &around),
+            Some((path, text)) => script::check_own(section, path, text.as_str().unwrap_or_default(), &around),
             None => script::check_real(section, Path::new(&self.words[0]), &around),
         }
     }
@@ -119,34 +127,34 @@ impl Command {
     }
 }
 
-pub(super) fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
-    let text = section.text("command");
-    let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
+pub(super) fn read_words(section: &Section<'_>, key: &str) -> Result<Vec<String>> {
+    let text = section.text(key);
+    let refuse = |what: String, remedy: &str| section.refuse(key, what, remedy);
     let Some(words) = shlex::split(text) else {
         return refuse(
-            "a quotation mark in `command` is not closed".to_owned(),
+            format!("a quotation mark in `{key}` is not closed"),
             "close it, or put \\ before it",
         );
     };
     if words.is_empty() {
-        return refuse("`command` is empty".to_owned(), "name a program, with its arguments");
+        return refuse(format!("`{key}` is empty"), "name a program, with its arguments");
     }
     // A word in quotes is meant for the program.
     let mut unquoted = text.split_whitespace().filter(|word| words.iter().any(|it| it == word));
     if let Some(operator) = unquoted.find(|word| SHELL_WORDS.contains(word)) {
-        let what = format!("`command` has `{operator}`, but no shell reads it");
+        let what = format!("`{key}` has `{operator}`, but no shell reads it");
         return refuse(what, "write sh -c '…', or put a script into `files`");
     }
     if words[0].contains('=') && !words[0].contains('/') {
-        let what = format!("`command` begins with \"{}\", but no shell reads it", shown(&words[0]));
+        let what = format!("`{key}` begins with \"{}\", but no shell reads it", shown(&words[0]));
         return refuse(what, "set variables as in env = { NAME = \"value\" }");
     }
     Ok(words)
 }
 
-fn find_program(section: &Section<'_>, program: &str, here: &str) -> Result<String> {
+fn find_program(section: &Section<'_>, key: &str, program: &str, here: &str) -> Result<String> {
     let name = shown(program);
-    let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
+    let refuse = |what: String, remedy: &str| section.refuse(key, what, remedy);
     if !program.starts_with('/') && (program.contains('/') || programs::locate(program).is_none()) {
         if Path::new(here).join(program).is_file() {
             let remedy = format!(
@@ -213,8 +221,8 @@ fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
 }
 
 /// Refuses a `{word}` in a command that is nearly one of the names. Any other may be meant for the program.
-pub(super) fn check_names(section: &Section<'_>, choices: &str) -> Result<()> {
-    let text = section.text("command");
+pub(super) fn check_names(section: &Section<'_>, key: &str, choices: &str) -> Result<()> {
+    let text = section.text(key);
     for (start, _) in text
         .match_indices('{')
         .filter(|(start, _)| !text[..*start].ends_with('$'))
@@ -229,8 +237,8 @@ pub(super) fn check_names(section: &Section<'_>, choices: &str) -> Result<()> {
             && !NAMES.contains(&word)
             && let Some(meant) = nearest(word, &NAMES)
         {
-            let what = format!("nothing replaces {{{}}} in `command`", shown(word));
-            return section.refuse("command", what, &format!("did you mean {{{meant}}}?"));
+            let what = format!("nothing replaces {{{}}} in `{key}`", shown(word));
+            return section.refuse(key, what, &format!("did you mean {{{meant}}}?"));
         }
     }
     Ok(())

@@ -123,6 +123,12 @@ const PROCESS: &[Key] = &[
     ),
     COMMAND,
     optional(
+        "upgrade",
+        Form::Text,
+        r#""{here}/v2/server --port 6379""#,
+        "the command of the next version, for rolling upgrades; it has the same `env` and `files`",
+    ),
+    optional(
         "nodes",
         Form::Nodes,
         r#"["n0", "n1"]"#,
@@ -140,6 +146,12 @@ const PROCESS: &[Key] = &[
         Form::Flag,
         "true",
         "whether the process is started again when it exits; otherwise an exit fails the run",
+    ),
+    optional(
+        "dependency",
+        Form::Flag,
+        "true",
+        "whether the process is not under test, as a database that the application uses",
     ),
     pattern("leader", "a line that says that its node has become the leader"),
     pattern("follower", "a line that says that its node has become a follower"),

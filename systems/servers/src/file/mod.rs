@@ -48,12 +48,23 @@ pub(crate) struct File {
 pub(crate) struct Process {
     pub name: String,
     pub command: Command,
+    /// The command of its next version. It differs from the first only in its words, and in what follows from those.
+    pub upgrade: Option<Command>,
     pub nodes: Vec<NodeId>,
     pub ready: Readiness,
     pub is_supervised: bool,
+    /// Whether it is not under test.
+    pub is_dependency: bool,
     pub leader: Option<Regex>,
     pub follower: Option<Regex>,
     pub situations: Vec<(Sometimes, Regex)>,
+}
+
+impl Process {
+    /// Returns the commands of both its versions.
+    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
+        std::iter::once(&self.command).chain(&self.upgrade)
+    }
 }
 
 pub(crate) enum Readiness {
@@ -98,7 +109,7 @@ impl File {
     }
 
     pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
-        let of_processes = self.processes.iter().map(|process| &process.command);
+        let of_processes = self.processes.iter().flat_map(Process::list_commands);
         of_processes.chain(self.list_commands_of_clients())
     }
 

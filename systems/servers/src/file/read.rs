@@ -64,7 +64,7 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
     }
     if let Some(section) = top.find_section("client") {
-        file.client = Some(read_command(&section, &file, std::iter::empty())?);
+        file.client = Some(read_command(&section, "command", &file, std::iter::empty())?);
         note_strays(&section, &mut file);
     }
     for section in top.list_sections("test") {
@@ -150,17 +150,18 @@ fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
     Ok(defaults)
 }
 
-/// Reads a command that shares a disk with its `neighbours`.
+/// Reads the command at `key`, which shares a disk with its `neighbours`.
 fn read_command<'a>(
     section: &Section<'_>,
+    key: &str,
     file: &File,
     neighbours: impl Iterator<Item = &'a Command>,
 ) -> Result<Command> {
-    let command = Command::read(section, &file.here)?;
+    let command = Command::read(section, key, &file.here)?;
     let choices = file.find_default("system.choices").and_then(Value::as_str);
-    check_names(section, choices.unwrap_or_default())?;
+    check_names(section, key, choices.unwrap_or_default())?;
     let neighbours: Vec<&Command> = neighbours.collect();
-    command.check_script(section, &file.here, &neighbours)?;
+    command.check_script(section, key, &file.here, &neighbours)?;
     let others = neighbours.iter().flat_map(|other| &other.files);
     for (other, other_text) in others.chain(&command.files) {
         for (path, text) in &command.files {
@@ -203,12 +204,21 @@ fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
         Some(pattern) if pattern.as_str().is_empty() => Readiness::AtOnce,
         Some(pattern) => Readiness::Prints(pattern),
     };
+    let neighbours = neighbours.map(|other| &other.command);
+    let command = read_command(section, "command", file, neighbours.clone())?;
+    let upgrade = if section.table.contains_key("upgrade") {
+        Some(read_command(section, "upgrade", file, neighbours)?)
+    } else {
+        None
+    };
     Ok(Process {
-        command: read_command(section, file, neighbours.map(|other| &other.command))?,
+        command,
+        upgrade,
         name,
         nodes,
         ready,
         is_supervised: section.flag("supervised"),
+        is_dependency: section.flag("dependency"),
         leader: section.find_pattern("leader")?,
         follower: section.find_pattern("follower")?,
         situations: read_situations(section, file)?,
@@ -287,7 +297,7 @@ fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
     }
     Ok(Test {
         name,
-        command: read_command(section, file, file.list_commands_of_clients())?,
+        command: read_command(section, "command", file, file.list_commands_of_clients())?,
         phase,
         copies: section.count("copies"),
         repeats: section.flag("repeat"),

@@ -14,6 +14,8 @@ const NOT_FOR_SH: [&str; 8] = ["py", "js", "mjs", "ts", "rb", "pl", "php", "lua"
 
 /// What a command's program can rely on.
 pub(super) struct Surroundings<'a> {
+    /// The key that has the command line.
+    pub key: &'a str,
     pub here: &'a str,
     /// The command's variable `PATH`.
     pub search_path: &'a str,
@@ -29,7 +31,7 @@ pub(super) fn check_own(section: &Section<'_>, key: &str, text: &str, around: &S
     let Some(Flaw(what, remedy)) = find_flaw(&NamedChoices::replace(text, "here", around.here), around) else {
         return Ok(());
     };
-    let what = format!("`command` starts the file \"{}\", which {what}", shown(key));
+    let what = format!("`{}` starts the file \"{}\", which {what}", around.key, shown(key));
     section.refuse(&format!("files.{key}"), what, &remedy)
 }
 
@@ -55,7 +57,7 @@ pub(super) fn check_real(section: &Section<'_>, path: &Path, around: &Surroundin
     };
     let Some(Flaw(what, remedy)) = flaw else { return Ok(()) };
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    section.refuse("command", format!("\"{}\" {what}", shown(&name)), &remedy)
+    section.refuse(around.key, format!("\"{}\" {what}", shown(&name)), &remedy)
 }
 
 fn is_for_sh(path: &Path, text: &str) -> bool {

@@ -31,10 +31,14 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
     let after_server = |rest: &str| format!("{SERVER}{rest}\n");
     for (text, line, advice) in [
         (after_server("redy = 'x'"), 6, "did you mean `ready`?"),
-        (after_server("xyz = 'x'"), 6, "its keys are name, command, nodes,"),
+        (after_server("xyz = 'x'"), 6, "its keys are name, command, upgrade,"),
         (after_server("ready = '('"), 6, "within single quotes"),
         (after_server("ready = 7"), 6, "ready = \""),
         (after_server("supervised = 'yes'"), 6, "must be true or false"),
+        (after_server("dependency = 'db'"), 6, "dependency = true"),
+        (after_server("upgrade = ''"), 6, "`upgrade` is empty"),
+        (after_server("upgrade = 'no-such-program'"), 6, "install"),
+        (after_server("upgrade = 'true {nod}'"), 6, "{nod} in `upgrade`"),
         (after_server("nodes = ['n1']"), 6, "raise `cluster.nodes`"),
         (after_server("nodes = []"), 6, "must be a list of nodes"),
         (after_server("env = { A = [] }"), 6, "A = \"value\""),
