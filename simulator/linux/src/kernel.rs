@@ -56,6 +56,9 @@ pub struct Rules {
     pub timer_slack: u64,
     /// As in release 99978be: printing counts like any other call.
     pub is_second_edition: bool,
+    /// For Tokio's hosts, which keep their runs that way: sockets have no `TIME_WAIT` and buffers of one size, and
+    /// `epoll` reports in the order of descriptors.
+    pub has_simple_sockets: bool,
     /// For a first process that schedules tasks in user space: writes a delay into its memory, for one of those tasks.
     /// Without this, every delay holds up a whole thread.
     pub user_scheduler: Option<fn(Delay, Memory<'_>)>,
@@ -142,7 +145,7 @@ impl Kernel {
             processes: Processes::new(first),
             threads: Threads::new(first, boot.delays),
             open_files: OpenFiles::default(),
-            network: Network::new(boot.wiring),
+            network: Network::new(boot.wiring, boot.rules.has_simple_sockets),
             files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
             identity: boot.identity,
             random: boot.random,

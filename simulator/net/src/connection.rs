@@ -8,6 +8,7 @@
 use super::chance::Cut;
 use super::packet::{Body, Intake, Link, Segment, Signal};
 use crate::readiness::Readiness;
+use crate::state::{State, StreamOptions};
 use simulator::Endpoint;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind, IoSlice};
@@ -17,8 +18,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-/// The most bytes that a writer may be ahead of its reader.
-const WINDOW: u64 = 256 << 10;
 const PACKET_BYTES_MAX: u64 = 64 << 10;
 
 /// The tasks that wait for something.
@@ -97,10 +96,13 @@ pub struct Connection {
     pub is_unanswered: bool,
     /// `TCP_USER_TIMEOUT`: how long what was sent may take to arrive.
     pub user_timeout: Option<Duration>,
+    options: StreamOptions,
     /// Whether to keep an older behaviour that is less like Linux, so that runs saved under it replay unchanged.
     is_first_edition: bool,
     /// Whether the program has dropped it. It stays until all that was written has arrived.
     pub is_dropped: bool,
+    /// Whether the program has shut down its reading.
+    pub is_read_shut: bool,
     pub retry: Option<Retry>,
     pub probing: Option<Probing>,
     /// When a packet of the peer last arrived, or keep-alive began.
@@ -112,8 +114,11 @@ pub struct Connection {
     kept: u64,
     /// The offset up to which they were sent. As in TCP, the end of the stream counts as one.
     sent: u64,
-    /// Whether the program has ended its own direction of the stream.
+    /// Whether written bytes wait for room in the peer's receive buffer.
+    is_window_full: bool,
+    /// Whether the program has ended its own direction of the stream, and whether it did so before the peer.
     is_shut: bool,
+    pub(crate) has_shut_first: bool,
     /// The bytes that have arrived in order. The last `held` of them are not readable before `held_until`.
     incoming: VecDeque<u8>,
     held: usize,
@@ -137,8 +142,10 @@ impl Connection {
             seems_readable: end == 1,
             is_unanswered: false,
             user_timeout: None,
+            options: StreamOptions::default(),
             is_first_edition,
             is_dropped: false,
+            is_read_shut: false,
             retry: None,
             probing: None,
             heard_at: 0,
@@ -147,7 +154,9 @@ impl Connection {
             outgoing: VecDeque::new(),
             kept: 0,
             sent: 0,
+            is_window_full: false,
             is_shut: false,
+            has_shut_first: false,
             incoming: VecDeque::new(),
             held: 0,
             held_until: None,
@@ -183,6 +192,40 @@ impl Connection {
     /// Returns whether it has failed, or both directions have ended: TCP's state `CLOSED`.
     pub fn is_closed(&self) -> bool {
         self.has_failed || self.has_ended && self.measure_arrived() > self.measure_written()
+    }
+
+    pub fn find_state(&self) -> State {
+        let has_end_arrived = self.measure_arrived() > self.measure_written();
+        match (self.is_shut, self.has_ended) {
+            _ if self.has_failed => State::Close,
+            _ if self.is_connecting => State::SynSent,
+            (false, false) => State::Established,
+            (false, true) => State::CloseWait,
+            (true, _) if !self.has_shut_first && has_end_arrived => State::Close,
+            (true, _) if !self.has_shut_first => State::LastAck,
+            (true, false) if has_end_arrived => State::FinWait2,
+            (true, false) => State::FinWait1,
+            (true, true) if has_end_arrived => State::TimeWait,
+            (true, true) => State::Closing,
+        }
+    }
+
+    pub fn options(&self) -> StreamOptions {
+        self.options
+    }
+
+    pub fn set_options(&mut self, options: StreamOptions) {
+        self.options = options;
+        self.ours().capacity.store(options.receive_bytes, Relaxed);
+    }
+
+    /// Returns whether new bytes would never be read. After `SHUT_RD` alone, Linux still delivers them.
+    pub(crate) fn refuses_input(&self) -> bool {
+        self.is_dropped || self.is_read_shut && self.is_shut
+    }
+
+    pub fn is_window_full(&self) -> bool {
+        self.is_window_full
     }
 
     pub fn has_unread_input(&self) -> bool {
@@ -303,16 +346,25 @@ impl Connection {
         self.kept + self.outgoing.len() as u64
     }
 
+    /// Returns the offset up to which the peer has room. A buffer that shrinks takes back nothing that was sent.
     #[inline]
-    fn measure_room(&self) -> usize {
-        (self.theirs().consumed.load(Relaxed) + WINDOW).saturating_sub(self.measure_written()) as usize
+    fn find_window_end(&self) -> u64 {
+        let Intake { consumed, capacity, .. } = self.theirs();
+        (consumed.load(Relaxed) + capacity.load(Relaxed)).max(self.sent.min(self.measure_written()))
+    }
+
+    /// Returns how many bytes a write could take.
+    #[inline]
+    pub fn measure_room(&self) -> usize {
+        (self.find_window_end() + self.options.send_bytes).saturating_sub(self.measure_written()) as usize
     }
 
     /// Returns whether a write would end at once, if only with an error. If not, asks the other end to signal room.
     #[inline]
     pub fn is_writable(&self) -> bool {
         let is_writable = self.has_failed || self.is_shut || self.measure_room() > 0;
-        self.theirs().is_awaited.store(!is_writable, Relaxed);
+        let is_awaited = !is_writable || self.is_window_full;
+        self.theirs().is_awaited.store(is_awaited, Relaxed);
         is_writable
     }
 
@@ -349,6 +401,7 @@ impl Connection {
     }
 
     pub fn shut(&mut self) {
+        self.has_shut_first |= !self.is_shut && !self.has_ended;
         self.is_shut = true;
     }
 }
@@ -357,7 +410,13 @@ impl Connection {
 impl Connection {
     /// Returns the written bytes from `offset` on, as many as fit into a packet.
     fn cut_segment(&self, offset: u64, is_repeated: bool) -> Segment {
-        let end = self.measure_written().min(offset + PACKET_BYTES_MAX);
+        // Only `take_unsent` may pass the offset at which a full window has stopped the stream.
+        let limit = if is_repeated && self.is_window_full {
+            self.sent
+        } else {
+            self.find_window_end()
+        };
+        let end = self.measure_written().min(limit).min(offset + PACKET_BYTES_MAX);
         let (front, back) = self.outgoing.as_slices();
         let range = (offset - self.kept) as usize..(end - self.kept) as usize;
         Segment {
@@ -379,7 +438,13 @@ impl Connection {
     /// Returns the next piece that has not been sent.
     #[inline]
     pub fn take_unsent(&mut self) -> Option<Segment> {
+        self.is_window_full = false;
         if self.has_failed || self.sent >= self.measure_written() + u64::from(self.is_shut) {
+            return None;
+        }
+        if self.sent < self.measure_written() && self.sent == self.find_window_end() {
+            self.is_window_full = true;
+            self.theirs().is_awaited.store(true, Relaxed);
             return None;
         }
         let is_repeated = false;
@@ -425,7 +490,7 @@ impl Connection {
     /// Returns whether it needs no retry: it has failed, or all that it sent has arrived and no writer waits for room.
     #[inline]
     pub fn is_settled(&self) -> bool {
-        let is_waiting = self.is_connecting || self.measure_arrived() < self.sent;
+        let is_waiting = self.is_connecting || self.measure_arrived() < self.sent || self.is_window_full;
         self.has_failed || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
     }
 
@@ -449,11 +514,14 @@ impl Connection {
             return Some(Signal::Connect);
         } else if arrived < retry.sent {
             return Some(Signal::Data(self.cut_segment(arrived, true)));
+        } else if self.is_window_full && self.sent == self.find_window_end() {
+            // TCP's probe of a closed window, which finds a peer that has lost the connection.
+            return (retry.sent == self.sent).then_some(Signal::Window);
         } else if self.measure_room() > 0 {
             // All has arrived and the peer has room, but its `Window` packet may have been lost.
             self.writers.wake();
         } else if !self.writers.0.is_empty() && retry.sent == self.sent {
-            // Like TCP's probe of a closed window, this finds a peer that has lost the connection.
+            // The same probe, for a writer that has no send buffer.
             return Some(Signal::Window);
         }
         None

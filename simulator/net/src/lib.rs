@@ -15,6 +15,7 @@ pub mod connection;
 pub mod packet;
 pub mod readiness;
 pub mod sockets;
+pub mod state;
 
 use packet::Packet;
 use serde_json::Value;

@@ -4,6 +4,7 @@
 //! share a [`Link`], in which the sender sees how much has arrived. So a story has the program's messages and little
 //! else. In exchange, data keeps flowing if only the opposite direction is cut.
 
+use crate::state::RECEIVE_BYTES;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use simulator::{Payload, Stamp};
@@ -64,16 +65,30 @@ pub struct Link {
     pub is_accepted: AtomicBool,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Intake {
     /// The bytes that have arrived in order, plus one for the end of the stream.
     pub received: AtomicU64,
     /// The bytes that the program has read.
     pub consumed: AtomicU64,
+    /// The size of the receive buffer.
+    pub capacity: AtomicU64,
     /// Whether the other end waits for room.
     pub is_awaited: AtomicBool,
     /// Whether this end was closed by its program, rather than lost.
     pub is_closed: AtomicBool,
+}
+
+impl Default for Intake {
+    fn default() -> Self {
+        Self {
+            received: 0.into(),
+            consumed: 0.into(),
+            capacity: RECEIVE_BYTES.into(),
+            is_awaited: false.into(),
+            is_closed: false.into(),
+        }
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -14,7 +14,7 @@ use crate::thread::{Progress, Wait};
 use rustix::io::Errno;
 use std::rc::Rc;
 
-/// No connection has room for more at once.
+/// No pipe or socket takes more at once, except for TCP, which says how much room it has.
 pub(super) const WRITE_BYTES_MAX: usize = 256 << 10;
 /// The most messages in one call, as on Linux.
 const MESSAGES_MAX: usize = 1_024;
@@ -186,7 +186,13 @@ pub(super) fn send(
     let blocks = blocks(open, options.flags);
     let rest = skip_moved(caller, iovecs);
     let offered = measure(&rest);
-    let bytes = caller.gather(&rest, WRITE_BYTES_MAX)?;
+    let room = match &*open.file.borrow() {
+        File::Socket(socket) if let Protocol::Tcp(tcp) = &socket.protocol => tcp
+            .key()
+            .map_or(0, |key| caller.network().sockets.get(key).measure_room()),
+        _ => 0,
+    };
+    let bytes = caller.gather(&rest, room.max(WRITE_BYTES_MAX))?;
     let result = put(caller, open, &bytes, offered, options);
     // The sender's own events say nothing of a receiver that is not its peer.
     if matches!(

@@ -45,9 +45,7 @@ pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32,
     if let Some(why) = describe_ignored((level, name)).filter(|_| !is_off) {
         caller.note_ignored(why);
     }
-    if let Protocol::Tcp(tcp) = &socket.protocol {
-        tcp.apply(&socket.options, &mut caller.network().sockets);
-    }
+    socket.apply_options(caller.network());
     Ok(0)
 }
 

@@ -77,7 +77,7 @@ pub(super) fn store_address(
 pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, protocol: i32) -> Outcome {
     let kind = flags & KIND_BITS;
     let protocol = match (family, kind, protocol) {
-        (AF_INET | AF_INET6, SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp(Tcp::default()),
+        (AF_INET | AF_INET6, SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp(Tcp::new(family)),
         (AF_INET | AF_INET6, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp(Udp::default()),
         (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET, 0 | AF_UNIX) => Protocol::Unix(Unix::new(kind)),
         (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE) => {
@@ -146,6 +146,8 @@ pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) 
         };
         return bind_unix(caller, &unix, name, open.id);
     }
+    // A connection that both ends have just closed may have freed the port.
+    caller.settle_loopback();
     let socket = &mut *borrow_socket(&open);
     let network = caller.network();
     match &mut socket.protocol {
@@ -239,7 +241,7 @@ pub(super) fn accept4(
     let listener = borrow_socket(&open);
     let accepted = match &listener.protocol {
         Protocol::Tcp(tcp) => tcp
-            .accept(&listener.options, &open.waker, &mut caller.network().sockets)
+            .accept(&open.waker, &mut caller.network().sockets)
             .map(|(tcp, peer)| (Protocol::Tcp(tcp), Address::Inet(peer))),
         Protocol::Unix(unix) => unix.accept().map(|unix| {
             // A client may wait for room in the backlog.
@@ -255,12 +257,15 @@ pub(super) fn accept4(
         }
         accepted => accepted?,
     };
-    let socket = Socket {
+    let mut socket = Socket {
         // The new socket inherits the listener's options, but not its `O_NONBLOCK`: see accept(2).
         options: listener.options.clone(),
         ..Socket::new(listener.family, listener.kind, protocol)
     };
     drop(listener);
+    if let Protocol::Tcp(_) = socket.protocol {
+        socket.apply_options(caller.network());
+    }
     let accepted = caller.open(File::Socket(socket), flags.0 | libc::O_RDWR);
     store_address(caller, &open, Some(&peer), address, len)?;
     caller.install_from(0, accepted, flags.has(libc::SOCK_CLOEXEC))
@@ -294,7 +299,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
         (Protocol::Udp(udp), Address::Unspecified) => udp.disconnect(network),
         (Protocol::Tcp(tcp), address) => {
             let before = tcp.key();
-            let connected = tcp.connect(address.into_inet()?, &socket.options, &open.waker, &mut network.sockets);
+            let connected = tcp.connect(address.into_inet()?, &socket.options, &open.waker, network);
             if tcp.key() != before {
                 open.changes.note();
             }
@@ -324,6 +329,10 @@ pub(super) fn shutdown(caller: &mut Caller<'_>, fd: Fd, how: i32) -> Outcome {
     require((libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how), Errno::INVAL)?;
     let reading = how != libc::SHUT_WR;
     let writing = how != libc::SHUT_RD;
+    if reading {
+        // Bytes that were written before this call must not reset the connection, as later ones do.
+        caller.settle_loopback();
+    }
     let network = caller.network();
     match &mut borrow_socket(&open).protocol {
         Protocol::Tcp(tcp) => tcp.shut_down(reading, writing, network)?,

@@ -241,8 +241,8 @@ table! {
     "Sockets" {
         SYS_socket => simulated(sockets::socket, "there are TCP, UDP, Unix sockets, and netlink to list interfaces"),
         SYS_socketpair => simulated(sockets::socketpair),
-        SYS_bind => simulated(sockets::bind, "a port is free at once after its connections, without `TIME_WAIT`"),
-        SYS_listen => simulated(sockets::listen, "sockets that share a port have one queue"),
+        SYS_bind => simulated(sockets::bind),
+        SYS_listen => simulated(sockets::listen),
         SYS_accept => simulated(sockets::accept),
         SYS_accept4 => simulated(sockets::accept4),
         SYS_connect => simulated(sockets::connect),

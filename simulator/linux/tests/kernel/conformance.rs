@@ -93,6 +93,8 @@ programs!(
     polling
 );
 programs!(
+    buffers,
+    ports,
     proc_files,
     processes,
     queries,

@@ -87,7 +87,7 @@ impl Run {
         }
     }
 
-    /// Runs until a node ends, or for a simulated minute.
+    /// Runs until a node ends, or for two simulated minutes.
     pub fn run(&self) -> Record {
         let run = self.clone();
         let launcher = Launcher::new(move || run.start_program(), self.traces_calls, || {}).unwrap();
@@ -104,7 +104,7 @@ impl Run {
         };
         let mut world: simulator::World<Node> =
             simulator::World::new(config, vec![Rc::clone(&shared); self.nodes.into()], Vec::new());
-        while shared.record.borrow().end.is_none() && world.step_until(Time(60 * SECOND)).is_some() {}
+        while shared.record.borrow().end.is_none() && world.step_until(Time(120 * SECOND)).is_some() {}
         drop(world);
         shared.record.take()
     }

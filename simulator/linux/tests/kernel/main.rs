@@ -5,4 +5,5 @@
 mod conformance;
 mod lab;
 mod machine;
+mod network;
 mod reference;

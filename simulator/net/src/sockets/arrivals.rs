@@ -44,7 +44,7 @@ impl Sockets {
         // `link` is what the two ends of a connection share, and `end` says which of them the packet is for.
         let key = Key::of(&link, end);
         let Some(connection) = self.connections.get_mut(key).filter(|it| !it.has_failed) else {
-            return self.receive_stray(from, Stray { link, end, signal }, env);
+            return self.receive_stray(from, Stray { link, end, signal }, now, env);
         };
         let was_connecting = connection.is_connecting;
         connection.heard_at = now;
@@ -61,11 +61,16 @@ impl Sockets {
             // That the peer is alive has been noted above.
             Signal::Refuse | Signal::Accept | Signal::Alive => {}
             // The peer has read some bytes, so there is room to write again.
-            Signal::Window => connection.writers.wake(),
+            Signal::Window => {
+                connection.writers.wake();
+                if connection.is_window_full() {
+                    self.touched.push(key);
+                }
+            }
             // The program has closed its socket, and these bytes are no repeat of earlier ones. Nobody will read them,
             // and the peer must learn that.
             Signal::Data(segment)
-                if connection.is_dropped
+                if connection.refuses_input()
                     && segment.offset + segment.bytes.len() as u64 > link.intakes[end].received.load(Relaxed) =>
             {
                 connection.fail(ErrorKind::ConnectionReset);
@@ -100,21 +105,24 @@ impl Sockets {
 
     /// Answers a packet for a connection that this machine does not have, or no longer has.
     #[cold]
-    fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, env: &mut impl Environment) {
+    fn receive_stray(&mut self, from: Endpoint, stray: Stray, now: u64, env: &mut impl Environment) {
+        let Stray { link, end, signal } = stray;
         let intake = &link.intakes[end];
-        let address = link.addresses[1];
+        let [source, address] = link.addresses;
         let answer = match signal {
             // The peer has given the connection up too. An answer could go back and forth for ever.
-            Signal::Reset | Signal::Refuse => return,
+            Signal::Reset => return self.lingering.remove(&link, end),
+            Signal::Refuse => return,
             // A new connection, and no duplicate of a request that was accepted before.
-            Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.find_receiver(address) {
+            Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.find_receiver(source, address) {
                 // A full backlog ignores the request, and the peer tries again.
                 Some(listener) if listener.queue.len() >= listener.capacity => return,
                 Some(listener) => {
                     link.is_accepted.store(true, Relaxed);
-                    let connection = Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition);
+                    let mut connection = Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition);
+                    connection.set_options(listener.options);
                     let key = self.connections.insert(connection);
-                    listener.queue.push_back((key, link.addresses[0]));
+                    listener.queue.push_back((key, source));
                     listener.waiting.wake();
                     if draw_accept_error(self.wiring.accept_errors, env.stream()) {
                         listener.failures += 1;
@@ -137,11 +145,18 @@ impl Sockets {
                     && segment.offset + segment.bytes.len() as u64 <= intake.received.load(Relaxed) =>
             {
                 intake.received.fetch_max(segment.end(), Relaxed);
+                if segment.is_last {
+                    self.lingering.receive_end(&link, end, now);
+                }
                 return;
             }
             // A late packet for a connection that was closed cleanly, which needs no answer.
             Signal::Connect | Signal::Accept | Signal::Alive if intake.is_closed.load(Relaxed) => return,
-            _ => Signal::Reset,
+            Signal::Probe if self.lingering.has(&link, end, now) => Signal::Alive,
+            _ => {
+                self.lingering.remove(&link, end);
+                Signal::Reset
+            }
         };
         let to = 1 - end;
         self.outbox.push_back((

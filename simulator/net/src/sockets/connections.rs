@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     /// Twice the connection's number, plus the end. No two ends in a run have the same.
-    serial: u64,
+    pub(super) serial: u64,
     /// Its place in the table. That may since have gone to another connection, or belong to a process that has ended.
     slot: usize,
 }
@@ -64,9 +64,13 @@ impl Connections {
         self.0.iter_mut().map(|(_, (_, connection))| connection)
     }
 
+    pub fn list_by_slot(&self) -> impl Iterator<Item = &(Key, Connection)> {
+        self.0.iter().map(|(_, entry)| entry)
+    }
+
     /// Returns the connections in the order of their keys.
     pub fn list(&self) -> impl Iterator<Item = &Connection> {
-        let mut entries: Vec<_> = self.0.iter().map(|(_, entry)| entry).collect();
+        let mut entries: Vec<_> = self.list_by_slot().collect();
         entries.sort_unstable_by_key(|(key, _)| *key);
         entries.into_iter().map(|(_, connection)| connection)
     }

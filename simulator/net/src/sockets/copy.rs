@@ -31,6 +31,7 @@ fn copy_intake(intake: &Intake) -> Intake {
     Intake {
         received: intake.received.load(Relaxed).into(),
         consumed: intake.consumed.load(Relaxed).into(),
+        capacity: intake.capacity.load(Relaxed).into(),
         is_awaited: intake.is_awaited.load(Relaxed).into(),
         is_closed: intake.is_closed.load(Relaxed).into(),
     }
@@ -49,7 +50,8 @@ impl Sockets {
             touched: self.touched.clone(),
             outbox: self.outbox.clone(),
             timers: self.timers.clone(),
-            last_port: self.last_port,
+            lingering: self.lingering.clone(),
+            ..*self
         };
         for backlog in copy.listeners.list_mut() {
             backlog.waiting.replace_each(find_waker);

@@ -9,13 +9,15 @@ mod errors;
 mod keep_alive;
 mod orphans;
 mod ports;
+mod time_wait;
 mod timers;
 mod udp;
 
 pub use connections::Key;
 pub use copy::LinkCopies;
 pub use orphans::Orphan;
-pub use ports::Mailbox;
+pub use ports::{Claim, Mailbox, Receiver};
+pub use time_wait::Summary;
 
 use super::Environment;
 use super::addresses::{Directory, to_endpoint, to_ip};
@@ -30,6 +32,7 @@ use std::io::{self, Error, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use time_wait::Lingering;
 
 /// The ports that a socket gets if it asks for none.
 pub const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
@@ -68,6 +71,11 @@ pub struct Sockets {
     /// The times of retries, and at which held bytes become readable. Some are outdated, or there twice.
     timers: BinaryHeap<Reverse<(u64, Key)>>,
     last_port: u16,
+    lingering: Lingering,
+    /// Whether it leaves out `TIME_WAIT`, and shortens the loopback's rules. Tokio's hosts keep their runs that way.
+    pub is_simple: bool,
+    /// The time of the last flush or expiry.
+    now: u64,
 }
 
 /// The program's side.
@@ -82,6 +90,9 @@ impl Sockets {
             outbox: VecDeque::new(),
             timers: BinaryHeap::new(),
             last_port: 0,
+            lingering: Lingering::default(),
+            is_simple: true,
+            now: 0,
         }
     }
 
@@ -122,21 +133,17 @@ impl Sockets {
 
     pub fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
         let address = self.find_tcp_address(address)?;
-        self.listeners.insert(address, Backlog::default());
+        self.share_listener(address.into(), Claim::exclusive(address));
         Ok(address)
     }
 
-    /// Has the socket at an address of IPv6 get nothing that is sent to one of IPv4, as with `IPV6_V6ONLY`.
-    pub fn keep_to_ipv6(&mut self, address: SocketAddr, is_tcp: bool) {
-        if is_tcp {
-            self.listeners.keep_to_ipv6(address);
-        } else {
-            self.mailboxes.keep_to_ipv6(address);
-        }
+    /// Adds a listener beside any others at its port. The caller has checked that they allow it.
+    pub fn share_listener(&mut self, receiver: Receiver, claim: Claim) {
+        self.listeners.insert(receiver, claim, Backlog::default());
     }
 
-    pub fn backlog(&mut self, address: SocketAddr) -> &mut Backlog {
-        self.listeners.get(address)
+    pub fn backlog(&mut self, receiver: impl Into<Receiver>) -> &mut Backlog {
+        self.listeners.get(receiver.into())
     }
 
     /// Returns who has the address `to`, and the address from which this machine sends there.
@@ -173,9 +180,25 @@ impl Sockets {
 
     /// Begins to connect from `port`, or from any port if that is 0.
     pub fn connect(&mut self, port: u16, to: SocketAddr) -> io::Result<Key> {
-        let port = if port == 0 { self.pick_port()? } else { port };
+        self.connect_from((Ipv4Addr::UNSPECIFIED, port).into(), to)
+    }
+
+    /// Begins to connect from a socket's address. The route fills in what that leaves open.
+    pub fn connect_from(&mut self, bound: SocketAddr, to: SocketAddr) -> io::Result<Key> {
+        let port = match bound.port() {
+            0 => self.pick_port()?,
+            port => port,
+        };
         let to = specify(to);
-        let (peer, from) = self.route(to, port)?;
+        let (peer, mut from) = self.route(to, port)?;
+        if !self.is_simple {
+            from.set_ip(self.choose_source(bound.ip(), from.ip(), peer)?);
+            // connect(2): two open connections cannot have the same pair of addresses.
+            let is_same = |it: Summary| it.local == from && it.peer == to && it.ends_at.is_none();
+            if bound.port() != 0 && self.summarize(Some(port)).any(is_same) {
+                return Err(ErrorKind::AddrNotAvailable.into());
+            }
+        }
         let link = Arc::new(Link {
             id: self.wiring.connections.fetch_add(1, Relaxed) + 1,
             addresses: [from, to],
@@ -189,6 +212,20 @@ impl Sockets {
         self.signal(key, Signal::Connect);
         self.touch(key);
         Ok(key)
+    }
+
+    /// Returns the source address of a socket that is `bound` to an address, if its route suggests another.
+    fn choose_source(&self, bound: IpAddr, routed: IpAddr, peer: Endpoint) -> io::Result<IpAddr> {
+        if bound.is_loopback() && peer != self.wiring.me {
+            // Linux sends no packet from a loopback address to another machine.
+            Err(ErrorKind::InvalidInput.into())
+        } else if !bound.is_unspecified() && bound.is_ipv4() == routed.is_ipv4() {
+            Ok(bound)
+        } else if routed.is_loopback() && routed.is_ipv4() {
+            Ok(Ipv4Addr::LOCALHOST.into())
+        } else {
+            Ok(routed)
+        }
     }
 
     /// Returns a connection that the program holds. It stays in the table until the program drops it.
@@ -212,14 +249,34 @@ impl Sockets {
         self.outbox.push_back(packet);
     }
 
+    /// Returns the other end of a connection within this machine.
+    ///
+    /// Linux's loopback delivers within the call that sends, and this one only at the next flush. So what the other end
+    /// has done since then must count as known here.
+    fn find_local_peer(&self, key: Key) -> Option<&Connection> {
+        let connection = self.connections.get(key).filter(|_| !self.is_simple)?;
+        self.connections.get(Key::of(&connection.link, 1 - connection.end))
+    }
+
+    /// Ends the outgoing direction of a connection.
+    pub fn shut(&mut self, key: Key) {
+        let has_peer_shut = self.find_local_peer(key).is_some_and(Connection::is_shut);
+        let connection = self.touch(key);
+        if !connection.is_shut() {
+            connection.shut();
+            connection.has_shut_first &= !has_peer_shut;
+        }
+    }
+
     /// Closes a connection that the program has dropped. `is_abrupt` stands for a linger of zero.
     pub fn close(&mut self, key: Key, is_abrupt: bool) {
         let is_first_edition = self.wiring.is_first_edition;
+        let is_input_due = self.find_local_peer(key).is_some_and(|peer| peer.measure_unsent() > 0);
         let connection = self.touch(key);
         connection.is_dropped = true;
         connection.probing = None;
         // The peer must learn that some of its bytes were never read (RFC 2525, section 2.17).
-        let resets = is_abrupt || connection.has_unread_input() && !is_first_edition;
+        let resets = is_abrupt || is_input_due || connection.has_unread_input() && !is_first_edition;
         if connection.is_connecting {
             connection.fail(ErrorKind::ConnectionAborted);
         } else if resets && !connection.is_closed() {
@@ -230,13 +287,13 @@ impl Sockets {
             self.get(key).fail(ErrorKind::ConnectionAborted);
             self.signal(key, Signal::Reset);
         } else {
-            connection.shut();
+            self.shut(key);
         }
     }
 
     /// Frees a listener's port, and resets the connections that it has not accepted.
-    pub fn stop_listening(&mut self, address: SocketAddr) {
-        for (key, _) in self.listeners.remove(address).queue {
+    pub fn stop_listening(&mut self, receiver: impl Into<Receiver>) {
+        for (key, _) in self.listeners.remove(receiver.into()).queue {
             self.signal(key, Signal::Reset);
             self.connections.remove(key);
         }
@@ -256,6 +313,9 @@ impl Sockets {
         let is_over = |it: &&Connection| it.is_dropped && it.is_settled() && !self.touched.contains(&key);
         if let Some(connection) = self.connections.get(key).filter(is_over) {
             connection.ours().is_closed.store(!connection.has_failed, Relaxed);
+            if !self.is_simple {
+                self.lingering.keep(key, connection, self.now);
+            }
             self.connections.remove(key);
         }
     }
@@ -263,6 +323,7 @@ impl Sockets {
     /// Sends what the program has written. Returns whether the machine has sent anything to itself.
     #[inline]
     pub fn flush(&mut self, now: u64, env: &mut impl Environment) -> bool {
+        self.now = now;
         let has_delivered = self.has_output() && self.send_output(now, env);
         self.prune();
         has_delivered

@@ -48,7 +48,8 @@ impl Sockets {
     fn ends_cleanly(&self, connection: &Connection) -> bool {
         let mut unaccepted = self.listeners.sockets().flat_map(|backlog| &backlog.queue);
         let is_unaccepted = unaccepted.any(|(key, _)| key.id() == connection.link.id);
-        !(is_unaccepted || connection.is_connecting || connection.has_unread_input() || self.wiring.is_first_edition)
+        let loses_bytes = connection.has_unread_input() || connection.is_window_full();
+        !(is_unaccepted || connection.is_connecting || loses_bytes || self.wiring.is_first_edition)
     }
 }
 

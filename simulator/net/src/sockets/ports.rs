@@ -3,9 +3,10 @@
 use super::{Key, errors};
 use crate::connection::Waiting;
 use crate::readiness::Readiness;
+use crate::state::StreamOptions;
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
@@ -15,37 +16,93 @@ const QUEUE_MAX: usize = 1_024;
 /// The sender and the bytes.
 pub type Datagram = (SocketAddr, Arc<[u8]>);
 
-/// The bound sockets of one protocol. A machine has few, so they are searched in order.
-#[derive(Clone, Debug)]
-pub struct Table<T> {
-    bound: Vec<(SocketAddr, T)>,
-    only_v6: Vec<SocketAddr>,
+/// Names a listener or a UDP socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Receiver {
+    pub address: SocketAddr,
+    /// Tells the sockets apart that share an address.
+    pub member: u64,
 }
 
-impl<T> Default for Table<T> {
-    fn default() -> Self {
+impl From<SocketAddr> for Receiver {
+    fn from(address: SocketAddr) -> Self {
+        Self { address, member: 0 }
+    }
+}
+
+/// What decides which of the sockets at a port gets a packet.
+#[derive(Clone, Copy, Debug)]
+pub struct Claim {
+    /// Whether the program has bound all addresses of a family.
+    pub is_wildcard: bool,
+    /// `IPV6_V6ONLY`: the socket gets nothing that is sent to an address of IPv4.
+    pub is_only_v6: bool,
+    /// `SO_REUSEPORT`: the sockets at one address share its peers among them.
+    pub reuses_port: bool,
+}
+
+impl Claim {
+    pub(super) fn exclusive(address: SocketAddr) -> Self {
         Self {
-            bound: Vec::new(),
-            only_v6: Vec::new(),
+            is_wildcard: address.ip().is_unspecified(),
+            is_only_v6: false,
+            reuses_port: false,
         }
     }
 }
 
-impl<T> Table<T> {
+/// A listener's backlog, or a UDP socket's mailbox.
+pub trait Socket {
+    /// Returns the only sender that the socket listens to, if it is connected.
+    fn peer(&self) -> Option<SocketAddr>;
+}
+
+#[derive(Clone, Debug)]
+struct Bound<T> {
+    receiver: Receiver,
+    claim: Claim,
+    socket: T,
+}
+
+impl<T: Socket> Bound<T> {
+    /// Returns how well the socket matches a packet, or `None` if it does not. As on Linux, the most specific wins.
+    fn rank(&self, from: SocketAddr, to: SocketAddr) -> Option<[bool; 4]> {
+        let address = self.receiver.address;
+        if address.port() != to.port() || self.socket.peer().is_some_and(|peer| peer != from) {
+            return None;
+        }
+        let is_covered = covers(address.ip(), to.ip().to_canonical());
+        // `localhost` stands for the loopback addresses of both families, but resolves to only one here.
+        let is_localhost =
+            to.ip() == Ipv4Addr::LOCALHOST && address.ip() == Ipv6Addr::LOCALHOST && !self.claim.is_only_v6;
+        let is_connected = self.socket.peer().is_some();
+        (is_covered || is_localhost).then_some([is_covered, is_connected, !self.claim.is_wildcard, address.is_ipv4()])
+    }
+}
+
+/// The bound sockets of one protocol. A machine has few, so they are searched in order.
+#[derive(Clone, Debug)]
+pub struct Table<T>(Vec<Bound<T>>);
+
+impl<T> Default for Table<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<T: Socket> Table<T> {
     pub(super) fn list_mut(&mut self) -> impl Iterator<Item = &mut T> {
-        self.bound.iter_mut().map(|(_, bound)| bound)
+        self.0.iter_mut().map(|bound| &mut bound.socket)
     }
 
     /// Returns the addresses that are bound with this port.
     pub fn list(&self, port: u16) -> impl Iterator<Item = SocketAddr> {
-        self.bound
-            .iter()
-            .map(|(address, _)| *address)
-            .filter(move |address| address.port() == port)
+        let addresses = self.0.iter().map(|bound| bound.receiver.address);
+        addresses.filter(move |address| address.port() == port)
     }
 
     pub fn sockets(&self) -> impl Iterator<Item = &T> {
-        self.bound.iter().map(|(_, socket)| socket)
+        self.0.iter().map(|bound| &bound.socket)
     }
 
     /// Fails if a socket has the same port at an address that overlaps, as `0.0.0.0` does with any other.
@@ -57,45 +114,56 @@ impl<T> Table<T> {
         Ok(())
     }
 
-    pub fn insert(&mut self, address: SocketAddr, socket: T) {
-        self.bound.push((address, socket));
+    pub fn insert(&mut self, receiver: Receiver, claim: Claim, socket: T) {
+        self.0.push(Bound {
+            receiver,
+            claim,
+            socket,
+        });
     }
 
-    pub fn keep_to_ipv6(&mut self, address: SocketAddr) {
-        self.only_v6.push(address);
+    fn locate(&self, receiver: Receiver) -> usize {
+        let index = self.0.iter().position(|bound| bound.receiver == receiver);
+        index.expect("a socket is bound until it is dropped")
     }
 
-    fn locate(&self, address: SocketAddr) -> usize {
-        self.bound
-            .iter()
-            .position(|(bound, _)| *bound == address)
-            .expect("a socket is bound until it is dropped")
+    pub fn get(&mut self, receiver: Receiver) -> &mut T {
+        let index = self.locate(receiver);
+        &mut self.0[index].socket
     }
 
-    pub fn get(&mut self, address: SocketAddr) -> &mut T {
-        let index = self.locate(address);
-        &mut self.bound[index].1
+    pub fn remove(&mut self, receiver: Receiver) -> T {
+        self.0.remove(self.locate(receiver)).socket
     }
 
-    pub fn remove(&mut self, address: SocketAddr) -> T {
-        self.only_v6.retain(|other| *other != address);
-        self.bound.remove(self.locate(address)).1
+    /// Returns the socket that gets what `from` sends to `to`.
+    pub fn find_receiver(&mut self, from: SocketAddr, to: SocketAddr) -> Option<&mut T> {
+        // Among equals this is the one that was bound last, which is also Linux's choice for UDP with `SO_REUSEADDR`.
+        let ranked = self.0.iter().enumerate();
+        let (rank, mut index) = ranked
+            .filter_map(|(index, it)| Some((it.rank(from, to)?, index)))
+            .max()?;
+        if self.0[index].claim.reuses_port {
+            let is_member = |it: &Bound<T>| it.claim.reuses_port && it.rank(from, to) == Some(rank);
+            let group: Vec<usize> = (0..self.0.len()).filter(|index| is_member(&self.0[*index])).collect();
+            index = group[choose_member(from, group.len())];
+        }
+        Some(&mut self.0[index].socket)
     }
+}
 
-    /// Returns the socket that gets what is sent to `to`.
-    pub fn find_receiver(&mut self, to: SocketAddr) -> Option<&mut T> {
-        // `localhost` stands for the loopback addresses of both families, but resolves to only one here.
-        let is_localhost = to.ip() == Ipv4Addr::LOCALHOST;
-        let exact = self
-            .list(to.port())
-            .find(|bound| covers(bound.ip(), to.ip().to_canonical()));
-        let bound = exact.or_else(|| {
-            self.list(to.port()).find(|bound| {
-                is_localhost && bound.is_ipv6() && bound.ip().is_loopback() && !self.only_v6.contains(bound)
-            })
-        })?;
-        Some(self.get(bound))
-    }
+/// Returns which socket of a group serves a peer. Like Linux's, the choice is a hash of the peer's address and port.
+fn choose_member(peer: SocketAddr, members: usize) -> usize {
+    /// 2^64 divided by the golden ratio.
+    const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+    let ip = match peer.ip() {
+        IpAddr::V4(ip) => ip.to_bits(),
+        IpAddr::V6(_) => 0,
+    };
+    let hash = (u64::from(ip) << 16 | u64::from(peer.port())).wrapping_mul(MULTIPLIER);
+    // Without a second round, ports that follow each other would take turns too regularly.
+    let hash = (hash ^ hash >> 32).wrapping_mul(MULTIPLIER);
+    (hash >> 32) as usize % members
 }
 
 /// Returns whether a socket that is bound to `bound` also has the address `other`. `[::]` has those of both families.
@@ -111,6 +179,8 @@ pub struct Backlog {
     pub queue: VecDeque<(Key, SocketAddr)>,
     /// How many of the next calls of `accept` fail.
     pub failures: usize,
+    /// What its connections inherit.
+    pub options: StreamOptions,
     pub waiting: Waiting,
 }
 
@@ -119,9 +189,16 @@ impl Default for Backlog {
         Self {
             capacity: QUEUE_MAX,
             failures: 0,
+            options: StreamOptions::default(),
             queue: VecDeque::new(),
             waiting: Waiting::default(),
         }
+    }
+}
+
+impl Socket for Backlog {
+    fn peer(&self) -> Option<SocketAddr> {
+        None
     }
 }
 
@@ -151,9 +228,29 @@ pub struct Mailbox {
     pub waiting: Waiting,
     /// Each with the address to which it was sent.
     queue: VecDeque<(Datagram, IpAddr)>,
+    /// The size of the receive buffer, and how much of it is in use. Without a size, datagrams are only counted.
+    pub capacity: Option<usize>,
+    queued: usize,
+    /// How many datagrams have found the queue full.
+    pub drops: u32,
     /// The error that the next call gets.
     error: Option<ErrorKind>,
     is_first_edition: bool,
+}
+
+impl Socket for Mailbox {
+    fn peer(&self) -> Option<SocketAddr> {
+        self.peer
+    }
+}
+
+/// Returns about how much of a receive buffer Linux charges for a datagram, which includes its bookkeeping.
+fn measure_cost(len: usize) -> usize {
+    match len {
+        // The bytes and their headers lie in one block, whose size is a power of two.
+        0..16_000 => (len + 384).next_power_of_two().max(576) + 256,
+        _ => len + 832,
+    }
 }
 
 impl Mailbox {
@@ -164,18 +261,31 @@ impl Mailbox {
             readiness: Readiness::WRITABLE,
             waiting: Waiting::default(),
             queue: VecDeque::new(),
+            capacity: None,
+            queued: 0,
+            drops: 0,
             error: None,
             is_first_edition,
         }
     }
 
-    pub fn admits(&self, from: SocketAddr) -> bool {
-        self.peer.is_none_or(|peer| peer == from)
+    /// Returns how much of its receive buffer is in use.
+    pub fn measure_queued(&self) -> usize {
+        self.queued
     }
 
     /// Queues a datagram, or drops it if the queue is full.
     pub fn deliver(&mut self, datagram: Datagram, to: IpAddr) {
-        if self.queue.len() < QUEUE_MAX {
+        let cost = measure_cost(datagram.1.len());
+        let fits = match self.capacity {
+            // A datagram that is larger than the whole buffer still gets into an empty one.
+            Some(capacity) => self.queue.is_empty() || self.queued + cost <= capacity,
+            None => self.queue.len() < QUEUE_MAX,
+        };
+        if !fits {
+            self.drops += 1;
+        } else {
+            self.queued += cost;
             self.queue.push_back((datagram, to));
             self.readiness |= Readiness::READABLE;
             self.waiting.wake();
@@ -217,7 +327,8 @@ impl Mailbox {
             return Err(error);
         }
         let first = if removes {
-            self.queue.pop_front()
+            let first = self.queue.pop_front();
+            first.inspect(|((_, bytes), _)| self.queued -= measure_cost(bytes.len()))
         } else {
             self.queue.front().cloned()
         };

@@ -72,6 +72,7 @@ impl Sockets {
     /// Handles the timers that are due: makes held bytes readable, and sends again what has not arrived.
     #[inline]
     pub fn expire(&mut self, now: u64, env: &mut impl Environment) {
+        self.now = now;
         while self.is_due(now) {
             let Some(Reverse((at, key))) = self.timers.pop() else {
                 return;
@@ -123,8 +124,10 @@ impl Sockets {
         let is_lost = !matches!(missing, Signal::Window);
         let is_due = now >= retry.resend_at;
         let gives_up = Duration::from_nanos(now - retry.since) > patience;
+        // tcp(7): `TCP_USER_TIMEOUT` also limits the wait for room. Nor does a closed socket wait for ever.
+        let is_impatient = connection.is_window_full() && (connection.user_timeout.is_some() || connection.is_dropped);
         // Beside the timeout, each resend may break the connection at random, as an injected fault.
-        if is_lost && (gives_up || is_due && draw_break(resets, env.stream())) {
+        if gives_up && (is_lost || is_impatient) || is_lost && is_due && draw_break(resets, env.stream()) {
             env.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
             connection.fail(choose_error(connection, gives_up, is_first_edition));
             // If this is lost too, the connection stays half open.

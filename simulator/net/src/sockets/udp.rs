@@ -1,7 +1,7 @@
 //! Sends and delivers datagrams, and tells a sender when nobody is at the port.
 
 use super::ports::Datagram;
-use super::{Mailbox, Sockets, errors, specify};
+use super::{Claim, Mailbox, Receiver, Sockets, errors, specify};
 use crate::addresses::to_ip;
 use crate::packet::Body;
 use simulator::Endpoint;
@@ -15,28 +15,33 @@ impl Sockets {
     pub fn open_mailbox(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
         let address = self.complete(address)?;
         self.mailboxes.check_free(address)?;
-        self.mailboxes
-            .insert(address, Mailbox::new(address, self.wiring.is_first_edition));
+        self.share_mailbox(address.into(), Claim::exclusive(address));
         Ok(address)
     }
 
-    pub fn mailbox(&mut self, address: SocketAddr) -> &mut Mailbox {
-        self.mailboxes.get(address)
+    /// Adds a UDP socket beside any others at its port. The caller has checked that they allow it.
+    pub fn share_mailbox(&mut self, receiver: Receiver, claim: Claim) {
+        let mailbox = Mailbox::new(receiver.address, self.wiring.is_first_edition);
+        self.mailboxes.insert(receiver, claim, mailbox);
     }
 
-    pub fn close_mailbox(&mut self, address: SocketAddr) {
-        self.mailboxes.remove(address);
+    pub fn mailbox(&mut self, receiver: impl Into<Receiver>) -> &mut Mailbox {
+        self.mailboxes.get(receiver.into())
     }
 
-    /// Gives the UDP socket at `address` its only peer.
-    pub fn connect_mailbox(&mut self, address: SocketAddr, peer: SocketAddr) {
+    pub fn close_mailbox(&mut self, receiver: impl Into<Receiver>) {
+        self.mailboxes.remove(receiver.into());
+    }
+
+    /// Gives a UDP socket its only peer.
+    pub fn connect_mailbox(&mut self, receiver: impl Into<Receiver>, peer: SocketAddr) {
         let peer = specify(peer);
         let source = if peer.ip().is_loopback() {
             peer.ip()
         } else {
             to_ip(self.wiring.me)
         };
-        let mailbox = self.mailbox(address);
+        let mailbox = self.mailbox(receiver);
         mailbox.peer = Some(peer);
         // Programs learn their own address this way, with a peer to which they never send.
         if mailbox.local.ip().is_unspecified() {
@@ -44,9 +49,16 @@ impl Sockets {
         }
     }
 
-    /// Sends from the socket at `address`, to its connected peer if `to` is `None`.
-    pub fn send_datagram(&mut self, address: SocketAddr, to: Option<SocketAddr>, bytes: &[u8]) -> io::Result<()> {
-        let mailbox = self.mailbox(address);
+    /// Sends from a socket, to its connected peer if `to` is `None`.
+    pub fn send_datagram(
+        &mut self,
+        socket: impl Into<Receiver>,
+        to: Option<SocketAddr>,
+        bytes: &[u8],
+    ) -> io::Result<()> {
+        let socket = socket.into();
+        let address = socket.address;
+        let mailbox = self.mailbox(socket);
         let to = specify(to.or(mailbox.peer).ok_or_else(errors::no_destination)?);
         if bytes.len() > DATAGRAM_BYTES_MAX {
             return Err(errors::message_too_long());
@@ -59,6 +71,8 @@ impl Sockets {
         // A machine has several addresses of its own, and the answer must find this socket.
         if peer == self.wiring.me && !address.ip().is_unspecified() {
             from = address;
+        } else if peer != self.wiring.me && !self.is_simple {
+            from.set_ip(self.choose_source(address.ip(), from.ip(), peer)?);
         }
         let bytes = bytes.into();
         self.outbox.push_back((peer, Body::Udp { from, to, bytes }));
@@ -68,7 +82,7 @@ impl Sockets {
     /// Hands a datagram to its socket, or answers that the port is unreachable.
     pub(super) fn receive_datagram(&mut self, sender: Endpoint, to: SocketAddr, datagram: Datagram) {
         let from = datagram.0;
-        if let Some(mailbox) = self.mailboxes.find_receiver(to).filter(|it| it.admits(from)) {
+        if let Some(mailbox) = self.mailboxes.find_receiver(from, to) {
             mailbox.deliver(datagram, to.ip());
         } else if !self.wiring.is_first_edition {
             // The first edition of the simulation, which is kept for old saved runs, drops it silently.
@@ -78,7 +92,7 @@ impl Sockets {
 
     /// Only a socket that is connected to the closed port hears of it.
     pub(super) fn receive_unreachable(&mut self, from: SocketAddr, to: SocketAddr) {
-        if let Some(mailbox) = self.mailboxes.find_receiver(from).filter(|it| it.peer == Some(to)) {
+        if let Some(mailbox) = self.mailboxes.find_receiver(to, from).filter(|it| it.peer == Some(to)) {
             mailbox.refuse();
         }
     }

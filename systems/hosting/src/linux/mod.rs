@@ -202,6 +202,7 @@ pub fn find_rules(cluster: &Cluster<'_>) -> Rules {
     Rules {
         timer_slack: cluster.number(TIMER_SLACK.name),
         is_second_edition: cluster.number(machine::EDITION.name) <= 2,
+        has_simple_sockets: false,
         user_scheduler: None,
     }
 }

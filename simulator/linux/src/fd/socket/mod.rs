@@ -51,10 +51,12 @@ impl Network {
         }
     }
 
-    pub(crate) fn new(wiring: Wiring) -> Self {
+    pub(crate) fn new(wiring: Wiring, is_simple: bool) -> Self {
+        let mut sockets = Sockets::new(wiring);
+        sockets.is_simple = is_simple;
         Self {
-            cuts: Cuts::new(&wiring),
-            sockets: Sockets::new(wiring),
+            cuts: Cuts::new(&sockets.wiring),
+            sockets,
             ports: Ports::default(),
             unix_names: unix::Names::default(),
         }
@@ -154,6 +156,18 @@ impl Socket {
             Protocol::Netlink(_) => None,
         };
         error.as_ref().map(to_errno)
+    }
+
+    /// Puts the options into effect that have just been set or inherited.
+    pub(crate) fn apply_options(&mut self, network: &mut Network) {
+        match &mut self.protocol {
+            Protocol::Tcp(tcp) => tcp.apply(&self.options, network),
+            Protocol::Udp(udp) => udp.apply(&self.options, network),
+            Protocol::Unix(unix) if !network.sockets.is_simple => {
+                unix.set_capacity(self.options.send_bytes.unwrap_or(unix::CAPACITY));
+            }
+            Protocol::Unix(_) | Protocol::Netlink(_) => {}
+        }
     }
 
     pub(crate) fn is_listening(&self) -> bool {

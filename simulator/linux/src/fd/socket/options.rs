@@ -90,6 +90,9 @@ pub(crate) struct Options {
     pub wants_credentials: bool,
     pub wants_v4_packet_info: bool,
     pub wants_v6_packet_info: bool,
+    /// `SO_SNDBUF` and `SO_RCVBUF`, if the program has set them.
+    pub send_bytes: Option<usize>,
+    pub receive_bytes: Option<usize>,
     receive_timeout: Timeval,
     send_timeout: Timeval,
     linger: Linger,
@@ -112,6 +115,8 @@ impl Default for Options {
             wants_credentials: false,
             wants_v4_packet_info: false,
             wants_v6_packet_info: false,
+            send_bytes: None,
+            receive_bytes: None,
             receive_timeout: Timeval::zeroed(),
             send_timeout: Timeval::zeroed(),
             linger: Linger::zeroed(),
@@ -138,6 +143,8 @@ impl Options {
             (SOL_SOCKET, libc::SO_REUSEPORT) => self.reuses_port = number != 0,
             (SOL_SOCKET, libc::SO_PASSCRED) => self.wants_credentials = number != 0,
             (SOL_SOCKET, libc::SO_KEEPALIVE) => self.keeps_alive = number != 0,
+            (SOL_SOCKET, libc::SO_SNDBUF) => self.send_bytes = Some(decode_buffer_size(number)),
+            (SOL_SOCKET, libc::SO_RCVBUF) => self.receive_bytes = Some(decode_buffer_size(number)),
             (SOL_SOCKET, libc::SO_RCVTIMEO) => self.receive_timeout = decode_timeout(&value)?,
             (SOL_SOCKET, libc::SO_SNDTIMEO) => self.send_timeout = decode_timeout(&value)?,
             (SOL_SOCKET, libc::SO_LINGER) => self.linger = bytemuck::pod_read_unaligned(&value[..size_of::<Linger>()]),
@@ -166,6 +173,8 @@ impl Options {
             (SOL_SOCKET, libc::SO_REUSEPORT) => self.reuses_port.into(),
             (SOL_SOCKET, libc::SO_PASSCRED) => self.wants_credentials.into(),
             (SOL_SOCKET, libc::SO_KEEPALIVE) => self.keeps_alive.into(),
+            (SOL_SOCKET, libc::SO_SNDBUF) if let Some(bytes) = self.send_bytes => bytes as i32,
+            (SOL_SOCKET, libc::SO_RCVBUF) if let Some(bytes) = self.receive_bytes => bytes as i32,
             (SOL_SOCKET, libc::SO_RCVTIMEO) => return bytemuck::bytes_of(&self.receive_timeout).to_vec(),
             (SOL_SOCKET, libc::SO_SNDTIMEO) => return bytemuck::bytes_of(&self.send_timeout).to_vec(),
             (SOL_SOCKET, libc::SO_LINGER) => return bytemuck::bytes_of(&self.linger).to_vec(),
@@ -229,8 +238,6 @@ fn adjust_inert(name: Name, number: i32) -> Outcome<Option<i32>> {
         (SOL_SOCKET, libc::SO_TYPE | libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_DOMAIN | libc::SO_PROTOCOL) => {
             return fail(Errno::NOPROTOOPT);
         }
-        // socket(7): Linux doubles the size, and `getsockopt` returns the doubled value.
-        (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => 2 * number.clamp(2_304, BUFFER_BYTES_MAX),
         // ipv6(7): -1 asks for the default.
         (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) if number == -1 => find_default(name),
         (IPPROTO_IP, libc::IP_TTL) => check_range(number, 1, 255)?,
@@ -243,6 +250,11 @@ fn adjust_inert(name: Name, number: i32) -> Outcome<Option<i32>> {
         }
         _ => return Ok(None),
     }))
+}
+
+/// socket(7): Linux doubles the size, and `getsockopt` returns the doubled value.
+fn decode_buffer_size(bytes: i32) -> usize {
+    2 * bytes.clamp(2_304, BUFFER_BYTES_MAX) as usize
 }
 
 fn decode_timeout(value: &[u8]) -> Outcome<Timeval> {

@@ -1,12 +1,13 @@
 //! Which socket has bound which port, and which others may have it too.
 //!
-//! `squall-net` knows only the addresses at which something is received. Sockets that share one have one queue there,
-//! from which whichever looks first takes a connection or a datagram.
+//! A connection occupies its local port too, also after its socket is closed. `squall-net` keeps those, and chooses
+//! which of the sockets at a port gets a packet.
 
 use super::Network;
 use super::options::Options;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
+use squall_net::sockets::{Claim, EPHEMERAL, Receiver, Summary};
 use std::collections::BTreeMap;
 use std::net::{Ipv6Addr, SocketAddr};
 
@@ -20,16 +21,46 @@ pub(super) struct Binding {
     pub is_only_v6: bool,
     reuses_address: bool,
     reuses_port: bool,
+    /// Whether it has one queue with all others at its address, as simple sockets have.
+    shares_queue: bool,
 }
 
 impl Binding {
-    /// Returns the address by which `squall-net` knows it.
+    /// Returns the claim of a connection to its local address.
+    fn of_connection(connection: Summary) -> Self {
+        Self {
+            id: 0,
+            is_tcp: true,
+            address: connection.local,
+            is_only_v6: false,
+            reuses_address: connection.options.reuses_address,
+            reuses_port: connection.options.reuses_port,
+            shares_queue: false,
+        }
+    }
+
+    /// Returns the address at which `squall-net` has it.
     pub(super) fn route(self) -> SocketAddr {
         // The loopback is all that a machine has of IPv6.
         if self.is_only_v6 && self.address.ip() == Ipv6Addr::UNSPECIFIED {
             return (Ipv6Addr::LOCALHOST, self.address.port()).into();
         }
         self.address
+    }
+
+    /// Returns the name by which `squall-net` knows it.
+    pub(super) fn receiver(self) -> Receiver {
+        Receiver {
+            address: self.route(),
+            member: if self.shares_queue { 0 } else { self.id },
+        }
+    }
+
+    /// Returns whether it may be bound beside `other`, which `receives` if it listens or is of UDP.
+    fn tolerates(self, other: Self, receives: bool) -> bool {
+        // `SO_REUSEADDR` lets TCP sockets have one address only while none of them listens.
+        let shares_address = self.reuses_address && other.reuses_address && !(other.is_tcp && receives);
+        other.id == self.id || shares_address || self.reuses_port && other.reuses_port || !self.overlaps(other)
     }
 
     fn overlaps(self, other: Self) -> bool {
@@ -51,27 +82,37 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    fn check_free(&self, wanted: Binding) -> Outcome<()> {
-        for (other, receives) in self.bindings.values() {
-            // `SO_REUSEADDR` lets TCP sockets have one address only while none of them listens.
-            let shares_address = wanted.reuses_address && other.reuses_address && !(other.is_tcp && *receives);
-            let may_share = shares_address || wanted.reuses_port && other.reuses_port;
-            require(
-                other.id == wanted.id || may_share || !wanted.overlaps(*other),
-                Errno::ADDRINUSE,
-            )?;
-        }
-        Ok(())
-    }
-
     fn count_receivers(&self, binding: Binding) -> usize {
         let all = self.bindings.values();
-        all.filter(|(other, receives)| *receives && other.is_tcp == binding.is_tcp && other.route() == binding.route())
-            .count()
+        all.filter(|(other, receives)| {
+            *receives && other.is_tcp == binding.is_tcp && other.receiver() == binding.receiver()
+        })
+        .count()
     }
 }
 
 impl Network {
+    fn is_free(&self, wanted: Binding) -> bool {
+        let mut bound = self.ports.bindings.values();
+        let mut connections = self.sockets.summarize(Some(wanted.address.port()));
+        bound.all(|(other, receives)| wanted.tolerates(*other, *receives))
+            && (self.sockets.is_simple || connections.all(|it| wanted.tolerates(Binding::of_connection(it), false)))
+    }
+
+    /// Follows `SO_REUSEADDR` and `SO_REUSEPORT`, which a program may still change after `bind`.
+    pub(super) fn update_binding(&mut self, binding: &mut Binding, options: &Options) {
+        if let Some((known, _)) = self
+            .ports
+            .bindings
+            .get_mut(&binding.id)
+            .filter(|_| !self.sockets.is_simple)
+        {
+            binding.reuses_address = options.reuses_address;
+            binding.reuses_port = options.reuses_port;
+            *known = *binding;
+        }
+    }
+
     /// Claims an address, with any free port if it has none.
     pub(super) fn bind(&mut self, wanted: SocketAddr, is_tcp: bool, options: &Options) -> Outcome<Binding> {
         self.ports.made += 1;
@@ -82,12 +123,13 @@ impl Network {
             is_only_v6: options.is_only_v6,
             reuses_address: options.reuses_address,
             reuses_port: options.reuses_port,
+            shares_queue: self.sockets.is_simple,
         };
         require(!binding.is_only_v6 || wanted.is_ipv6(), Errno::INVAL)?;
-        // Each try gets the next port, and only the sockets that exist can be in the way.
-        for _ in 0..=self.ports.bindings.len() {
+        // Each try gets the next port.
+        for _ in EPHEMERAL {
             binding.address = self.sockets.complete(wanted)?;
-            if self.ports.check_free(binding).is_ok() {
+            if self.is_free(binding) {
                 self.ports.bindings.insert(binding.id, (binding, false));
                 return Ok(binding);
             } else if wanted.port() != 0 {
@@ -99,16 +141,18 @@ impl Network {
 
     /// Has packets to a claimed address delivered from now on.
     pub(super) fn begin_receiving(&mut self, binding: Binding) -> Outcome<()> {
-        self.ports.check_free(binding)?;
-        // Sockets that share an address have one queue, which the first of them opens and the last closes.
+        require(self.is_free(binding), Errno::ADDRINUSE)?;
+        // Of the sockets that share a queue, the first opens it and the last closes it.
         if self.ports.count_receivers(binding) == 0 {
+            let claim = Claim {
+                is_wildcard: binding.address.ip().is_unspecified(),
+                is_only_v6: binding.is_only_v6,
+                reuses_port: binding.reuses_port,
+            };
             if binding.is_tcp {
-                self.sockets.listen(binding.route())?;
+                self.sockets.share_listener(binding.receiver(), claim);
             } else {
-                self.sockets.open_mailbox(binding.route())?;
-            }
-            if binding.is_only_v6 {
-                self.sockets.keep_to_ipv6(binding.route(), binding.is_tcp);
+                self.sockets.share_mailbox(binding.receiver(), claim);
             }
         }
         self.ports.bindings.insert(binding.id, (binding, true));
@@ -119,9 +163,9 @@ impl Network {
         let was_receiving = self.ports.bindings.insert(binding.id, (binding, false));
         if was_receiving.is_some_and(|(_, receives)| receives) && self.ports.count_receivers(binding) == 0 {
             if binding.is_tcp {
-                self.sockets.stop_listening(binding.route());
+                self.sockets.stop_listening(binding.receiver());
             } else {
-                self.sockets.close_mailbox(binding.route());
+                self.sockets.close_mailbox(binding.receiver());
             }
         }
     }

@@ -11,22 +11,18 @@ use rustix::io::Errno;
 use serde_json::json;
 use squall_net::packet::Signal;
 use squall_net::readiness::Readiness;
-use squall_net::sockets::{Key, Sockets};
+use squall_net::sockets::{Key, Receiver, Sockets};
+use squall_net::state::{RECEIVE_BYTES, State as TcpState, StreamOptions};
 use std::io::IoSlice;
 use std::net::SocketAddr;
 use std::task::{Poll, Waker};
 
-/// The states of TCP, as Linux numbers them.
-pub(crate) const ESTABLISHED: u8 = 1;
-const SYN_SENT: u8 = 2;
-const FIN_WAIT2: u8 = 5;
-pub(crate) const CLOSE: u8 = 7;
-const CLOSE_WAIT: u8 = 8;
-const LAST_ACK: u8 = 9;
-const LISTEN: u8 = 10;
+/// The size of the send buffer, unless the program sets it. Linux lets that grow to some megabytes.
+const SEND_BYTES: usize = 2 << 20;
 
 #[derive(Clone, Default)]
 pub(crate) struct Tcp {
+    is_ipv6: bool,
     binding: Option<Binding>,
     state: State,
     /// Whether the program has shut down its reading.
@@ -37,13 +33,20 @@ pub(crate) struct Tcp {
 enum State {
     #[default]
     Closed,
-    Listening(SocketAddr),
+    Listening(Receiver),
     /// It has begun to connect, and `connect` has not told how that has ended.
     Connecting(Key),
     Connected(Key),
 }
 
 impl Tcp {
+    pub(crate) fn new(family: i32) -> Self {
+        Self {
+            is_ipv6: family == libc::AF_INET6,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn key(&self) -> Option<Key> {
         match self.state {
             State::Connecting(key) | State::Connected(key) => Some(key),
@@ -59,26 +62,18 @@ impl Tcp {
         matches!(self.state, State::Listening(_))
     }
 
-    /// Returns its state, such as [`ESTABLISHED`].
-    pub(crate) fn find_state(&self, sockets: &mut Sockets) -> u8 {
-        let Some(key) = self.key() else {
-            return if self.is_listening() { LISTEN } else { CLOSE };
-        };
-        let connection = sockets.get(key);
-        let has_peer_ended = connection.readiness(Readiness::READABLE).has(Readiness::READ_CLOSED);
-        match (connection.is_shut(), has_peer_ended) {
-            _ if connection.is_closed() => CLOSE,
-            _ if connection.is_connecting => SYN_SENT,
-            (false, false) => ESTABLISHED,
-            (false, true) => CLOSE_WAIT,
-            (true, false) => FIN_WAIT2,
-            (true, true) => LAST_ACK,
+    pub(crate) fn find_state(&self, sockets: &mut Sockets) -> TcpState {
+        match self.key().map(|key| sockets.get(key).find_state()) {
+            None if self.is_listening() => TcpState::Listen,
+            // Linux has a record of its own for `TIME_WAIT`, which belongs to no socket.
+            None | Some(TcpState::TimeWait) => TcpState::Close,
+            Some(state) => state,
         }
     }
 
     pub(crate) fn count_unaccepted(&self, sockets: &mut Sockets) -> usize {
         match self.state {
-            State::Listening(address) => sockets.backlog(address).queue.len(),
+            State::Listening(receiver) => sockets.backlog(receiver).queue.len(),
             _ => 0,
         }
     }
@@ -87,8 +82,8 @@ impl Tcp {
         let key = match self.state {
             // Linux shows a TCP socket that was never connected as writable and hung up.
             State::Closed => return OUT | HUNG_UP,
-            State::Listening(address) => {
-                let backlog = sockets.backlog(address);
+            State::Listening(receiver) => {
+                let backlog = sockets.backlog(receiver);
                 backlog.waiting.add(waker);
                 return flag(!backlog.queue.is_empty(), IN);
             }
@@ -115,8 +110,8 @@ impl Tcp {
     }
 
     pub(super) fn describe(&self, sockets: &mut Sockets) -> Option<String> {
-        if let State::Listening(address) = self.state {
-            return Some(match sockets.backlog(address).queue.len() {
+        if let State::Listening(receiver @ Receiver { address, .. }) = self.state {
+            return Some(match sockets.backlog(receiver).queue.len() {
                 0 => format!("the port {}", address.port()),
                 waiting => format!("the port {} ({waiting} not accepted)", address.port()),
             });
@@ -149,32 +144,28 @@ impl Tcp {
         };
         if !self.is_listening() {
             network.begin_receiving(binding)?;
-            self.state = State::Listening(binding.route());
+            self.state = State::Listening(binding.receiver());
         }
         // A second `listen` only changes the backlog.
-        network.sockets.backlog(binding.route()).capacity = room;
+        network.sockets.backlog(binding.receiver()).capacity = room;
+        self.apply(options, network);
         Ok(())
     }
 
     /// Returns the first connection that waits, with the address of its peer.
-    pub(crate) fn accept(
-        &self,
-        options: &Options,
-        waker: &Waker,
-        sockets: &mut Sockets,
-    ) -> Outcome<(Self, SocketAddr)> {
-        let State::Listening(address) = self.state else {
+    pub(crate) fn accept(&self, waker: &Waker, sockets: &mut Sockets) -> Outcome<(Self, SocketAddr)> {
+        let State::Listening(receiver) = self.state else {
             return fail(Errno::INVAL);
         };
-        let Poll::Ready(accepted) = sockets.backlog(address).poll_accept(waker) else {
+        let Poll::Ready(accepted) = sockets.backlog(receiver).poll_accept(waker) else {
             return fail(Errno::AGAIN);
         };
         let (key, peer) = accepted?;
         let accepted = Self {
+            is_ipv6: self.is_ipv6,
             state: State::Connected(key),
             ..Self::default()
         };
-        accepted.apply(options, sockets);
         Ok((accepted, peer))
     }
 
@@ -184,16 +175,19 @@ impl Tcp {
         to: SocketAddr,
         options: &Options,
         waker: &Waker,
-        sockets: &mut Sockets,
+        network: &mut Network,
     ) -> Outcome<()> {
+        let sockets = &mut network.sockets;
         let key = match self.state {
             State::Listening(_) | State::Connected(_) => return fail(Errno::ISCONN),
             State::Connecting(key) => key,
             State::Closed => {
                 check_route(to, options.is_only_v6)?;
-                let port = self.binding.map_or(0, |binding| binding.address.port());
-                self.state = State::Connecting(sockets.connect(port, to)?);
-                self.apply(options, sockets);
+                let from = self
+                    .binding
+                    .map_or(any_address(libc::AF_INET), |binding| binding.address);
+                self.state = State::Connecting(sockets.connect_from(from, to)?);
+                self.apply(options, network);
                 // Even on the loopback, the handshake ends only after the next flush. The handler waits if the socket
                 // blocks.
                 return fail(Errno::INPROGRESS);
@@ -224,11 +218,31 @@ impl Tcp {
         }
     }
 
-    /// Tells its connection of the options that concern that.
-    pub(crate) fn apply(&self, options: &Options, sockets: &mut Sockets) {
-        if let Some(key) = self.key() {
-            sockets.get(key).user_timeout = options.user_timeout();
-            sockets.set_keep_alive(key, options.keep_alive());
+    /// Tells its port, and its connection or backlog, of the options that concern them.
+    pub(super) fn apply(&mut self, options: &Options, network: &mut Network) {
+        if let Some(binding) = &mut self.binding {
+            network.update_binding(binding, options);
+        }
+        let sockets = &mut network.sockets;
+        let mut stream = StreamOptions {
+            is_ipv6: self.is_ipv6,
+            reuses_address: options.reuses_address,
+            reuses_port: options.reuses_port,
+            ..StreamOptions::default()
+        };
+        if !sockets.is_simple {
+            stream.send_bytes = options.send_bytes.unwrap_or(SEND_BYTES) as u64;
+            stream.receive_bytes = options.receive_bytes.map_or(RECEIVE_BYTES, |bytes| bytes as u64);
+        }
+        match self.state {
+            State::Closed => {}
+            State::Listening(receiver) => sockets.backlog(receiver).options = stream,
+            State::Connecting(key) | State::Connected(key) => {
+                let connection = sockets.get(key);
+                connection.set_options(stream);
+                connection.user_timeout = options.user_timeout();
+                sockets.set_keep_alive(key, options.keep_alive());
+            }
         }
     }
 
@@ -302,12 +316,13 @@ impl Tcp {
         let Some(key) = self.key() else {
             return fail(Errno::NOTCONN);
         };
-        let connection = network.sockets.touch(key);
-        require(!connection.is_closed(), Errno::NOTCONN)?;
+        let sockets = &mut network.sockets;
+        require(!sockets.touch(key).is_closed(), Errno::NOTCONN)?;
         if writing {
-            connection.shut();
+            sockets.shut(key);
         }
         self.is_read_shut |= reading;
+        sockets.get(key).is_read_shut = self.is_read_shut && !sockets.is_simple;
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! A UDP socket, on top of a mailbox of `squall-net`.
 
 use super::address::{Address, any_address, check_route};
-use super::options::Options;
+use super::options::{BUFFER_BYTES_MAX, Options};
 use super::ports::Binding;
 use super::{NO_GROUPS, Network, Received, dns};
 use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, flag};
@@ -26,7 +26,7 @@ pub(crate) struct Udp {
 
 impl Udp {
     pub(super) fn mailbox<'a>(&self, sockets: &'a mut Sockets) -> Option<&'a mut Mailbox> {
-        Some(sockets.mailbox(self.binding?.route()))
+        Some(sockets.mailbox(self.binding?.receiver()))
     }
 
     pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
@@ -51,7 +51,17 @@ impl Udp {
             .inspect_err(|_| network.unbind(binding))?;
         self.binding = Some(binding);
         self.has_chosen_port = address.port() != 0;
+        self.apply(options, network);
         Ok(())
+    }
+
+    /// Tells its port and its mailbox of the options that concern them.
+    pub(super) fn apply(&mut self, options: &Options, network: &mut Network) {
+        if let Some(binding) = self.binding.as_mut().filter(|_| !network.sockets.is_simple) {
+            network.update_binding(binding, options);
+            let capacity = options.receive_bytes.unwrap_or(BUFFER_BYTES_MAX as usize);
+            network.sockets.mailbox(binding.receiver()).capacity = Some(capacity);
+        }
     }
 
     /// Returns its binding. A socket gets one when it is first used.
@@ -71,15 +81,15 @@ impl Udp {
     ) -> Outcome<()> {
         let binding = self.bind_if_needed(family, options, network)?;
         check_route(to, binding.is_only_v6)?;
-        network.sockets.mailbox(binding.route()).local = binding.route();
-        network.sockets.connect_mailbox(binding.route(), to);
+        network.sockets.mailbox(binding.receiver()).local = binding.route();
+        network.sockets.connect_mailbox(binding.receiver(), to);
         Ok(())
     }
 
     /// Forgets its peer, and as much of its own address as the program has not chosen.
     pub(crate) fn disconnect(&mut self, network: &mut Network) {
         let Some(binding) = self.binding else { return };
-        let mailbox = network.sockets.mailbox(binding.route());
+        let mailbox = network.sockets.mailbox(binding.receiver());
         mailbox.peer = None;
         mailbox.local = binding.route();
         if !self.has_chosen_port && binding.address.ip().is_unspecified() {
@@ -105,7 +115,7 @@ impl Udp {
             check_route(to, binding.is_only_v6)?;
         }
         require(!self.is_shut, Errno::PIPE)?;
-        let from = binding.route();
+        let from = binding.receiver();
         let sockets = &mut network.sockets;
         // The name server is no machine. A query to it is answered here, and never meets the network's faults.
         if to.or(sockets.mailbox(from).peer) != Some(dns::SERVER) {

@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
-/// How many bytes wait at a socket, at most. Linux counts what it needs for each message too.
+/// How many bytes a sender may have waiting at a socket, unless it sets `SO_SNDBUF`. Linux
+/// counts what it needs for each message too.
 pub(crate) const CAPACITY: usize = 208 << 10;
 const MESSAGE_COST: usize = 768;
 
@@ -54,6 +55,8 @@ struct State {
     queue: VecDeque<Message>,
     /// The cost of what is in the queue.
     queued: usize,
+    /// The size of its send buffer, which limits the queue of the receiver.
+    capacity: usize,
     /// If it listens: how many connections may wait, and those that do.
     backlog: Option<(usize, VecDeque<Unix>)>,
     has_input_ended: bool,
@@ -75,6 +78,7 @@ impl Unix {
     pub(crate) fn new(kind: i32) -> Self {
         Self(Rc::new(RefCell::new(State {
             kind,
+            capacity: CAPACITY,
             ..State::default()
         })))
     }
@@ -112,6 +116,10 @@ impl Unix {
         Arc::clone(&self.0.borrow().changes)
     }
 
+    pub(super) fn set_capacity(&self, bytes: usize) {
+        self.0.borrow_mut().capacity = bytes;
+    }
+
     pub(super) fn is_listening(&self) -> bool {
         self.0.borrow().backlog.is_some()
     }
@@ -132,7 +140,10 @@ impl Unix {
         if let Some((_, waiting)) = &state.backlog {
             return flag(!waiting.is_empty() || state.has_input_ended, IN);
         }
-        let has_room = state.peer.as_ref().is_none_or(|peer| peer.0.borrow().queued < CAPACITY);
+        let has_room = state
+            .peer
+            .as_ref()
+            .is_none_or(|peer| peer.0.borrow().queued < state.capacity);
         let is_unconnected = state.peer.is_none() && state.kind != libc::SOCK_DGRAM;
         flag(!state.queue.is_empty(), IN)
             | flag(state.has_input_ended, IN | INPUT_ENDED)
@@ -209,13 +220,14 @@ impl Unix {
     /// Sends a message, or as much of a stream's bytes as there is room for. Only a datagram can go `to` anybody.
     pub(crate) fn send(&self, bytes: &[u8], rights: &[Rc<OpenFile>], to: Option<Self>, sender: Pid) -> Outcome<usize> {
         let kind = self.kind();
+        let capacity = self.0.borrow().capacity;
         let Some(peer) = to.or_else(|| self.peer()) else {
             return fail(Errno::NOTCONN);
         };
         require(peer.kind() == kind, Errno::PROTOTYPE)?;
         require(!self.0.borrow().has_output_ended, Errno::PIPE)?;
         // A message cannot be split, so one that could never fit must fail, and not wait.
-        require(kind == libc::SOCK_STREAM || bytes.len() <= CAPACITY, Errno::MSGSIZE)?;
+        require(kind == libc::SOCK_STREAM || bytes.len() <= capacity, Errno::MSGSIZE)?;
         if peer.0.borrow().is_closed {
             // Only a socket for datagrams gets here. It is told once, and has no peer from then on.
             self.0.borrow_mut().peer = None;
@@ -231,9 +243,9 @@ impl Unix {
         if kind == libc::SOCK_STREAM && bytes.is_empty() {
             return Ok(0);
         }
-        require(peer.queued < CAPACITY, Errno::AGAIN)?;
+        require(peer.queued < capacity, Errno::AGAIN)?;
         let len = match kind {
-            libc::SOCK_STREAM => bytes.len().min(CAPACITY - peer.queued),
+            libc::SOCK_STREAM => bytes.len().min(capacity - peer.queued),
             _ => bytes.len(),
         };
         peer.queued += len + MESSAGE_COST;

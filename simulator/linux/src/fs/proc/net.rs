@@ -4,11 +4,11 @@ use super::Table;
 use super::Text::{Fixed, Made};
 use crate::fd::socket::address::any_address;
 use crate::fd::socket::netlink::Interface;
-use crate::fd::socket::tcp::{CLOSE, ESTABLISHED};
 use crate::fd::socket::{Protocol, Socket};
 use crate::fd::{File, OpenFile};
 use crate::kernel::{Kernel, USER};
 use libc::{AF_INET, AF_INET6, SOCK_DGRAM, SOCK_STREAM};
+use squall_net::state::State;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
@@ -69,7 +69,7 @@ pub(super) const FILES: Table = &[
 struct Row {
     local: SocketAddr,
     peer: Option<SocketAddr>,
-    state: u8,
+    state: State,
     unsent: u64,
     /// The bytes that can be read, or the connections that can be accepted.
     waiting: usize,
@@ -94,7 +94,7 @@ fn list_rows(kernel: &mut Kernel, family: i32, kind: i32) -> Vec<Row> {
         let sockets = &mut kernel.network.sockets;
         match &socket.protocol {
             _ if socket.family != family || socket.kind != kind => {}
-            Protocol::Tcp(tcp) if tcp.find_state(sockets) != CLOSE => rows.push(Row {
+            Protocol::Tcp(tcp) if tcp.find_state(sockets) != State::Close => rows.push(Row {
                 local: tcp.local_address(family, sockets),
                 peer: tcp
                     .key()
@@ -108,7 +108,7 @@ fn list_rows(kernel: &mut Kernel, family: i32, kind: i32) -> Vec<Row> {
             Protocol::Udp(udp) if udp.is_bound() => rows.push(Row {
                 local: udp.local_address(family, sockets),
                 peer: udp.peer_address(sockets),
-                state: udp.peer_address(sockets).map_or(CLOSE, |_| ESTABLISHED),
+                state: udp.peer_address(sockets).map_or(State::Close, |_| State::Established),
                 unsent: 0,
                 waiting: socket.measure_input(sockets),
                 inode,
@@ -133,7 +133,7 @@ fn format_sockets(kernel: &mut Kernel, family: i32, kind: i32) -> String {
         let queues = format!("{:08X}:{:08X}", row.unsent, row.waiting);
         text += &format!(
             "{index:>4}: {local} {peer} {:02X} {queues} 00:00000000 00000000 {USER:>5}        0 {} {rest}\n",
-            row.state, row.inode
+            row.state as u8, row.inode
         );
     }
     text

@@ -32,6 +32,13 @@ impl Caller<'_> {
         (&mut self.kernel.network, self.host)
     }
 
+    /// Delivers the packets that wait for the end of the turn. Linux's loopback has done so in the call that sent them.
+    pub(crate) fn settle_loopback(&mut self) {
+        if !self.kernel.rules.has_simple_sockets {
+            self.kernel.flush_sockets(self.host);
+        }
+    }
+
     pub(crate) fn poller(&mut self) -> Poller<'_> {
         let kernel = &mut *self.kernel;
         Poller::new(&mut kernel.network.sockets, &kernel.processes, &kernel.threads[self.id])
