@@ -59,6 +59,16 @@ structures! {
     struct Ifconf { len: i32, padding: u32, address: u64 }
     struct Nlmsghdr { len: u32, kind: u16, flags: u16, sequence: u32, port: u32 }
 
+    struct Iocb {
+        data: u64, key: u32, rw_flags: i32, command: u16, priority: i16, fd: i32, buffer: u64, len: u64, offset: i64,
+        reserved: u64, flags: u32, eventfd: i32,
+    }
+    struct IoEvent { data: u64, block: u64, result: i64, second_result: i64 }
+    struct AioRing {
+        id: u32, places: u32, head: u32, tail: u32, magic: u32, compatible_features: u32, incompatible_features: u32,
+        header_len: u32,
+    }
+
     struct Sigaction { handler: u64, flags: u64, restorer: u64, mask: u64 }
     /// A timer has its ID and its overrun in place of `pid` and `user`, and a child its status in `value`.
     struct Siginfo {

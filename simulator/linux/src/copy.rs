@@ -119,6 +119,11 @@ impl Kernel {
         if self.files.is_syncing() {
             return Err(io::Error::other("a sync is under way"));
         }
+        if self.files.has_lost_private_pages() {
+            return Err(io::Error::other(
+                "an earlier copy has truncated a file that is mapped privately",
+            ));
+        }
         for process in self.processes.list() {
             // Each real process is forked by itself, so a child of `vfork` would stop sharing its parent's memory.
             if Rc::strong_count(&process.space) > 1 {

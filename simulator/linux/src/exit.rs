@@ -34,6 +34,7 @@ impl Kernel {
         } else {
             self.threads.remove(id).tracee.end_thread().map_err(lose_control)?;
         }
+        self.hand_over_children(pid, id);
         // The thread may have been chosen for a signal, which another must take now.
         self.wake_for_signals(pid);
         Ok(())
@@ -68,6 +69,7 @@ impl Kernel {
         self.release_vfork_parent(pid);
         self.threads.kill_process(pid);
         self.timers.remove_all(pid);
+        self.files.aio.remove_all(pid);
         // fcntl(2): classic locks end with their process. The other kinds end with their open file.
         if self.files.locks.release_process(pid, None) {
             self.threads.wake_for_files();
@@ -108,14 +110,38 @@ impl Kernel {
         }
     }
 
+    fn find_living_thread(&self, pid: Pid) -> Option<ThreadId> {
+        let mut threads = self.threads.list_of(pid);
+        let (id, _) = threads.find(|(_, thread)| !matches!(thread.schedule.state(), State::Zombie))?;
+        Some(id)
+    }
+
+    /// Gives the children of a thread that has ended to another thread of its process `pid`.
+    pub(crate) fn hand_over_children(&mut self, pid: Pid, ended: ThreadId) {
+        let heir = self.find_living_thread(pid);
+        let mut signals = Vec::new();
+        for child in self.processes.list_mut().filter(|it| it.parent_thread == Some(ended)) {
+            child.parent_thread = heir;
+            // prctl(2): for `PR_SET_PDEATHSIG`, the parent is the thread, and not its process.
+            if child.death_signal != 0 {
+                signals.push((child.pid, child.death_signal));
+            }
+        }
+        for (child, signal) in signals {
+            self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid));
+        }
+    }
+
     /// Gives the children of a process to its nearest ancestor that is a subreaper, or else to init.
     fn give_away_children(&mut self, pid: Pid) {
         let parent_of = |pid: Pid| self.processes.find(self.processes[pid].family.parent);
         let mut ancestors = std::iter::successors(parent_of(pid), |ancestor| parent_of(ancestor.pid));
         let reaper = ancestors.find(|it| it.is_subreaper).map_or(Pid::INIT, |it| it.pid);
+        let heir = self.find_living_thread(reaper);
         let mut signals = Vec::new();
         for child in self.processes.list_mut().filter(|it| it.family.parent == pid) {
             child.family.parent = reaper;
+            child.parent_thread = heir;
             // Linux resets the signal, so that a reaper gets none that it does not expect.
             child.family.exit_signal = libc::SIGCHLD;
             if child.death_signal != 0 {

@@ -120,6 +120,8 @@ pub enum Limit {
     RealMachine,
     /// The memory of a simulated node, or the size of its files.
     Memory,
+    /// How much the jobs of a node may print.
+    Output,
 }
 
 impl Environment for &mut dyn Host {

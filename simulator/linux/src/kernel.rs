@@ -102,7 +102,7 @@ pub struct Kernel {
     pub(crate) random: Stream,
     pub(crate) gaps: Gaps,
     pub(crate) rules: Rules,
-    /// The memory that its processes share with us: the page of the clocks, and the files that they map.
+    /// The memory that its processes share with us, which has the page of the clocks.
     pub(crate) shared: Arc<std::fs::File>,
     pub(crate) traces_calls: bool,
     pub(crate) jobs: Jobs,
@@ -146,7 +146,7 @@ impl Kernel {
             threads: Threads::new(first, boot.delays),
             open_files: OpenFiles::default(),
             network: Network::new(boot.wiring, boot.rules.has_simple_sockets),
-            files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
+            files: FileSystem::new(boot.volume, launcher.backings.clone()),
             identity: boot.identity,
             random: boot.random,
             gaps: Gaps::default(),
@@ -332,6 +332,7 @@ impl Kernel {
                 return Ok(());
             }
             self.expire_timers();
+            self.complete_polls();
             self.wake_threads();
             if let Some(thread) = self.threads.pick(self.clock.now(), host) {
                 // All nodes share one page of clocks, so another node's time may be on it.
@@ -347,6 +348,7 @@ impl Kernel {
             } else if has_run {
                 // Stores to mappings make no call, so they must be found before a crash can strike.
                 self.write_back_mappings(host);
+                self.check_shared_memory()?;
             }
             // A packet that the node has sent to itself may wake a thread.
             if !self.flush_sockets(host) {

@@ -1,16 +1,14 @@
 //! Starts the first process of each boot of one run, as a copy of the run's process from before any node had run.
 
-use crate::fs::mappings::{IN_MEMORY, clear};
+use crate::fs::backing::{Backings, SavedBacking};
 use crate::limits;
 use crate::syscall::table;
-use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 use rustix::process::Resource;
 use squall_base::clock::add_delegated_time;
 use squall_tracer::{MAPPED_BYTES, SHARED_FILE, Template};
 use std::fs::File;
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -24,12 +22,13 @@ const FORKS_MAX: u32 = 50;
 pub struct Launcher {
     template: Mutex<Template>,
     pub(crate) shared_file: Arc<File>,
+    pub(crate) backings: Backings,
     pub(crate) traces_calls: bool,
 }
 
-/// What the memory that all processes of a [`Launcher`] share has held at some moment: each part with its offset.
+/// What the memory that all processes of a [`Launcher`] share has held at some moment.
 #[derive(Debug)]
-pub struct SavedMemory(Vec<(u64, Vec<u8>)>);
+pub struct SavedMemory(Vec<SavedBacking>);
 
 impl Launcher {
     /// Prepares processes that each call `main`. With `traces_calls`, the trace gets each of their system calls.
@@ -73,6 +72,7 @@ impl Launcher {
         };
         Ok(Self {
             shared_file: Arc::new(template.shared_file().try_clone()?),
+            backings: Backings::default(),
             template: Mutex::new(template),
             traces_calls,
         })
@@ -86,25 +86,13 @@ impl Launcher {
 
     /// Returns what its processes share with us: the files that they map, and their shared memory.
     pub fn save_memory(&self) -> SavedMemory {
-        let file = &*self.shared_file;
-        let mut parts = Vec::new();
-        let mut next = 0;
-        // Nearly all of it is holes.
-        while let Ok(start) = seek(file, SeekFrom::Data(next)) {
-            next = seek(file, SeekFrom::Hole(start)).expect(IN_MEMORY);
-            let mut bytes = vec![0; (next - start) as usize];
-            file.read_exact_at(&mut bytes, start).expect(IN_MEMORY);
-            parts.push((start, bytes));
-        }
-        SavedMemory(parts)
+        SavedMemory(self.backings.save())
     }
 
     /// Makes that memory as it was. Only [copies](crate::Kernel::copy) of the kernels of that moment may run then.
-    pub fn restore_memory(&self, SavedMemory(parts): &SavedMemory) {
-        let file = &*self.shared_file;
-        clear(file, 0..file.metadata().expect(IN_MEMORY).len());
-        for (start, bytes) in parts {
-            file.write_all_at(bytes, *start).expect(IN_MEMORY);
+    pub fn restore_memory(&self, SavedMemory(files): &SavedMemory) {
+        for file in files {
+            file.restore();
         }
     }
 

@@ -4,13 +4,18 @@
 //! is a call for memory: runtimes probe with huge reservations and survive the failure, so that is only noted as a gap.
 
 use crate::host::{End, Limit};
-use crate::outcome::SyscallError;
+use crate::outcome::{Outcome, SyscallError};
 use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use std::fs::File;
 use std::io;
+use std::os::fd::AsRawFd;
+
+/// How many real descriptors are kept free for files that are open only for a moment.
+const SPARE_DESCRIPTORS: u64 = 16;
 
 pub(crate) const FILE_SIZE: &str = "the real machine limits the size of files, and Squall keeps shared memory and \
-    mapped files in a huge sparse one. Run Squall with `ulimit -f unlimited`";
+    mapped files in real ones. Run Squall with `ulimit -f unlimited`";
 pub(crate) const OPEN_FILES: &str = "the real machine lets Squall open too few files. Raise `ulimit -n`, or run fewer \
     jobs at once";
 pub(crate) const PROCESSES: &str = "the real machine has no room for another thread or process. Raise `ulimit -u` or \
@@ -64,6 +69,16 @@ pub(crate) fn allow_file_size(bytes: u64) -> io::Result<()> {
         return Ok(());
     }
     Err(Errno::FBIG.into())
+}
+
+/// Fails if too few real descriptors are left beside a file that is to stay open.
+pub(crate) fn require_spare_descriptors(file: &File) -> Outcome<()> {
+    // Squall also lists real folders and reads `/proc`, where a failure would pass for an empty result.
+    let most = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    if u64::from(file.as_raw_fd().unsigned_abs()) + SPARE_DESCRIPTORS > most {
+        return Err(exceed(OPEN_FILES).into());
+    }
+    Ok(())
 }
 
 /// Returns the advice for a failed call for memory, if the simulated processes have a real limit on that.

@@ -53,7 +53,9 @@ pub(crate) struct Process {
     pub unreported: Option<i32>,
     /// The thread that waits in `vfork` until this process starts a program or ends.
     pub vfork_parent: Option<ThreadId>,
-    /// The signal that it gets when its parent ends, or 0.
+    /// The thread of its parent that has started or adopted it.
+    pub parent_thread: Option<ThreadId>,
+    /// The signal that it gets when that thread ends, or 0.
     pub death_signal: i32,
     /// Whether it adopts the orphans among its descendants.
     pub is_subreaper: bool,
@@ -130,6 +132,7 @@ impl Process {
             is_stopped: false,
             unreported: None,
             vfork_parent: None,
+            parent_thread: None,
             death_signal: 0,
             is_subreaper: false,
             has_executed: false,
@@ -173,6 +176,7 @@ impl Process {
             is_stopped: false,
             unreported: None,
             vfork_parent: None,
+            parent_thread: None,
             death_signal: 0,
             is_subreaper: false,
             has_executed: false,

@@ -99,6 +99,7 @@ impl Kernel {
             Wait::Lock(_) => "waits for a file that another thread holds",
             Wait::Peer => "waits for the other end of a FIFO or a Unix socket",
             Wait::Disk => "waits for a sync of the disk",
+            Wait::Aio => return Reason::Polling,
             Wait::Memory => "spins in a loop that no other thread ends",
         };
         Reason::Other(words.to_owned())

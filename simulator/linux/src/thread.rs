@@ -37,6 +37,8 @@ pub(crate) enum Wait {
     Peer,
     /// The end of its sync.
     Disk,
+    /// That a request of AIO completes.
+    Aio,
     /// That its child by `vfork` starts a program or ends, which is the call's result.
     Vfork,
     /// Anything that another thread does, since it spins on memory. It has no call.
@@ -142,6 +144,44 @@ impl Thread {
             cpu_time: Duration::ZERO,
             scheduling: Scheduling::default(),
         }
+    }
+
+    /// Returns whether its call ends when its process is stopped by a signal. signal(7) lists those that do. Any other
+    /// goes on waiting after `SIGCONT`.
+    pub(crate) fn is_interrupted_by_stop(&self) -> bool {
+        use libc::{SYS_accept, SYS_accept4, SYS_connect, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait};
+        use libc::{SYS_io_getevents, SYS_preadv2, SYS_pwritev2, SYS_read, SYS_readv, SYS_write, SYS_writev};
+        use libc::{SYS_recvfrom, SYS_recvmmsg, SYS_recvmsg, SYS_rt_sigtimedwait};
+        use libc::{SYS_sendfile, SYS_sendmmsg, SYS_sendmsg, SYS_sendto, SYS_splice};
+        let always = [
+            SYS_epoll_wait,
+            SYS_epoll_pwait,
+            SYS_epoll_pwait2,
+            SYS_rt_sigtimedwait,
+            SYS_io_getevents,
+        ];
+        // These have a deadline only on a socket with `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+        let receiving = [
+            SYS_read,
+            SYS_readv,
+            SYS_preadv2,
+            SYS_recvfrom,
+            SYS_recvmsg,
+            SYS_recvmmsg,
+        ];
+        let sending = [
+            SYS_write,
+            SYS_writev,
+            SYS_pwritev2,
+            SYS_sendto,
+            SYS_sendmsg,
+            SYS_sendmmsg,
+        ];
+        let others = [SYS_accept, SYS_accept4, SYS_connect, SYS_sendfile, SYS_splice];
+        self.call.is_some_and(|Call { number, .. }| {
+            let is_of_socket = receiving.contains(&number) || sending.contains(&number) || others.contains(&number);
+            always.contains(&number) || is_of_socket && self.progress.deadline.is_some()
+        })
     }
 
     /// `tracee` is the copy of the real one.

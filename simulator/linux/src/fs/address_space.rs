@@ -2,14 +2,14 @@
 //!
 //! Linux moves and removes mappings without telling us, so they are read from its `/proc`.
 
+use super::backing::Backing;
 use crate::abi::PAGE_BYTES;
 use crate::host::{End, Limit};
 use crate::kernel::Kernel;
 use squall_tracer::Tracee;
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
 
 /// A line of `/proc/PID/maps`.
 #[derive(Clone)]
@@ -59,9 +59,13 @@ impl Mapping {
         self.path.starts_with("/dev/zero")
     }
 
-    /// Returns whether it is of the memory that the process shares with us.
-    pub(crate) fn is_of_slot(&self) -> bool {
-        self.path.starts_with("/memfd:squall ")
+    /// Returns the inode of its [`Backing`], if it has one. A file of another file system may have the same number.
+    fn find_backing(&self) -> Option<u64> {
+        self.path.starts_with("/memfd:squall ").then_some(self.inode)
+    }
+
+    pub(super) fn is_of(&self, backing: &Backing) -> bool {
+        self.find_backing() == Some(backing.inode())
     }
 }
 
@@ -114,11 +118,22 @@ impl AddressSpace {
 }
 
 impl Kernel {
+    /// Returns the inode of each [`Backing`] that a process maps.
+    pub(super) fn list_mapped_backings(&self) -> BTreeSet<u64> {
+        let mut inodes = BTreeSet::new();
+        for process in self.processes.list() {
+            let mappings = list_mappings(&self.threads[process.leader].tracee);
+            inodes.extend(mappings.iter().filter_map(Mapping::find_backing));
+        }
+        inodes
+    }
+
     /// Ends the run if the node uses more real memory than it is told that it has.
     ///
     /// When this is called depends on the real machine, so the result is no verdict on the program. A limit of Linux
     /// would be exact, but counts what is only reserved, as runtimes and sanitizers do by the terabyte.
     pub(crate) fn check_memory(&self) -> Result<(), End> {
+        self.check_shared_memory()?;
         let mut private_pages = 0;
         let mut shared_pages = 0;
         for process in self.processes.list() {
@@ -130,11 +145,9 @@ impl Kernel {
                 shared_pages = shared.max(shared_pages);
             }
         }
-        // The shared file has the slots of all nodes of the run.
-        // stat(2): `st_blocks` is in units of 512 bytes, and leaves out the holes.
-        let of_slots = self.shared.metadata().map_or(0, |file| 512 * file.blocks());
-        let nodes = u64::from(self.sockets().wiring.directory.nodes.max(1));
-        let used = PAGE_BYTES * private_pages + (PAGE_BYTES * shared_pages).max(of_slots / nodes);
+        // A page of these files counts whether or not a process maps it, but only once.
+        let of_files: u64 = self.files.list_backings().map(Backing::count_held).sum();
+        let used = PAGE_BYTES * private_pages + of_files.max(PAGE_BYTES * shared_pages);
         if used <= self.identity.memory_bytes {
             return Ok(());
         }

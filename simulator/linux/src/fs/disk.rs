@@ -2,6 +2,7 @@
 //!
 //! All are over at once, except that a sync blocks its thread for a simulated time.
 
+use super::aio::RequestId;
 use super::{FileSystem, Vfs};
 use crate::host::Host;
 use crate::kernel::Kernel;
@@ -13,10 +14,18 @@ use squall_fs::{Device, Extent, FileError, Files};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 
+/// Who gets the result of a sync.
+#[derive(Clone, Copy)]
+enum Waiter {
+    Thread(ThreadId),
+    Request(RequestId),
+    Nobody,
+}
+
 /// A sync that is under way.
 pub(super) struct PendingSync {
-    thread: ThreadId,
-    /// What the thread's call returns if the sync succeeds.
+    waiter: Waiter,
+    /// What the call returns if the sync succeeds.
     result: i64,
     /// Whether it returns that in any case, as `sync` does.
     ignores_errors: bool,
@@ -42,9 +51,10 @@ impl FileSystem {
 
     /// Lets the sync of a thread go on without it. A new program has the first thread of the old one.
     pub(crate) fn abandon_syncs(&mut self, thread: ThreadId) {
-        for sync in self.syncs.iter_mut().filter(|sync| sync.thread == thread) {
-            // No thread has this number, so the result will be dropped.
-            sync.thread = ThreadId::MAX;
+        for sync in &mut self.syncs {
+            if matches!(sync.waiter, Waiter::Thread(waiting) if waiting == thread) {
+                sync.waiter = Waiter::Nobody;
+            }
         }
     }
 
@@ -87,7 +97,7 @@ impl Kernel {
         Ok(result.unwrap_or(Err(FileError::Io))?)
     }
 
-    /// Wakes the threads whose syncs have ended.
+    /// Reports the syncs that have ended.
     pub(crate) fn finish_disk_work(&mut self, host: &mut dyn Host) {
         if !std::mem::take(&mut self.files.has_sync_ended) {
             return;
@@ -102,9 +112,11 @@ impl Kernel {
                 Some(Err(error)) if !sync.ignores_errors => Err(to_errno(error)),
                 Some(_) => Ok(sync.result),
             };
-            // The thread's process may have ended meanwhile.
-            if self.threads.has(sync.thread) {
-                self.threads.make_ready(sync.thread, Resumption::Answer(answer));
+            match sync.waiter {
+                // The thread's process may have ended meanwhile.
+                Waiter::Thread(id) if self.threads.has(id) => self.threads.make_ready(id, Resumption::Answer(answer)),
+                Waiter::Request(id) => self.complete_request(id, answer),
+                Waiter::Thread(_) | Waiter::Nobody => {}
             }
         }
     }
@@ -137,13 +149,19 @@ impl Vfs<'_> {
         self.begin_sync(Extent::All, 0, true)
     }
 
+    /// Has a request of AIO wait for the sync that the thread has just begun, so that the thread can go on.
+    pub(crate) fn hand_sync_to(&mut self, request: RequestId) {
+        let sync = self.kernel.files.syncs.last_mut().expect("a sync has just begun");
+        sync.waiter = Waiter::Request(request);
+    }
+
     fn begin_sync(&mut self, extent: Extent, result: i64, ignores_errors: bool) -> Outcome {
         self.begin_changing();
         // A sync covers the stores to shared mappings too, since those are in the same page cache.
         self.kernel.write_back_mappings(self.host);
         let files = self.kernel.view_files();
         let mut sync = PendingSync {
-            thread: self.thread,
+            waiter: Waiter::Thread(self.thread),
             result,
             ignores_errors,
             device: files.device.clone(),

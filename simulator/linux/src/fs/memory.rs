@@ -1,19 +1,24 @@
 //! Files that lie only in memory, and end with the boot: those of `/dev/shm`, of `memfd_create` and of System V.
 //!
-//! Each has a slot of the memory that the processes share with us, so Linux can map it as it is.
+//! Each is a real file in memory, so Linux can map it as it is.
 
 use super::Vfs;
-use super::mappings::{SLOT_BYTES, clear};
+use super::backing::Backing;
 use crate::copy::Copier;
-use crate::limits;
-use crate::outcome::{Outcome, refuse, require};
+use crate::host::{End, Limit};
+use crate::kernel::Kernel;
+use crate::outcome::{Outcome, require};
 use crate::process::Pid;
 use rustix::io::Errno;
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::rc::Rc;
+
+/// The greatest length of such a file.
+pub(crate) const FILE_BYTES_MAX: u64 = 1 << 47;
+/// The most that all such files of a node may hold. They belong to no process, so no `ulimit` restrains them, and with
+/// all of a node's memory they could have the real machine kill Squall.
+const HELD_BYTES_MAX: u64 = 512 << 20;
 
 pub(crate) const FOLDER: &str = "/dev/shm";
 pub(crate) const WRITE_SEALS: i32 = libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE;
@@ -21,9 +26,10 @@ pub(crate) const WRITE_SEALS: i32 = libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRI
 #[derive(Clone)]
 pub(crate) struct MemoryFile {
     pub inode: u64,
-    /// Where its slot begins in the shared file.
-    pub start: u64,
+    pub backing: Backing,
     pub len: Cell<u64>,
+    /// How much of it `fallocate` has promised. That takes no real memory.
+    reserved: Cell<u64>,
     /// Only the permissions.
     pub mode: Cell<u32>,
     /// The changes that are forbidden, such as `F_SEAL_SHRINK`.
@@ -41,7 +47,7 @@ impl MemoryFile {
         require(self.seals.get() & seals == 0, Errno::PERM)
     }
 
-    pub(super) fn resize(&self, shared: &File, len: u64) -> Outcome<()> {
+    pub(super) fn resize(&self, len: u64) -> Outcome<()> {
         if len != self.len.get() {
             self.check_seals(if len < self.len.get() {
                 libc::F_SEAL_SHRINK
@@ -49,22 +55,20 @@ impl MemoryFile {
                 libc::F_SEAL_GROW
             })?;
         }
-        if len > SLOT_BYTES {
-            return refuse("a file in memory holds at most 4 GiB. Have the program share less");
-        } else if len < self.len.replace(len) {
-            // What is cut off must read as zeros if the file grows again.
-            clear(shared, self.start + len..self.start + SLOT_BYTES);
-        }
+        require(len <= FILE_BYTES_MAX, Errno::FBIG)?;
+        self.backing.resize(len)?;
+        self.len.set(len);
+        self.reserved.set(self.reserved.get().min(len));
         Ok(())
     }
 
-    pub(super) fn write(&self, shared: &File, start: u64, bytes: &[u8]) -> Outcome<()> {
+    pub(super) fn write(&self, start: u64, bytes: &[u8]) -> Outcome<()> {
         self.check_seals(WRITE_SEALS)?;
         let end = start.saturating_add(bytes.len() as u64);
         if end > self.len.get() && !bytes.is_empty() {
-            self.resize(shared, end)?;
+            self.resize(end)?;
         }
-        shared.write_all_at(bytes, self.start + start).map_err(limits::pass_on)
+        self.backing.write(start, bytes)
     }
 }
 
@@ -82,7 +86,7 @@ pub(crate) struct Segment {
 
 #[derive(Clone, Default)]
 pub(crate) struct MemoryFiles {
-    /// All whose slots are in use. One that nothing else refers to may still be mapped.
+    /// All that take memory. One that nothing else refers to may still be mapped.
     pub(super) all: Vec<Rc<MemoryFile>>,
     /// Those in `/dev/shm`.
     pub named: BTreeMap<String, Rc<MemoryFile>>,
@@ -115,13 +119,61 @@ impl MemoryFiles {
     }
 }
 
+impl Kernel {
+    /// Ends the run if the files in memory hold too much. Linux would fail a write with `ENOSPC`, but only much later.
+    pub(crate) fn check_shared_memory(&self) -> Result<(), End> {
+        let all = &self.files.memory.all;
+        let count_held = |file: &Rc<MemoryFile>| file.backing.count_held();
+        // This follows each event, so the cheaper bounds come first.
+        let lengths = all.iter().fold(0, |sum: u64, file| sum.saturating_add(file.len.get()));
+        if lengths <= HELD_BYTES_MAX || all.iter().map(count_held).sum::<u64>() <= HELD_BYTES_MAX {
+            return Ok(());
+        }
+        if self.list_used_memory_files().into_iter().map(count_held).sum::<u64>() <= HELD_BYTES_MAX {
+            return Ok(());
+        }
+        let why = format!(
+            "`/dev/shm` and its other shared memory hold more than the {} MiB that a node may have there. Look for a \
+             leak, or have its processes share less",
+            HELD_BYTES_MAX >> 20
+        );
+        Err(End::Exceeded(Limit::Memory, why))
+    }
+
+    /// Leaves out the files that only wait to be freed.
+    fn list_used_memory_files(&self) -> Vec<&Rc<MemoryFile>> {
+        let mapped = self.list_mapped_backings();
+        let all = self.files.memory.all.iter();
+        all.filter(|file| Rc::strong_count(file) > 1 || mapped.contains(&file.backing.inode()))
+            .collect()
+    }
+
+    /// Counts what `fallocate` has promised of a file towards the node's memory.
+    pub(super) fn reserve_memory(&self, file: &MemoryFile, bytes: u64) -> Result<(), End> {
+        // Two calls may name the same range, but together they cannot promise more than the whole file.
+        let promised = file.reserved.get().saturating_add(bytes);
+        file.reserved.set(promised.min(file.len.get()));
+        let used = self.list_used_memory_files();
+        if used.iter().map(|file| file.reserved.get()).sum::<u64>() <= self.identity.memory_bytes {
+            return Ok(());
+        }
+        let why = format!(
+            "it has reserved more than the {} MiB that a node has, in `/dev/shm` or other shared memory. Have it \
+             reserve less",
+            self.identity.memory_bytes >> 20
+        );
+        Err(End::Exceeded(Limit::Memory, why))
+    }
+}
+
 impl Vfs<'_> {
-    pub(crate) fn create_memory_file(&mut self, mode: u32) -> Outcome<Rc<MemoryFile>> {
-        self.kernel.free_unmapped_slots(self.host);
+    pub(crate) fn create_memory_file(&mut self, mode: u32, len: u64) -> Outcome<Rc<MemoryFile>> {
+        self.kernel.free_unmapped_files(self.host);
         let file = Rc::new(MemoryFile {
             inode: self.kernel.open_files.make_id(),
-            start: self.kernel.files.mappings.allocate()?,
-            len: Cell::new(0),
+            backing: self.kernel.files.backings.create(len)?,
+            len: Cell::new(len),
+            reserved: Cell::new(0),
             mode: Cell::new(mode & 0o7777),
             seals: Cell::new(libc::F_SEAL_SEAL),
         });
@@ -131,8 +183,8 @@ impl Vfs<'_> {
 
     /// Creates a segment of System V, and returns its ID.
     pub(crate) fn create_segment(&mut self, key: i32, mode: u32, size: u64) -> Outcome<i32> {
-        let file = self.create_memory_file(mode)?;
-        file.resize(&self.kernel.shared, size)?;
+        require(size <= FILE_BYTES_MAX, Errno::INVAL)?;
+        let file = self.create_memory_file(mode, size)?;
         let id = file.inode as i32;
         let segment = Segment {
             key,

@@ -9,10 +9,14 @@
 //! | `real`, `proc`, `device`, `memory` | the other places at which a file may be |
 //! | `regular`, `directory`, `status` | the content of a file, a listing, and the facts of `stat`, wherever they are |
 //! | `sdk_file` | keeping assertions out of a program's buffers |
+//! | `aio` | the contexts of kernel AIO |
 //! | `locks` | `flock` and the locks of `fcntl` |
 //! | `mappings`, `address_space` | simulated files that are mapped, and what Linux knows of a process's memory |
+//! | `backing` | the real files that Linux maps in place of simulated ones |
 
 pub(crate) mod address_space;
+pub(crate) mod aio;
+pub(crate) mod backing;
 pub(crate) mod device;
 pub(crate) mod directory;
 pub(crate) mod disk;
@@ -36,7 +40,8 @@ use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Effect, Outcome, fail};
 use crate::thread::ThreadId;
-use device::Device;
+use backing::{Backing, Backings};
+use device::{Device, Printed};
 use disk::PendingSync;
 use locks::Locks;
 use mappings::Mappings;
@@ -48,7 +53,6 @@ use squall_fs::{Controller, Directory, Extent, Volume};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
-use std::sync::Arc;
 
 /// The files of a node, as one system call sees them. It is a handler's only way to the simulated disk.
 pub(crate) struct Vfs<'a> {
@@ -85,8 +89,11 @@ pub(crate) struct FileSystem {
     syncs: Vec<PendingSync>,
     has_sync_ended: bool,
     mappings: Mappings,
+    backings: Backings,
+    printed: Printed,
     pub real: RealFiles,
     pub memory: MemoryFiles,
+    pub aio: aio::Contexts,
     pub locks: Locks,
     pub watchers: Watchers,
     /// The pipes of the FIFOs that are open, by their inode.
@@ -104,8 +111,10 @@ impl FileSystem {
             controller: self.controller.clone(),
             syncs: Vec::new(),
             mappings: self.mappings.copy(copier),
+            backings: self.backings.clone(),
             real: self.real.clone(),
             memory: self.memory.copy(copier),
+            aio: self.aio.copy(copier),
             locks: self.locks.clone(),
             watchers: self.watchers.copy(copier),
             ..*self
@@ -116,15 +125,28 @@ impl FileSystem {
         !self.syncs.is_empty()
     }
 
-    pub(crate) fn new(volume: Volume, shared: Arc<std::fs::File>, node: u16) -> Self {
+    fn list_backings(&self) -> impl Iterator<Item = &Backing> {
+        let of_memory = self.memory.all.iter().map(|file| &file.backing);
+        self.mappings.list_backings().chain(of_memory)
+    }
+
+    /// Returns whether a copy of this kernel has damaged the memory of its processes.
+    pub(crate) fn has_lost_private_pages(&self) -> bool {
+        self.list_backings().any(Backing::has_lost_private_pages)
+    }
+
+    pub(crate) fn new(volume: Volume, backings: Backings) -> Self {
         Self {
             volume,
             controller: Controller::default(),
             syncs: Vec::new(),
             has_sync_ended: false,
-            mappings: Mappings::new(shared, node),
+            mappings: Mappings::default(),
+            backings,
+            printed: Printed::default(),
             real: RealFiles::default(),
             memory: MemoryFiles::default(),
+            aio: aio::Contexts::default(),
             locks: Locks::default(),
             watchers: Watchers::default(),
             fifos: BTreeMap::new(),

@@ -71,7 +71,7 @@ impl Vfs<'_> {
             let entry = self.create_on_disk(place, open)?;
             return Ok(self.note_opening(entry, place, true));
         };
-        let file = self.create_memory_file(mode)?;
+        let file = self.create_memory_file(mode, 0)?;
         self.kernel.files.memory.named.insert(name.to_owned(), Rc::clone(&file));
         self.kernel.files.watchers.announce_creation(&place.absolute, 0);
         let found = Found {

@@ -11,21 +11,19 @@ use crate::host::Host;
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
-use rustix::process::{Resource, getrlimit};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 const SYSTEM: [&str; 9] = ["usr", "lib", "lib32", "lib64", "bin", "sbin", "etc", "nix", "gnu"];
 /// What lies in these would show the real machine, or is none of a node's business.
 const HIDDEN: [&str; 4] = ["proc", "sys", "dev", "run"];
-/// How many real descriptors are kept free for files that are open only for a moment.
-const SPARE_DESCRIPTORS: u64 = 16;
+/// path_resolution(7): the most symbolic links in one path.
+const LINKS_MAX: u32 = 40;
 
 fn find_top(path: &str) -> &str {
     path.split('/').nth(1).unwrap_or_default()
@@ -40,7 +38,7 @@ pub fn is_in_system_folder(path: &str) -> bool {
 pub(crate) enum Visibility {
     /// It is the system's, or the test has named it or a folder above it.
     Declared,
-    /// It is a folder on the way to a declared one, and seems to hold nothing.
+    /// It is on the way to a declared folder or to a program. A folder seems to hold nothing.
     Above,
     Undeclared,
     Hidden,
@@ -58,6 +56,8 @@ pub(crate) struct RealFile {
 pub(crate) struct RealFiles {
     /// Each with whether it is a folder.
     declared: BTreeMap<String, bool>,
+    /// The programs that have been started, with all folders and links on the way to them.
+    revealed: BTreeSet<String>,
     /// Real inodes differ between machines, so each gets a number when it is first seen.
     inodes: BTreeMap<(u64, u64), u64>,
     /// The files of which the host has been told.
@@ -75,13 +75,40 @@ impl RealFiles {
         }
     }
 
+    /// Lets the node see the way to a program that it starts. Runtimes resolve their own path, one name at a time.
+    pub(crate) fn reveal(&mut self, path: &str) {
+        let mut links_left = LINKS_MAX;
+        let mut paths = vec![PathBuf::from(path)];
+        while let Some(path) = paths.pop() {
+            for step in path.ancestors() {
+                let (Some(parent), Some(name)) = (step.parent(), step.file_name()) else {
+                    continue;
+                };
+                // A program that has followed the links above this name spells it in the second way.
+                let resolved = fs::canonicalize(parent).unwrap_or_else(|_| parent.to_owned());
+                for spelling in [step, &resolved.join(name)] {
+                    let names = squall_fs::normalize(&spelling.to_string_lossy()).join("/");
+                    self.revealed.insert(format!("/{names}"));
+                }
+                if links_left > 0
+                    && let Ok(target) = fs::read_link(step)
+                {
+                    links_left -= 1;
+                    paths.push(resolved.join(target));
+                }
+            }
+        }
+    }
+
     pub(crate) fn classify(&self, path: &str) -> Visibility {
         let mut declared = self.declared.iter();
         if HIDDEN.contains(&find_top(path)) {
             Visibility::Hidden
         } else if is_in_system_folder(path) || declared.clone().any(|(it, _)| strip_folder(path, it).is_some()) {
             Visibility::Declared
-        } else if declared.any(|(it, is_folder)| *is_folder && strip_folder(it, path).is_some()) {
+        } else if self.revealed.contains(path)
+            || declared.any(|(it, is_folder)| *is_folder && strip_folder(it, path).is_some())
+        {
             Visibility::Above
         } else {
             Visibility::Undeclared
@@ -115,7 +142,11 @@ impl RealFiles {
         }
         // Reading a pipe or a device could block for real.
         require(metadata.is_file(), Errno::NOENT)?;
-        Ok(link.or(Some(Node::File(RealFile::wrap(path, metadata, is_declared)))))
+        Ok(link.or(Some(Node::File(RealFile::wrap(
+            path,
+            metadata,
+            visibility == Visibility::Declared,
+        )))))
     }
 
     pub(super) fn find_folder(&self, path: &str) -> Option<Metadata> {
@@ -158,11 +189,7 @@ impl RealFiles {
             return Ok(file);
         }
         let file = File::open(&real.path).map_err(limits::pass_on)?;
-        // Squall also lists real folders and reads `/proc`, where a failure would pass for an empty result.
-        let most = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-        if u64::from(file.as_raw_fd().unsigned_abs()) + SPARE_DESCRIPTORS > most {
-            return Err(limits::exceed(limits::OPEN_FILES).into());
-        }
+        limits::require_spare_descriptors(&file)?;
         self.note(&real.path, real.is_declared, host);
         Ok(real.file.get_or_init(|| file))
     }

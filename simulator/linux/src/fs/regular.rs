@@ -60,18 +60,18 @@ impl Vfs<'_> {
         if len == 0 {
             return Ok(Vec::new());
         }
-        let (file, offset) = match content {
+        let file = match content {
             Content::Disk(handle) => {
                 return self
                     .kernel
                     .on_disk(self.host, async |files| files.read(handle, start, len).await);
             }
             Content::Text(text) => return Ok(text[start as usize..][..len as usize].to_vec()),
-            Content::Real(real) => (self.kernel.files.real.open(real, self.host)?, start),
-            Content::Memory(file) => (&*self.kernel.shared, file.start + start),
+            Content::Real(real) => self.kernel.files.real.open(real, self.host)?,
+            Content::Memory(file) => file.backing.file(),
         };
         let mut bytes = vec![0; len as usize];
-        file.read_exact_at(&mut bytes, offset).or(fail(Errno::IO))?;
+        file.read_exact_at(&mut bytes, start).or(fail(Errno::IO))?;
         Ok(bytes)
     }
 
@@ -93,9 +93,11 @@ impl Vfs<'_> {
                 }
                 Ok(len)
             }
-            Content::Memory(file) => file
-                .write(&self.kernel.shared, start, &bytes)
-                .map(|()| bytes.len() as u64),
+            Content::Memory(file) => {
+                file.write(start, &bytes)?;
+                self.kernel.check_shared_memory()?;
+                Ok(bytes.len() as u64)
+            }
             Content::Real(_) | Content::Text(_) => fail(Errno::BADF),
         }
     }
@@ -143,9 +145,12 @@ impl Vfs<'_> {
         require(action != libc::FALLOC_FL_PUNCH_HOLE || keeps_length, Errno::OPNOTSUPP)?;
         let file = match (content, action) {
             (Content::Disk(file), 0 | libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) => file,
-            // A file in memory has no blocks to reserve, so only its length can change.
-            (_, 0) if grows => return self.truncate(content, path, range.end),
-            (_, 0) => return Ok(()),
+            (Content::Memory(file), 0) => {
+                if grows {
+                    self.truncate(content, path, range.end)?;
+                }
+                return Ok(self.kernel.reserve_memory(file, range.end - range.start)?);
+            }
             _ => {
                 return unsupported(
                     Errno::OPNOTSUPP,
@@ -163,6 +168,7 @@ impl Vfs<'_> {
         }
         if action != libc::FALLOC_FL_PUNCH_HOLE {
             self.change_disk(async |files| files.allocate(file, range, keeps_length).await)?;
+            self.kernel.extend_mapping(file)?;
         }
         self.kernel.files.watchers.announce(path, libc::IN_MODIFY);
         Ok(())
@@ -178,12 +184,13 @@ impl Vfs<'_> {
     fn resize(&mut self, content: &Content, len: u64) -> Outcome<()> {
         match content {
             Content::Disk(handle) => {
-                // What is cut off must read as zeros in a mapping if the file grows again.
-                self.kernel.clear_mapping(handle, len..u64::MAX, self.host);
+                // Stores that are not yet on the disk go there first, in the order in which the program has acted.
+                self.kernel.write_back(handle, self.host);
                 self.kernel
-                    .on_disk(self.host, async |files| files.resize(handle, len).await)
+                    .on_disk(self.host, async |files| files.resize(handle, len).await)?;
+                self.kernel.truncate_mapping(handle, len)
             }
-            Content::Memory(file) => file.resize(&self.kernel.shared, len),
+            Content::Memory(file) => file.resize(len),
             Content::Real(_) | Content::Text(_) => fail(Errno::ACCESS),
         }
     }

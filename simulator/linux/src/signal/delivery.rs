@@ -10,6 +10,7 @@ use crate::process::Pid;
 use crate::scheduler::Next;
 use crate::thread::{Resumption, State, ThreadId, Wait};
 use bytemuck::Zeroable;
+use rustix::io::Errno;
 
 /// Where a `ucontext_t` has the mask that is restored when the handler returns.
 pub(crate) const MASK_IN_CONTEXT: u64 = 296;
@@ -161,8 +162,17 @@ impl Kernel {
         let pid = self.threads[id].pid;
         loop {
             let process = &self.processes[pid];
-            // Each thread of a stopped process stops when its turn comes. A thread that waits goes on waiting.
+            // Each thread of a stopped process stops when its turn comes. Most that wait go on waiting.
             if process.is_stopped {
+                let thread = &self.threads[id];
+                let later = match (later, thread.progress.moved) {
+                    (Resumption::Retry, 0) if thread.is_interrupted_by_stop() => Resumption::Answer(Err(Errno::INTR)),
+                    // A call that has moved anything says how much, as it does after a handler.
+                    (Resumption::Retry, moved) if thread.is_interrupted_by_stop() => {
+                        Resumption::Answer(Ok(moved as i64))
+                    }
+                    _ => later,
+                };
                 self.threads.stop(id, later);
                 return Ok(Next::GivesWay);
             }
@@ -195,6 +205,11 @@ impl Kernel {
                 Disposition::Ignore => {}
                 Disposition::Stop => {
                     self.processes.get(pid).is_stopped = true;
+                    self.threads.wake_all(|thread, wait| {
+                        thread.pid == pid && wait.is_interruptible() && thread.is_interrupted_by_stop()
+                            // A thread that spins has no open call.
+                            && !matches!(wait, Wait::Memory)
+                    });
                     self.report_change(pid, libc::W_STOPCODE(signal));
                 }
                 Disposition::Terminate => return self.terminate(pid, signal, host),

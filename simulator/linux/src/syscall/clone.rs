@@ -122,6 +122,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     if request.flags & CLONE_CLEAR_SIGHAND != 0 {
         child.actions.reset();
     }
+    child.parent_thread = Some(parent_thread);
     child.vfork_parent = (flags & CLONE_VFORK != 0).then_some(parent_thread);
     let waits = child.vfork_parent.is_some();
     caller.add_process(child);

@@ -5,7 +5,7 @@ use super::caller::{BYTES_MAX, Caller};
 use crate::abi::PAGE_BYTES;
 use crate::fd::table::Fd;
 use crate::fs::address_space::list_mappings;
-
+use crate::fs::backing::find_path_for_guest;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
@@ -17,7 +17,6 @@ use crate::timer::Timers;
 use rustix::io::Errno;
 use squall_tracer::Call;
 use std::io::Write;
-use std::os::fd::AsRawFd;
 use std::rc::Rc;
 
 /// How much of a file Linux reads to learn its format.
@@ -122,6 +121,10 @@ fn find_executable(
             _ => return fail(Errno::ACCESS),
         };
         let header = caller.vfs().read_content(&content, 0, HEADER_BYTES)?;
+        // The saved seeds of other nodes than those of jobs rely on what those can see.
+        if matches!(content, Content::Real(_)) && caller.process().job.is_some() {
+            caller.files().real.reveal(&found.path);
+        }
         let Some(line) = header.strip_prefix(b"#!") else {
             check_elf(&header)?;
             program.path = match &content {
@@ -172,9 +175,7 @@ fn locate(caller: &mut Caller<'_>, program: &Program) -> Outcome<(String, Option
     let mut copy = std::fs::File::from(copy.map_err(|errno| limits::pass_on(errno.into()))?);
     limits::allow_file_size(bytes.len() as u64).map_err(limits::pass_on)?;
     copy.write_all(&bytes).map_err(limits::pass_on)?;
-    // The traced process opens this path, so `self` would mean the wrong process.
-    let own = std::fs::read_link("/proc/self")?;
-    Ok((format!("/proc/{}/fd/{}", own.display(), copy.as_raw_fd()), Some(copy)))
+    Ok((find_path_for_guest(&copy)?, Some(copy)))
 }
 
 /// Writes the new program's stack again: see the System V ABI for x86-64, "Initial Stack and Register State".
@@ -238,6 +239,7 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
         caller.close(fd);
     }
     let pid = caller.pid;
+    caller.files().aio.remove_all(pid);
     let space = caller.processes_mut().make_address_space(None);
     let process = caller.process();
     process.space = space;

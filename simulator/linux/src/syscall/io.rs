@@ -20,7 +20,7 @@ const SECTOR_BYTES: u64 = 512;
 type VectorFlags = Flags<{ libc::RWF_HIPRI | libc::RWF_DSYNC | libc::RWF_SYNC | libc::RWF_NOWAIT | libc::RWF_APPEND }>;
 
 /// What a call of the families of `read` and `write` asks for.
-struct Request {
+pub(super) struct Request {
     fd: Fd,
     buffers: Vec<Iovec>,
     /// `None` stands for the file's own position.
@@ -38,7 +38,7 @@ impl Request {
         })
     }
 
-    fn of_vector(fd: Fd, buffers: Vec<Iovec>, offset: i64, flags: i32) -> Outcome<Self> {
+    pub(super) fn of_vector(fd: Fd, buffers: Vec<Iovec>, offset: i64, flags: i32) -> Outcome<Self> {
         Ok(Self {
             fd,
             buffers,
@@ -141,7 +141,7 @@ fn check_alignment(open: &OpenFile, regular: &Regular, iovecs: &[Iovec], start: 
     require(!is_direct || bits.is_multiple_of(SECTOR_BYTES), Errno::INVAL)
 }
 
-fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
+pub(super) fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
     let open = request.find_file(caller, OpenFile::is_readable)?;
     let Request { fd, offset, .. } = *request;
     let iovecs = &request.buffers;
@@ -199,7 +199,7 @@ fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
     }
 }
 
-fn write_from(caller: &mut Caller<'_>, request: &Request) -> Outcome {
+pub(super) fn write_from(caller: &mut Caller<'_>, request: &Request) -> Outcome {
     let is_watched = may_get_crash_reports(caller, request.fd)?;
     let written = write_to_file(caller, request)?;
     if is_watched {

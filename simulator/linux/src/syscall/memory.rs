@@ -5,8 +5,8 @@ use super::caller::Caller;
 use crate::abi::{PAGE_BYTES, ShmidDs};
 use crate::fd::table::Fd;
 use crate::fs::address_space::{Mapping, list_mappings};
+use crate::fs::backing::{Backing, find_path_for_guest};
 use crate::fs::device::Device;
-use crate::fs::mappings::SLOT_BYTES;
 use crate::fs::memory::{Segment, WRITE_SEALS};
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
@@ -15,7 +15,7 @@ use crate::limits;
 use crate::outcome::{Outcome, SyscallError, encode_answer, fail, require, unsupported};
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use rustix::io::Errno;
-use squall_tracer::{Call, SHARED_FILE, SHARED_FILE_READ_ONLY};
+use squall_tracer::Call;
 
 /// The bit of a segment's mode that says that it has been removed.
 const SHM_DEST: u32 = 0o1000;
@@ -40,24 +40,20 @@ pub(super) fn mmap(
     if is_shared {
         caller.process().space.note_shared_mapping();
     }
-    let map = |caller: &mut Caller<'_>, flags: i32, real_fd: i64, offset: u64| {
-        let arguments = [
-            address.0,
-            len,
-            access as u64,
-            (flags & !FILLING) as u64,
-            real_fd as u64,
-            offset,
-        ];
-        allocate(caller, libc::SYS_mmap, &arguments, len)
+    let mapping = Request {
+        address: address.0,
+        len,
+        access,
+        flags: flags & !FILLING & !MAP_ANONYMOUS,
+        offset,
     };
+    // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
+    let needs_backing = is_shared && caller.process().job.is_some() && len < ADDRESS_SPACE_BYTES;
     if flags & MAP_ANONYMOUS != 0 {
         // Whether a machine has huge pages set aside must not matter.
         require(!is_shared || flags & libc::MAP_HUGETLB == 0, Errno::NOMEM)?;
-        // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
-        if is_shared && caller.process().job.is_some() && len <= SLOT_BYTES {
-            let start = caller.vfs().create_memory_file(0)?.start;
-            return map(caller, flags & !MAP_ANONYMOUS, SHARED_FILE.into(), start);
+        if needs_backing {
+            return mapping.map_shared_zeros(caller);
         }
         return pass_on_allocation(caller, len);
     }
@@ -69,44 +65,77 @@ pub(super) fn mmap(
         _ if !open.is_readable() || is_writable && !open.is_writable() => return fail(Errno::ACCESS),
         Node::File(content) => content,
         // A mapping of `/dev/zero` is anonymous memory.
-        Node::Device(Device::Zero) => return map(caller, flags | MAP_ANONYMOUS, -1, 0),
+        Node::Device(Device::Zero) if needs_backing => return mapping.map_shared_zeros(caller),
+        Node::Device(Device::Zero) => return mapping.map(caller, MAP_ANONYMOUS, -1),
         _ => return fail(Errno::NODEV),
     };
-    let start = match &content {
-        Content::Real(real) => {
-            // The process has the real file open only for this moment, and only for reading.
-            let path = caller.put_in_scratch(format!("{}\0", real.path).as_bytes())?;
-            let real_fd = match caller.inject(libc::SYS_open, &[path, libc::O_RDONLY as u64]) {
-                Err(SyscallError::Failed(errno)) => return Err(limits::pass_on(errno.into())),
-                opened => opened?,
-            };
-            let mapped = map(caller, flags, real_fd, offset);
-            caller.inject(libc::SYS_close, &[real_fd as u64])?;
-            return mapped;
-        }
-        _ if offset >= SLOT_BYTES => return fail(Errno::INVAL),
+    let backing = match &content {
+        Content::Real(real) => return mapping.map_path(caller, &real.path, libc::O_RDONLY),
         // fcntl(2): a seal against writing forbids new shared writable mappings.
-        Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.start)?,
-        Content::Memory(file) => file.start,
+        Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.backing.clone())?,
+        Content::Memory(file) => file.backing.clone(),
         Content::Disk(handle) => {
             let slot = caller.vfs().make_slot(handle)?;
             slot.is_writable |= is_writable;
-            let start = slot.start;
+            let backing = slot.backing.clone();
             // `mprotect` may make this mapping writable later, and must then look for the slot.
             if is_shared && !is_writable && open.is_writable() {
                 caller.process().space.has_protected_file.set(true);
             }
-            start
+            backing
         }
         Content::Text(_) => unreachable!("that has no pages"),
     };
-    // With the read-only descriptor, Linux itself refuses a later `mprotect` that would allow stores.
-    let real_fd = if open.is_writable() {
-        SHARED_FILE
-    } else {
-        SHARED_FILE_READ_ONLY
-    };
-    map(caller, flags, real_fd.into(), start + offset)
+    if !is_shared && access & PROT_WRITE != 0 {
+        backing.note_private_pages();
+    }
+    mapping.map_backing(caller, &backing, open.is_writable())
+}
+
+/// The arguments of a real `mmap`, but for the file.
+pub(super) struct Request {
+    pub address: u64,
+    pub len: u64,
+    pub access: i32,
+    pub flags: i32,
+    pub offset: u64,
+}
+
+impl Request {
+    fn map(&self, caller: &mut Caller<'_>, more_flags: i32, real_fd: i64) -> Outcome {
+        let arguments = [
+            self.address,
+            self.len,
+            self.access as u64,
+            (self.flags | more_flags) as u64,
+            real_fd as u64,
+            self.offset,
+        ];
+        allocate(caller, libc::SYS_mmap, &arguments, self.len)
+    }
+
+    /// The process has the real file open only for this moment.
+    fn map_path(&self, caller: &mut Caller<'_>, path: &str, mode: i32) -> Outcome {
+        let path = caller.put_in_scratch(format!("{path}\0").as_bytes())?;
+        let real_fd = match caller.inject(libc::SYS_open, &[path, mode as u64]) {
+            Err(SyscallError::Failed(errno)) => return Err(limits::pass_on(errno.into())),
+            opened => opened?,
+        };
+        let mapped = self.map(caller, 0, real_fd);
+        caller.inject(libc::SYS_close, &[real_fd as u64])?;
+        mapped
+    }
+
+    pub(super) fn map_backing(&self, caller: &mut Caller<'_>, backing: &Backing, may_write: bool) -> Outcome {
+        // With a read-only descriptor, Linux itself refuses a later `mprotect` that would allow stores.
+        let mode = if may_write { libc::O_RDWR } else { libc::O_RDONLY };
+        self.map_path(caller, &find_path_for_guest(backing.file())?, mode)
+    }
+
+    fn map_shared_zeros(self, caller: &mut Caller<'_>) -> Outcome {
+        let file = caller.vfs().create_memory_file(0, self.len)?;
+        Self { offset: 0, ..self }.map_backing(caller, &file.backing, true)
+    }
 }
 
 /// Has Linux carry out a call that asks for `len` bytes. A failure under a real limit on memory is a gap.
@@ -255,15 +284,14 @@ pub(super) fn shmat(
     let access = libc::PROT_READ | if flags.has(libc::SHM_RDONLY) { 0 } else { PROT_WRITE };
     // shmat(2): without `SHM_REMAP`, an address that is in use gives `EINVAL`.
     let placing = if address == 0 { 0 } else { libc::MAP_FIXED_NOREPLACE };
-    let arguments = [
+    let mapping = Request {
         address,
-        file.len.get(),
-        access as u64,
-        (MAP_SHARED | placing) as u64,
-        SHARED_FILE as u64,
-        file.start,
-    ];
-    let address = match allocate(caller, libc::SYS_mmap, &arguments, file.len.get()) {
+        len: file.len.get(),
+        access,
+        flags: MAP_SHARED | placing,
+        offset: 0,
+    };
+    let address = match mapping.map_backing(caller, &file.backing, true) {
         Err(SyscallError::Failed(_)) => return fail(Errno::INVAL),
         mapped => mapped?,
     };

@@ -6,6 +6,7 @@
 //! from its start, so a handler changes nothing before its last chance to wait, or keeps count in the thread's
 //! `Progress`.
 
+mod aio;
 mod arguments;
 mod caller;
 mod clone;

@@ -192,7 +192,7 @@ pub(super) fn memfd_create(
     name: Text,
     flags: Flags<{ MFD_CLOEXEC | MFD_ALLOW_SEALING }>,
 ) -> Outcome {
-    let file = caller.vfs().create_memory_file(0o777)?;
+    let file = caller.vfs().create_memory_file(0o777, 0)?;
     // memfd_create(2): without this flag, the file starts with `F_SEAL_SEAL`.
     if flags.has(MFD_ALLOW_SEALING) {
         file.seals.set(0);

@@ -4,10 +4,10 @@
 
 use super::arguments;
 use super::caller::Caller;
+use super::{aio, process, signals, socket_options, sockets, status, time, timers, wait};
 use super::{
     clone, contents, copy, descriptors, exec, futex, inotify, io, locks, machine, memory, messages, names, open, poll,
 };
-use super::{process, signals, socket_options, sockets, status, time, timers, wait};
 use crate::outcome::{Effect, Outcome};
 use rustix::io::Errno;
 use squall_tracer::Untraced;
@@ -112,6 +112,8 @@ pub(super) const NO_PIDFD: &str = "processes have no descriptors. Use `wait4` an
 pub(super) const NO_TRACING: &str =
     "a simulated process cannot trace another. For AddressSanitizer, set `detect_leaks=0`";
 const NO_ASYNC: &str = "Linux would read and write behind the simulation's back. Have the program use ordinary calls";
+const AT_ONCE: &str =
+    "reads and writes happen at once and in order, also with `O_DIRECT`. Only syncs and polls can wait";
 const OF_REMOVED: &str =
     "a removed file that is still open loses its watch at once, and has its events by its old name";
 const NO_ATTRIBUTES: &str = "the simulated disk has no extended attributes";
@@ -152,8 +154,12 @@ table! {
         SYS_eventfd2 => simulated(descriptors::eventfd2),
         SYS_tee | SYS_vmsplice => absent(NOSYS, "that call is not implemented. Use `read` and `write`"),
         SYS_io_uring_setup | SYS_io_uring_enter | SYS_io_uring_register => absent(NOSYS, NO_ASYNC),
-        SYS_io_setup | SYS_io_destroy | SYS_io_submit | SYS_io_cancel => absent(NOSYS, NO_ASYNC),
-        SYS_io_getevents | SYS_io_pgetevents => absent(NOSYS, NO_ASYNC),
+        SYS_io_setup => simulated(aio::io_setup),
+        SYS_io_destroy => simulated(aio::io_destroy),
+        SYS_io_submit => public(aio::io_submit, AT_ONCE),
+        SYS_io_cancel => simulated(aio::io_cancel),
+        SYS_io_getevents => simulated(aio::io_getevents),
+        SYS_io_pgetevents => simulated(aio::io_pgetevents),
     }
     "Waiting for descriptors" {
         SYS_poll => simulated(poll::poll),
@@ -259,7 +265,7 @@ table! {
         SYS_recvmmsg => simulated(messages::recvmmsg, "it waits only for the first message"),
     }
     "Memory" {
-        SYS_mmap => simulated(memory::mmap, "beyond the end of a simulated file there are zeros, and no `SIGBUS`"),
+        SYS_mmap => simulated(memory::mmap),
         SYS_mprotect => simulated(memory::mprotect),
         SYS_madvise => simulated(memory::madvise),
         SYS_msync => simulated(memory::msync),

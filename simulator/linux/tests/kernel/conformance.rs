@@ -77,6 +77,7 @@ macro_rules! programs {
 }
 
 programs!(
+    aio,
     descriptors,
     eventfd,
     exec,

@@ -142,9 +142,88 @@ static void not_interrupted(void) {
     SHOW(usleep(15000));
 }
 
+static const char *label_of_wait;
+static long (*wait_in_child)(void);
+
+static void *wait_and_report(void *unused) {
+    show(label_of_wait, wait_in_child());
+    _exit(0);
+    return unused;
+}
+
+/* Stops and continues a child until its wait is over, which is in its first thread or in another. */
+static void under_stops(const char *label, long (*wait)(void)) {
+    label_of_wait = label;
+    wait_in_child = wait;
+    for (int is_first = 0; is_first < 2; is_first++) {
+        child = must_fork();
+        if (child == 0 && !is_first) pthread_join(start_thread(wait_and_report, NULL), NULL);
+        if (child == 0) wait_and_report(NULL);
+        int status;
+        do {
+            MUST(kill(child, SIGCONT));
+            nap();
+            MUST(kill(child, SIGSTOP));
+            MUST(waitpid(child, &status, WUNTRACED));
+        } while (WIFSTOPPED(status));
+    }
+}
+
+static long wait_for_epoll(void) { return epoll_wait(epoll_create1(0), &(struct epoll_event){0}, 1, 20000); }
+
+static long wait_for_signal(void) {
+    sigset_t set = set_of(SIGUSR1);
+    return sigtimedwait(&set, NULL, &(struct timespec){20, 0});
+}
+
+static long wait_for_aio(void) {
+    unsigned long context = 0, event[4];
+    MUST(syscall(SYS_io_setup, 1, &context));
+    return syscall(SYS_io_getevents, context, 1, 1, event, &(struct timespec){20, 0});
+}
+
+static long wait_for_bytes(void) {
+    int fd = tcp_pair().client;
+    set_timeout(fd, SO_RCVTIMEO, 20000);
+    return read(fd, &word, 1);
+}
+
+static long wait_for_client(void) {
+    int fd = make_listener("127.0.0.1");
+    set_timeout(fd, SO_RCVTIMEO, 20000);
+    return accept(fd, NULL, NULL);
+}
+
+static long wait_in_poll(void) { return poll(NULL, 0, 30); }
+
+static long wait_in_sleep(void) { return usleep(30000); }
+
+static long wait_without_timeout(void) {
+    struct pair pair = unix_pair(SOCK_STREAM);
+    if (must_fork() == 0) {
+        usleep(30000);
+        put(pair.server, ".");
+        _exit(0);
+    }
+    return read(pair.client, &word, 1);
+}
+
+/* A few calls give EINTR after SIGSTOP and SIGCONT, although no handler has run. The others go on. */
+static void stop_and_continue(void) {
+    mask(SIG_BLOCK, SIGUSR1);
+    under_stops("epoll_wait", wait_for_epoll);
+    under_stops("sigtimedwait", wait_for_signal);
+    under_stops("io_getevents", wait_for_aio);
+    under_stops("read with a timeout", wait_for_bytes);
+    under_stops("accept with a timeout", wait_for_client);
+    under_stops("poll", wait_in_poll);
+    under_stops("sleep", wait_in_sleep);
+    under_stops("read", wait_without_timeout);
+}
+
 static const struct test_case cases[] = {
     CASE(pipe_read), CASE(partial_write), CASE(socket_waits), CASE(lock_waits), CASE(child_wait), CASE(futex_wait),
-    CASE(never_restarted), CASE(sleep_remainder), CASE(not_interrupted),
+    CASE(never_restarted), CASE(sleep_remainder), CASE(not_interrupted), CASE(stop_and_continue),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

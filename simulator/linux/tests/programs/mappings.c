@@ -1,5 +1,6 @@
 /* Mapped files and shared memory. */
 #include "check.h"
+#include <setjmp.h>
 #include <sys/shm.h>
 
 #define READ_WRITE (PROT_READ | PROT_WRITE)
@@ -120,7 +121,84 @@ static void system_v_keys(void) {
     SHOW_OK(shmget(key, 100, 0));
 }
 
+static sigjmp_buf recovery;
+static siginfo_t fault;
+
+static void on_fault(int number, siginfo_t *info, void *context) {
+    (void)number, (void)context;
+    fault = *info;
+    siglongjmp(recovery, 1);
+}
+
+/* Loads a byte, or first stores one unless that is 0. Prints the byte, or the signal. */
+static void touch(const char *label, volatile char *address, char byte) {
+    MUST(sigaction(SIGBUS, &(struct sigaction){.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO}, NULL));
+    if (sigsetjmp(recovery, 1)) {
+        printf("%s: SIGBUS, code %d, there %d\n", label, fault.si_code, fault.si_addr == address);
+        return;
+    }
+    if (byte) *address = byte;
+    printf("%s: %d\n", label, *address);
+}
+
+static char byte_at(int fd, off_t offset) {
+    char byte = -2;
+    MUST(pread(fd, &byte, 1, offset));
+    return byte;
+}
+
+/* The pages that lie wholly beyond the end raise SIGBUS, wherever a call has moved the end. */
+static void follow_the_end(int fd) {
+    char *shared = (char *)MUST(mmap(NULL, 4 * PAGE, READ_WRITE, MAP_SHARED, fd, 0));
+    char *private = (char *)MUST(mmap(NULL, 4 * PAGE, READ_WRITE, MAP_PRIVATE, fd, 0));
+    touch("empty", shared, 0);
+    put(fd, "abcd");
+    touch("rest of the last page", shared + PAGE - 1, 0);
+    touch("shared load", shared + PAGE, 0);
+    touch("shared store", shared + PAGE, 1);
+    touch("private load", private + PAGE, 0);
+    touch("private store", private + PAGE, 2);
+    SHOW(write(make_pipe(0).writer, shared + PAGE, 1));
+    MUST(ftruncate(fd, 2 * PAGE));
+    SHOW(byte_at(fd, PAGE));
+    touch("shared, grown", shared + PAGE, 3);
+    touch("private, grown", private + PAGE, 4);
+    SHOW(byte_at(fd, PAGE));
+    MUST(fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 3 * PAGE));
+    touch("only reserved", shared + 2 * PAGE, 0);
+    MUST(fallocate(fd, 0, 0, 3 * PAGE));
+    touch("allocated", shared + 2 * PAGE, 5);
+    MUST(ftruncate(fd, 2));
+    touch("cut off in the last page", shared + 2, 0);
+    touch("shared, cut off", shared + PAGE, 0);
+    touch("private, cut off", private + PAGE, 0);
+    MUST(pwrite(fd, "z", 1, 3 * PAGE));
+    touch("shared, grown again", shared + PAGE, 0);
+    touch("private, grown again", private + PAGE, 0);
+    SHOW(byte_at(fd, 2 * PAGE));
+}
+
+static void beyond_the_end_on_disk(void) { follow_the_end(make_file("file", "")); }
+
+static void beyond_the_end_in_memory(void) { follow_the_end(MUST(memfd_create("name", 0))); }
+
+/* Another process empties the file, and one without a handler dies. */
+static void truncated_by_another(void) {
+    volatile char *bytes = map(make_file("file", "abcd"), PROT_READ, MAP_SHARED);
+    struct pipe gate = make_pipe(0);
+    forbid_core();
+    pid_t child = must_fork();
+    if (child == 0) {
+        await(gate);
+        _exit(bytes[0]);
+    }
+    make_file("file", "");
+    notify(gate);
+    reap("child", child);
+}
+
 static const struct test_case cases[] = {
+    CASE(beyond_the_end_on_disk), CASE(beyond_the_end_in_memory), CASE(truncated_by_another),
     CASE(coherence), CASE(mprotect_then_read), CASE(mprotect_read_only), CASE(across_fork), CASE(memfd),
     CASE(posix_shared_memory), CASE(system_v_attachments), CASE(system_v_keys),
 };

@@ -201,10 +201,35 @@ static void wait_for_exit(void) {
 /* exit in any thread ends them all. */
 static void exit_from_thread(void) { in_child("child", wait_for_exit); }
 
+/* Starts a child that is to be killed when this thread ends, and returns its ID once it has asked for that. */
+static void *fork_dependent(void *unused) {
+    (void)unused;
+    struct pipe gate = make_pipe(0);
+    pid_t child = must_fork();
+    if (child == 0) {
+        MUST(prctl(PR_SET_PDEATHSIG, SIGKILL));
+        notify(gate);
+        sleep(20);
+        _exit(0);
+    }
+    await(gate);
+    return (void *)(intptr_t)child;
+}
+
+/* The death signal comes when the thread that has forked ends, and not when another does. */
+static void death_signal_of_thread(void) {
+    pid_t of_main = (intptr_t)fork_dependent(NULL);
+    void *of_thread;
+    pthread_join(start_thread(fork_dependent, NULL), &of_thread);
+    reap("child of the thread", (intptr_t)of_thread);
+    kill(of_main, SIGTERM);
+    reap("child of the main thread", of_main);
+}
+
 static const struct test_case cases[] = {
     CASE(fork_inherits), CASE(vfork_shares), CASE(wait_options), CASE(waitid_options), CASE(child_signal),
     CASE(children_ignored), CASE(session), CASE(kill_group), CASE(orphan), CASE(main_thread_exits),
-    CASE(exit_from_thread),
+    CASE(exit_from_thread), CASE(death_signal_of_thread),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

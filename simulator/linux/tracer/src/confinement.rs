@@ -1,7 +1,7 @@
 //! Cuts a new template off from the real machine, and hands it to its tracer. All copies inherit what is set here.
 
 use crate::filter::{self, Untraced};
-use crate::{SHARED_FILE, SHARED_FILE_READ_ONLY, check, processor, vdso};
+use crate::{SHARED_FILE, check, processor, vdso};
 use libc::{c_int, pid_t, rlimit};
 use std::io;
 
@@ -63,19 +63,13 @@ fn fix_addresses() {
     _ = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong) };
 }
 
-/// Puts the file in memory at its two fixed descriptors, both of which stay open across `execve`.
+/// Puts the file in memory at its fixed descriptor, which stays open across `execve`.
 fn share_file(shared_file: c_int) -> io::Result<()> {
     // SAFETY: The call takes only numbers. Whoever has owned that descriptor loses it, as all owners are about to.
     check(unsafe { libc::dup2(shared_file, SHARED_FILE) })?;
     // dup2(2) does nothing if both numbers are the same, and then `FD_CLOEXEC` would stay.
     // SAFETY: The call takes only numbers.
-    check(unsafe { libc::fcntl(SHARED_FILE, libc::F_SETFD, 0) })?;
-    // A duplicate shares its access mode, so a read-only descriptor must be opened anew.
-    // SAFETY: The path is a C string.
-    let read_only = unsafe { libc::open(c"/proc/self/fd/255".as_ptr(), libc::O_RDONLY) };
-    check(read_only)?;
-    // SAFETY: As for the first descriptor.
-    check(unsafe { libc::dup2(read_only, SHARED_FILE_READ_ONLY) })
+    check(unsafe { libc::fcntl(SHARED_FILE, libc::F_SETFD, 0) })
 }
 
 pub(crate) fn list_descriptors(folder: &str) -> io::Result<Vec<c_int>> {
@@ -94,7 +88,7 @@ fn blank_descriptors() -> io::Result<()> {
     check(blank)?;
     for descriptor in inherited {
         // The listing has its own descriptor too, whose number `blank` has got since. dup3(2) refuses equal numbers.
-        if ![blank, SHARED_FILE, SHARED_FILE_READ_ONLY].contains(&descriptor) {
+        if ![blank, SHARED_FILE].contains(&descriptor) {
             // SAFETY: The owner of the descriptor gets errors from now on, and nothing worse.
             check(unsafe { libc::dup3(blank, descriptor, libc::O_CLOEXEC) })?;
         }

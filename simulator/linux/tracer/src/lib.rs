@@ -47,8 +47,6 @@ use std::io;
 
 /// The real descriptor at which each traced process has [`Template::shared_file`].
 pub const SHARED_FILE: i32 = 255;
-/// The same file, open only for reading. Linux lets no mapping of it become writable.
-pub const SHARED_FILE_READ_ONLY: i32 = 254;
 
 /// Turns the result of a function of the C library into an error, if it is -1.
 fn check(result: impl Into<i64>) -> io::Result<()> {

@@ -14,7 +14,7 @@ const SERVER: &str = r#"#define _GNU_SOURCE
 static char *map(size_t len, int access, int flags) { return mmap(0, len, access, flags | MAP_ANONYMOUS, -1, 0); }
 int main(int argc, char **argv) {
     sleep(1);
-    if (!strcmp(argv[1], "share") && map(4096, PROT_WRITE, MAP_SHARED) == MAP_FAILED) abort();
+    if (!strcmp(argv[1], "share") && map(HUGE, PROT_WRITE, MAP_SHARED) == MAP_FAILED) abort();
     if (!strcmp(argv[1], "malloc") && !malloc(HUGE)) abort();
     if (!strcmp(argv[1], "overflow") && !malloc(1UL << 60)) abort();
     if (!strcmp(argv[1], "brk") && sbrk(HUGE) == (void *)-1) abort();

@@ -178,6 +178,7 @@ pub fn describe_limit(name: &str, limit: Limit, advice: &str) -> Failure {
     let rule = match limit {
         Limit::RealMachine => "limit",
         Limit::Memory => "memory",
+        Limit::Output => "output",
     };
     unsupported(rule, format!("{name} was stopped: {}", plain::line(advice)))
 }

@@ -8,7 +8,7 @@ use super::Text::{Fixed, Made, Number};
 use crate::abi::{RELEASE, VERSION};
 use crate::fd::socket::options::{BUFFER_BYTES_MAX, find_default};
 use crate::fd::{inotify, pipe};
-use crate::fs::mappings::SLOT_BYTES;
+use crate::fs::{aio, memory};
 use crate::kernel::Kernel;
 use crate::scheduler::THREADS_MAX;
 use libc::{IPPROTO_IP, IPPROTO_TCP};
@@ -19,8 +19,11 @@ use std::collections::BTreeSet;
 const FILES_MAX: u64 = 1 << 20;
 
 pub(super) const FILES: Table = &[
-    ("fs/aio-max-nr", Number(65_536)),
-    ("fs/aio-nr", Number(0)),
+    ("fs/aio-max-nr", Number(aio::REQUESTS_MAX)),
+    (
+        "fs/aio-nr",
+        Made(|kernel| format!("{}\n", kernel.files.aio.count_wanted())),
+    ),
     ("fs/epoll/max_user_watches", Number(FILES_MAX)),
     ("fs/file-max", Number(FILES_MAX)),
     ("fs/file-nr", Made(format_open_files)),
@@ -61,7 +64,7 @@ pub(super) const FILES: Table = &[
     ("kernel/random/uuid", Made(draw_uuid)),
     ("kernel/randomize_va_space", Number(0)),
     ("kernel/shmall", Number(u64::MAX - (1 << 24))),
-    ("kernel/shmmax", Number(SLOT_BYTES)),
+    ("kernel/shmmax", Number(memory::FILE_BYTES_MAX)),
     ("kernel/shmmni", Number(4_096)),
     ("kernel/tainted", Number(0)),
     ("kernel/threads-max", Number(THREADS_MAX as u64)),

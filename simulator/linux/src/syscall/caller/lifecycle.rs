@@ -44,11 +44,19 @@ impl Caller<'_> {
                 child.vfork_parent.take_if(|parent| *parent == leader);
             }
             kernel.threads.replace_leader(leader, self.id);
+            // On Linux it is the leader that ends, and the caller that lives on with its children.
+            kernel.hand_over_children(self.pid, leader);
+            for child in kernel.processes.list_mut() {
+                if child.parent_thread == Some(self.id) {
+                    child.parent_thread = Some(leader);
+                }
+            }
             self.id = leader;
         }
         for id in &others {
             kernel.release_futexes(*id);
             kernel.threads.remove(*id).tracee.end_thread().map_err(lose_control)?;
+            kernel.hand_over_children(self.pid, *id);
         }
         Ok(!others.is_empty())
     }

@@ -4,8 +4,9 @@ use super::Caller;
 use crate::clock::Deadline;
 use crate::fd::OpenFile;
 use crate::fd::table::Fd;
+use crate::fs::aio::RequestId;
 use crate::futex::FutexKey;
-use crate::outcome::{Outcome, Restart, SyscallError, require};
+use crate::outcome::{Answer, Outcome, Restart, SyscallError, require};
 use crate::signal::SignalSet;
 use crate::syscall::arguments::Ptr;
 use crate::thread::Wait;
@@ -86,6 +87,20 @@ impl Caller<'_> {
     /// Makes the threads that wait for the other end of a FIFO or a Unix socket try again.
     pub(crate) fn wake_for_peers(&mut self) {
         self.kernel.threads.wake_for_peers();
+    }
+
+    /// Makes the threads of the process that wait for a request of AIO try again.
+    pub(crate) fn wake_for_aio(&mut self) {
+        self.kernel.wake_for_aio(self.pid);
+    }
+
+    pub(crate) fn complete_request(&mut self, id: RequestId, result: Answer) {
+        self.kernel.complete_request(id, result);
+    }
+
+    /// Completes the polls of AIO for which the caller itself has made a file ready.
+    pub(crate) fn complete_polls(&mut self) {
+        self.kernel.complete_polls();
     }
 
     pub(crate) fn find_futex(&self, address: u64, may_be_shared: bool) -> FutexKey {
