@@ -158,7 +158,8 @@ pub struct Disk {
     pub error_ppm: u32,
     /// `rot_age`: rot and misdirected writes only hit data that has been durable for this long and is followed by other
     /// durable data; up to 1 min; default 1 s. This gives a service time to record how much of its file is durable.
-    /// Without such a record, corruption is indistinguishable from a torn write.
+    /// Without such a record, corruption is indistinguishable from a torn write. On the nodes of a system file, rot
+    /// also hits a file that has no such data, by age alone.
     pub rot_age_ns: u64,
     /// `distrust`: whether nodes within the damage budget (see `[budget]`) assume after any restart that their disk may
     /// have lost synced data, and therefore never vote again; default false.

@@ -4,6 +4,7 @@
 //! with whatever earlier writes had put there. Whichever of those copies reaches the disk, the sector holds a state
 //! that it once had. `fate` decides which do.
 
+use super::fresh::Fresh;
 use super::image::{Image, Layout, index};
 use super::ranges::{Ranges, intersect, list_blocks, widen};
 use super::{Number, SECTOR_BYTES};
@@ -31,6 +32,8 @@ pub(crate) struct Content {
     /// Which durable bytes are too fresh to decay, and the number after that of the latest durable write.
     pub(super) settling: Settling,
     pub(super) saved_until: Number,
+    /// The same by their age alone, for a file in which no write vouches for another.
+    pub(super) fresh: Fresh,
     /// The bytes of damaged sectors, until they are written again.
     pub(super) unreadable: Ranges,
 }
@@ -191,8 +194,9 @@ impl Content {
     }
 
     pub(super) fn note_fresh(&mut self, range: Range<u64>, drive: &dyn Drive) {
-        self.settling
-            .add(range, drive.now(), drive.config().settle_age, self.saved_until);
+        let age = drive.config().settle_age;
+        self.fresh.add(range.clone(), drive.now(), age);
+        self.settling.add(range, drive.now(), age, self.saved_until);
     }
 
     /// Returns the unsynced writes that were made before `end`, and touch `range`.

@@ -2,10 +2,13 @@
 //!
 //! As on the raw disk, it hits only bytes that have *settled*: a later write to their file is durable too, so that a
 //! program can tell the damage from a torn write. A program sees it at once, as if the page had been evicted.
+//!
+//! A file that is written once has no such bytes. If the host [allows it](super::Volume::let_new_files_decay), rot and
+//! unreadable sectors then hit any bytes that are old enough. A log with settled records still keeps its last one.
 
 use super::content::{Action, Content, Update};
 use super::image::index;
-use super::ranges::{intersect, widen};
+use super::ranges::{Ranges, intersect, widen};
 use super::{FileSystem, SECTOR_BYTES};
 use crate::{Inode, PAGE_BYTES};
 use simulator::volume::{Damage, Drive};
@@ -32,7 +35,8 @@ impl FileSystem {
         let mut files: Vec<Inode> = named.map(|(inode, _)| *inode).collect();
         stream.shuffle(&mut files);
         let (file, offset) = files.into_iter().find_map(|inode| {
-            let offset = self.change_content(inode, |content| content.decay(fault, aim, stream, drive))??;
+            let by_age = self.decays_after.is_some_and(|last| inode > last);
+            let offset = self.change_content(inode, |content| content.decay(fault, aim, by_age, stream, drive))??;
             Some((inode, offset))
         })?;
         self.broken_promises += 1;
@@ -48,23 +52,27 @@ impl FileSystem {
 }
 
 impl Content {
-    /// Returns where the damage begins.
-    fn decay(&mut self, fault: DiskFault, aim: FaultAim, stream: &mut Stream, drive: &dyn Drive) -> Option<u64> {
+    /// Returns where the damage begins. If no settled bytes are found, it may choose `by_age` alone.
+    fn decay(
+        &mut self,
+        fault: DiskFault,
+        aim: FaultAim,
+        by_age: bool,
+        stream: &mut Stream,
+        drive: &dyn Drive,
+    ) -> Option<u64> {
         let whole = 0..self.disk.len;
         let within = aim
             .region
             .map_or(whole.clone(), |region| intersect(&whole, &region.locate(&whole)));
-        let first = match fault {
-            DiskFault::RotTail => self.pick_near_end(&within, stream, drive),
-            _ => None,
+        let settled = self.pick_for(fault, &within, stream, drive);
+        let old = (settled.is_none() && by_age).then(|| self.list_old(drive));
+        let first = match &old {
+            Some(old) => self.pick_old(fault, old, &within, stream)?,
+            None => settled?,
         };
-        // A region may be shorter than the first step from its end.
-        let first = first.or_else(|| self.pick_settled(1, &within, stream, drive))?;
         if fault == DiskFault::Unreadable {
-            let sector = intersect(&widen(&(first..first + 1), SECTOR_BYTES), &whole);
-            if !self.has_settled(&sector, drive) {
-                return None;
-            }
+            let sector = self.find_sector(first);
             self.disk.clear(&sector);
             self.cache.clear(&sector);
             self.unreadable.insert(sector.clone());
@@ -81,11 +89,63 @@ impl Content {
                 image.write(offset, &[byte ^ bit]);
             }
             offset += stream.range(1, 4);
-            if offset >= within.end || !self.has_settled(&(offset..offset + 1), drive) {
+            let may_decay = match &old {
+                Some(old) => old.count_within(offset..offset + 1) > 0,
+                None => self.has_settled(&(offset..offset + 1), drive),
+            };
+            if offset >= within.end || !may_decay {
                 break;
             }
         }
         Some(first)
+    }
+
+    /// Returns the bytes that the file has in the sector of `offset`.
+    fn find_sector(&self, offset: u64) -> Range<u64> {
+        intersect(&widen(&(offset..offset + 1), SECTOR_BYTES), &(0..self.disk.len))
+    }
+
+    /// Picks a settled byte at which `fault` can begin.
+    fn pick_for(&self, fault: DiskFault, within: &Range<u64>, stream: &mut Stream, drive: &dyn Drive) -> Option<u64> {
+        let first = match fault {
+            DiskFault::RotTail => self.pick_near_end(within, stream, drive),
+            _ => None,
+        };
+        // A region may be shorter than the first step from its end.
+        let first = first.or_else(|| self.pick_settled(1, within, stream, drive))?;
+        (fault != DiskFault::Unreadable || self.has_settled(&self.find_sector(first), drive)).then_some(first)
+    }
+
+    /// Returns the data that has been durable for long enough.
+    fn list_old(&self, drive: &dyn Drive) -> Ranges {
+        let mut old = Ranges::default();
+        for page in self.list_data(&(0..self.disk.len)) {
+            old.insert(page);
+        }
+        self.fresh.remove_from(&mut old, drive.now(), drive.config().settle_age);
+        old
+    }
+
+    /// Picks one of the `old` bytes at which `fault` can begin. It finds one if there is any.
+    fn pick_old(&self, fault: DiskFault, old: &Ranges, within: &Range<u64>, stream: &mut Stream) -> Option<u64> {
+        let mut runs: Vec<Range<u64>> = old.within(within.clone()).collect();
+        if fault == DiskFault::Unreadable {
+            // A sector is lost as a whole, so one at either end of a run must have no young bytes.
+            let is_old = |sector: &Range<u64>| old.find_gap(sector.clone()).is_none();
+            for run in &mut runs {
+                let first = self.find_sector(run.start);
+                let last = self.find_sector(run.end - 1);
+                run.start = if is_old(&first) { run.start } else { first.end };
+                run.end = if is_old(&last) { run.end } else { last.start };
+            }
+            runs.retain(|run| !run.is_empty());
+        }
+        if fault == DiskFault::RotTail {
+            let last = runs.last()?;
+            return Some(last.end.saturating_sub(stream.range(4, 64)).max(last.start));
+        }
+        let run = stream.pick(&runs)?;
+        Some(stream.range(run.start, run.end - 1))
     }
 
     /// Returns the parts of `within` that hold data. Room that was only reserved is not worth damaging.

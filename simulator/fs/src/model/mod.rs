@@ -8,13 +8,14 @@
 //! | `content`, `image`, `ranges` | one file's bytes, in the page cache and on the disk |
 //! | `fate` | which of a file's unsynced writes survive |
 //! | `syncs`, `power` | what a sync covers, and what the end of a process or a power cut does |
-//! | `damage` | rot, unreadable sectors and misdirected writes |
+//! | `damage`, `fresh` | rot, unreadable sectors and misdirected writes, and which bytes are too young for them |
 
 mod content;
 mod copy;
 mod damage;
 mod data;
 mod fate;
+mod fresh;
 mod image;
 mod journal;
 mod power;
@@ -89,6 +90,13 @@ impl Volume {
         lock(&self.0).torn.iter().cloned().collect()
     }
 
+    /// Lets the files that are created from now on decay even if they are written only once, as snapshots and tables
+    /// are. Without this, bytes decay only after a later write to their file.
+    pub fn let_new_files_decay(&self) {
+        let files = &mut *lock(&self.0);
+        files.decays_after = Some(files.last_inode);
+    }
+
     /// Returns it in the form in which the world holds it.
     pub fn share(&self) -> simulator::volume::SharedVolume {
         self.0.clone()
@@ -126,6 +134,8 @@ pub(crate) struct FileSystem {
     /// The paths of the first few files in which a write was torn.
     torn: BTreeSet<String>,
     broken_promises: u64,
+    /// The files with a higher inode can decay by their age alone.
+    decays_after: Option<Inode>,
 }
 
 impl Default for FileSystem {
@@ -151,6 +161,7 @@ impl Default for FileSystem {
             applied: BTreeSet::new(),
             torn: BTreeSet::new(),
             broken_promises: 0,
+            decays_after: None,
         }
     }
 }

@@ -128,6 +128,49 @@ fn damage_hits_only_what_a_later_write_vouches_for() {
 }
 
 #[test]
+fn a_file_that_is_written_once_decays_by_age_if_the_host_allows_it() {
+    for fault in [DiskFault::Rot, DiskFault::RotTail, DiskFault::Unreadable] {
+        let mut lab = Disk::default().start(0);
+        lab.run(async |files| keep(files, "settings", &[1; 4_096]).await);
+        lab.volume.let_new_files_decay();
+        let file = lab.run(async |files| keep(files, "snapshot", &[2; 700]).await);
+        lab.inject(fault);
+        assert_eq!(lab.world.broken_promises(NODE), 0, "{fault:?} has hit young data");
+        lab.wait();
+        lab.inject(fault);
+        assert_eq!(lab.world.broken_promises(NODE), 1, "{fault:?}");
+        let read = lab.run(async move |files| files.read(&file, 0, 700).await);
+        assert_ne!(read, Ok(vec![2; 700]), "{fault:?}");
+        assert_eq!(lab.read("settings"), Some(vec![1; 4_096]));
+    }
+}
+
+#[test]
+fn decay_by_age_finds_the_only_old_sector_between_young_ones() {
+    for fault in [DiskFault::Rot, DiskFault::RotTail, DiskFault::Unreadable] {
+        let mut lab = Disk::default().start(0);
+        lab.volume.let_new_files_decay();
+        let file = lab.run(async |files| keep(files, "pages", &[1; 65_536]).await);
+        lab.wait();
+        let written = file.clone();
+        lab.run(async move |files| {
+            files.write(&written, Some(0), vec![2; 1_000]).await.unwrap();
+            files.write(&written, Some(1_600), vec![2; 63_936]).await.unwrap();
+            sync_file(files, &written).await.unwrap();
+        });
+        lab.inject(fault);
+        assert_eq!(lab.world.broken_promises(NODE), 1, "{fault:?}");
+        let young = lab.run(async move |files| {
+            (
+                files.read(&file, 0, 1_000).await,
+                files.read(&file, 1_600, 63_936).await,
+            )
+        });
+        assert_eq!(young, (Ok(vec![2; 1_000]), Ok(vec![2; 63_936])), "{fault:?}");
+    }
+}
+
+#[test]
 fn a_wipe_erases_all_files() {
     let mut lab = Disk::default().start(0);
     lab.run(async |files| keep(files, "log", b"old").await);

@@ -120,16 +120,23 @@ impl Disk {
         config.disk.lost = Ratio::from_percent(self.lost);
         config.disk.torn = Ratio::from_percent(self.torn);
         config.disk.reorder = Ratio::from_percent(self.reorder);
-        let files = Files::new(&Volume::default());
+        let volume = Volume::default();
+        let files = Files::new(&volume);
         let script = Rc::default();
         let nodes = vec![(files.clone(), Rc::clone(&script))];
         let world = World::with_disk_model(config, self.model, nodes, Vec::new(), None).unwrap();
-        Lab { world, files, script }
+        Lab {
+            world,
+            volume,
+            files,
+            script,
+        }
     }
 }
 
 pub struct Lab {
     pub world: World<Node>,
+    pub volume: Volume,
     pub files: Files,
     script: Rc<RefCell<Option<Script>>>,
 }

@@ -11,6 +11,7 @@ mod failed_boots;
 mod failures;
 mod known;
 mod limits;
+mod linux_files;
 mod mistakes;
 mod native;
 mod packages;

@@ -95,6 +95,8 @@ impl Machine {
         );
         if start.is_new {
             put_files(&mut disk, commands, &setup.names_on(me));
+            // Those files are the user's configuration and scripts, and no data.
+            start.volume.let_new_files_decay();
         }
         let readable = commands.iter().flat_map(|command| command.readable.iter().cloned());
         let boot = Boot {
