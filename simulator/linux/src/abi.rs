@@ -58,6 +58,15 @@ structures! {
     struct Ifreq { name: [u8; 16], value: [u8; 24] }
     struct Ifconf { len: i32, padding: u32, address: u64 }
     struct Nlmsghdr { len: u32, kind: u16, flags: u16, sequence: u32, port: u32 }
+    /// The local end comes first, and then the peer. Ports are in the network's byte order.
+    struct InetDiagSockid { ports: [[u8; 2]; 2], addresses: [[u8; 16]; 2], interface: u32, cookie: [u32; 2] }
+    struct InetDiagReq { family: u8, protocol: u8, extensions: u8, padding: u8, states: u32, id: InetDiagSockid }
+    struct InetDiagMsg {
+        family: u8, state: u8, timer: u8, retransmits: u8, id: InetDiagSockid, expires: u32, waiting: u32, unsent: u32,
+        user: u32, inode: u32,
+    }
+    struct UnixDiagReq { family: u8, protocol: u8, padding: u16, states: u32, inode: u32, shown: u32, cookie: [u32; 2] }
+    struct UnixDiagMsg { family: u8, kind: u8, state: u8, padding: u8, inode: u32, cookie: [u32; 2] }
 
     struct Iocb {
         data: u64, key: u32, rw_flags: i32, command: u16, priority: i16, fd: i32, buffer: u64, len: u64, offset: i64,

@@ -26,6 +26,7 @@ pub(crate) struct Copier<'a> {
     pub open_files: OpenFiles,
     objects: BTreeMap<*const (), Rc<dyn Any>>,
     changes: BTreeMap<*const (), Arc<Changes>>,
+    wakers: BTreeMap<*const (), Waker>,
 }
 
 impl Copier<'_> {
@@ -67,12 +68,17 @@ impl Copier<'_> {
 
     pub(crate) fn copy_changes(&mut self, original: &Arc<Changes>) -> Arc<Changes> {
         let copy = self.changes.entry(Arc::as_ptr(original).cast());
-        Arc::clone(copy.or_insert_with(|| Arc::new(original.copy())))
+        let copy = copy.or_insert_with(|| Arc::new(original.copy()));
+        let old = original.make_wakers();
+        let new = copy.make_wakers();
+        self.wakers
+            .extend([(old.input.data(), new.input), (old.room.data(), new.room)]);
+        Arc::clone(copy)
     }
 
     /// Returns the waker of the copy of a file. Call it only once all files are copied. One that is closed has none.
     pub(crate) fn find_waker(&self, original: &Waker) -> Option<Waker> {
-        self.changes.get(&original.data()).cloned().map(Waker::from)
+        self.wakers.get(&original.data()).cloned()
     }
 }
 
@@ -90,6 +96,7 @@ impl Kernel {
             open_files: self.open_files.begin_copy(),
             objects: BTreeMap::new(),
             changes: BTreeMap::new(),
+            wakers: BTreeMap::new(),
         };
         Ok(Self {
             node: self.node,

@@ -350,7 +350,7 @@ impl Connection {
     #[inline]
     fn find_window_end(&self) -> u64 {
         let Intake { consumed, capacity, .. } = self.theirs();
-        (consumed.load(Relaxed) + capacity.load(Relaxed)).max(self.sent.min(self.measure_written()))
+        (consumed.load(Relaxed) + capacity.load(Relaxed)).max(self.measure_sent())
     }
 
     /// Returns how many bytes a write could take.
@@ -393,6 +393,11 @@ impl Connection {
 
     pub fn is_shut(&self) -> bool {
         self.is_shut
+    }
+
+    /// Returns how many of the written bytes have been sent.
+    pub fn measure_sent(&self) -> u64 {
+        self.sent.min(self.measure_written())
     }
 
     /// Returns how many of the written bytes have not arrived.
@@ -457,7 +462,7 @@ impl Connection {
     /// Returns the end of the stream after what has been sent.
     pub fn cut_end(&self) -> Segment {
         Segment {
-            offset: self.sent.min(self.measure_written()),
+            offset: self.measure_sent(),
             bytes: Box::default(),
             is_last: true,
             is_repeated: false,
@@ -468,7 +473,7 @@ impl Connection {
     pub fn list_missing(&self) -> Vec<Segment> {
         let mut segments = Vec::new();
         let mut offset = self.measure_arrived();
-        while offset < self.sent.min(self.measure_written()) {
+        while offset < self.measure_sent() {
             let segment = self.cut_segment(offset, true);
             offset = segment.end();
             segments.push(segment);

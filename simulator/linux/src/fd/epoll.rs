@@ -1,7 +1,11 @@
 //! The interests of an `epoll`, and which of them have something to report.
+//!
+//! Linux keeps a list of ready interests, to which each is appended by its first event. Here an interest has a stamp
+//! for its place in that list, which follows from the stamps of its file's changes.
 
+use super::changes::make_stamp;
 use super::table::Fd;
-use super::{File, OpenFile, Poller};
+use super::{ALWAYS, File, IN, INPUT_ENDED, OUT, OpenFile, Poller};
 use crate::abi::EpollEvent;
 use crate::copy::Copier;
 use crate::outcome::{Outcome, fail, require};
@@ -17,7 +21,7 @@ type Key = (Fd, u64);
 #[derive(Default)]
 pub(crate) struct Epoll {
     interests: BTreeMap<Key, Interest>,
-    /// The descriptor that was reported last. The next report begins after it, so that none is starved.
+    /// The descriptor that was reported last. With simple sockets, the next report begins after it.
     last: Cell<i32>,
 }
 
@@ -27,36 +31,98 @@ struct Interest {
     /// The events and the flags, and the program's own word for it.
     wanted: EpollEvent,
     is_reported: Cell<bool>,
-    /// How many changes the file had at its last report.
-    changes: Cell<Option<u64>>,
+    /// The file's edges at its last report.
+    edges: Cell<Option<[u64; 2]>>,
+    place: Cell<Place>,
+}
+
+#[derive(Clone, Copy)]
+enum Place {
+    /// It is in the ready list, which is in the order of these stamps.
+    Listed(u64),
+    /// It was left out of the list at this stamp. The next change of its file puts it there.
+    IdleSince(u64),
+}
+
+/// What an interest has to report, and the edges of its file that this stands for.
+struct Ready {
+    events: u32,
+    edges: Option<[u64; 2]>,
 }
 
 impl Interest {
-    fn new(file: &Rc<OpenFile>, wanted: EpollEvent) -> Self {
-        Self {
+    /// Makes an interest that reports a ready file once, even without a new edge. It keeps any `earlier` place.
+    fn new(file: &Rc<OpenFile>, wanted: EpollEvent, earlier: Option<u64>, poller: &mut Poller<'_>) -> Self {
+        let now = make_stamp();
+        let interest = Self {
             file: Rc::downgrade(file),
             wanted,
             is_reported: Cell::new(false),
-            changes: Cell::new(None),
+            edges: Cell::new(None),
+            place: Cell::new(Place::Listed(earlier.unwrap_or(now))),
+        };
+        // Looking also has a socket announce its next change.
+        if !poller.sockets.is_simple && interest.find_ready(poller).is_none() {
+            interest.unlist(now);
         }
+        interest
     }
 
     fn has_flag(&self, flag: i32) -> bool {
         self.wanted.events & flag as u32 != 0
     }
 
-    /// Returns the events to report, if there are any, and the count of changes that they stand for.
-    fn find_events(&self, poller: &mut Poller<'_>) -> Option<(u32, Option<u64>)> {
+    fn find_ready(&self, poller: &mut Poller<'_>) -> Option<Ready> {
         let file = self.file.upgrade()?;
-        let changes = poller.count_changes(&file);
+        let edges = poller.find_edges(&file);
         // epoll(7): an edge-triggered interest is reported again only after a change. One with `EPOLLONESHOT` needs
         // `EPOLL_CTL_MOD` first.
-        let has_no_edge = self.has_flag(libc::EPOLLET) && changes.is_some() && self.changes.get() == changes;
-        if has_no_edge || self.has_flag(libc::EPOLLONESHOT) && self.is_reported.get() {
+        let [has_input_edge, has_room_edge] = match edges.zip(self.edges.get()) {
+            Some((now, before)) if self.has_flag(libc::EPOLLET) => [now[0] != before[0], now[1] != before[1]],
+            _ => [true; 2],
+        };
+        if !has_input_edge && !has_room_edge || self.has_flag(libc::EPOLLONESHOT) && self.is_reported.get() {
             return None;
         }
         let events = poller.find_events(&file, self.wanted.events);
-        (events != 0).then_some((events, changes))
+        // An error or the end of a stream comes as input, and concerns every interest.
+        let is_concerned = has_input_edge && (self.wanted.events & IN != 0 || events & (ALWAYS | INPUT_ENDED) != 0)
+            || has_room_edge && self.wanted.events & OUT != 0;
+        (events != 0 && (is_concerned || poller.sockets.is_simple)).then_some(Ready { events, edges })
+    }
+
+    /// Returns its place in the ready list, if it was there or its file has changed since.
+    fn find_place(&self) -> Option<u64> {
+        let since = match self.place.get() {
+            Place::Listed(stamp) => return Some(stamp),
+            Place::IdleSince(stamp) => stamp,
+        };
+        let changes = &self.file.upgrade()?.changes;
+        let input = changes.input.find_after(since).filter(|_| self.wanted.events & IN != 0);
+        let room = changes.room.find_after(since).filter(|_| self.wanted.events & OUT != 0);
+        input.into_iter().chain(room).min()
+    }
+
+    fn unlist(&self, now: u64) {
+        self.place.set(Place::IdleSince(now));
+        if let Some(file) = self.file.upgrade() {
+            file.changes.acknowledge();
+        }
+    }
+
+    fn report(&self, ready: &Ready) -> EpollEvent {
+        self.is_reported.set(true);
+        self.edges.set(ready.edges);
+        if self.has_flag(libc::EPOLLET | libc::EPOLLONESHOT) {
+            self.unlist(make_stamp());
+        } else {
+            // epoll_wait(2): it goes to the end of the list, so successive calls go round through all that are ready.
+            self.place.set(Place::Listed(make_stamp()));
+        }
+        EpollEvent {
+            events: ready.events,
+            ..self.wanted
+        }
     }
 }
 
@@ -74,18 +140,30 @@ impl Epoll {
         }
     }
 
-    pub(crate) fn add(&mut self, fd: Fd, file: &Rc<OpenFile>, wanted: EpollEvent) -> Outcome<()> {
+    pub(crate) fn add(
+        &mut self,
+        fd: Fd,
+        file: &Rc<OpenFile>,
+        wanted: EpollEvent,
+        poller: &mut Poller<'_>,
+    ) -> Outcome<()> {
         require(!self.interests.contains_key(&(fd, file.id)), Errno::EXIST)?;
-        self.interests.insert((fd, file.id), Interest::new(file, wanted));
+        self.interests
+            .insert((fd, file.id), Interest::new(file, wanted, None, poller));
         Ok(())
     }
 
-    pub(crate) fn modify(&mut self, fd: Fd, file: &Rc<OpenFile>, wanted: EpollEvent) -> Outcome<()> {
+    pub(crate) fn modify(
+        &mut self,
+        fd: Fd,
+        file: &Rc<OpenFile>,
+        wanted: EpollEvent,
+        poller: &mut Poller<'_>,
+    ) -> Outcome<()> {
         let Some(interest) = self.interests.get_mut(&(fd, file.id)) else {
             return fail(Errno::NOENT);
         };
-        // `EPOLL_CTL_MOD` rearms the interest, so a file that is ready is reported once more, even without a new edge.
-        *interest = Interest::new(file, wanted);
+        *interest = Interest::new(file, wanted, interest.find_place(), poller);
         Ok(())
     }
 
@@ -105,26 +183,44 @@ impl Epoll {
     }
 
     pub(super) fn has_events(&self, poller: &mut Poller<'_>) -> bool {
-        self.interests.values().any(|it| it.find_events(poller).is_some())
+        self.interests.values().any(|it| it.find_ready(poller).is_some())
     }
 
     /// Returns up to `most` events, which count as reported from now on.
     pub(crate) fn report(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
+        if poller.sockets.is_simple {
+            return self.report_by_descriptor(most, poller);
+        }
+        let now = make_stamp();
+        let mut list = Vec::new();
+        for interest in self.interests.values() {
+            if let Some(ready) = interest.find_ready(poller) {
+                // What changes without a stamp, such as a signalfd or another epoll, comes last.
+                let place = interest.find_place().unwrap_or(now);
+                interest.place.set(Place::Listed(place));
+                list.push((place, interest, ready));
+            } else {
+                interest.unlist(now);
+            }
+        }
+        list.sort_by_key(|(place, ..)| *place);
+        list.iter()
+            .take(most)
+            .map(|(_, interest, ready)| interest.report(ready))
+            .collect()
+    }
+
+    /// Goes round through the descriptors in the order of their numbers.
+    fn report_by_descriptor(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
         let last: Key = (Fd(self.last.get()), u64::MAX);
-        // epoll_wait(2): if more files are ready than fit, successive calls go round through them.
         let later = self.interests.range((Bound::Excluded(last), Bound::Unbounded));
         let mut reported = Vec::new();
         for ((fd, _), interest) in later.chain(self.interests.range(..=last)) {
             if reported.len() < most
-                && let Some((events, changes)) = interest.find_events(poller)
+                && let Some(ready) = interest.find_ready(poller)
             {
-                interest.is_reported.set(true);
-                interest.changes.set(changes);
                 self.last.set(fd.0);
-                reported.push(EpollEvent {
-                    events,
-                    ..interest.wanted
-                });
+                reported.push(interest.report(&ready));
             }
         }
         reported

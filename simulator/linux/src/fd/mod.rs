@@ -3,12 +3,15 @@
 //! `table` has the descriptors of a process. The other modules each have one kind of file. Those that have a path are
 //! in [`fs`](crate::fs).
 
+mod changes;
 pub(crate) mod epoll;
 pub(crate) mod eventfd;
 pub(crate) mod inotify;
 pub(crate) mod pipe;
 pub(crate) mod socket;
 pub(crate) mod table;
+
+pub(crate) use changes::{Changes, Wakers};
 
 use crate::copy::Copier;
 use crate::fs::device::Device;
@@ -28,8 +31,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::task::{Wake, Waker};
 
 // `poll` and `epoll` number their events alike.
 pub(crate) const IN: u32 = (libc::EPOLLIN | libc::EPOLLRDNORM) as u32;
@@ -37,6 +38,8 @@ pub(crate) const OUT: u32 = (libc::EPOLLOUT | libc::EPOLLWRNORM) as u32;
 pub(crate) const ERROR: u32 = libc::EPOLLERR as u32;
 pub(crate) const HUNG_UP: u32 = libc::EPOLLHUP as u32;
 pub(crate) const INPUT_ENDED: u32 = libc::EPOLLRDHUP as u32;
+/// No event of Linux: a stream has more than a waiting `MSG_PEEK` has seen, or will get no more.
+pub(crate) const MORE_INPUT: u32 = 1 << 20;
 /// These are reported whether or not they were asked for.
 pub(crate) const ALWAYS: u32 = ERROR | HUNG_UP;
 /// The files without an inode of their own lack the second name of each event.
@@ -92,31 +95,6 @@ impl File {
     }
 }
 
-/// Counts how often something has happened to a file. `epoll` reports edges by it.
-#[derive(Debug, Default)]
-pub(crate) struct Changes(AtomicU64);
-
-impl Changes {
-    pub(crate) fn copy(&self) -> Self {
-        Self(self.count().into())
-    }
-
-    fn count(&self) -> u64 {
-        self.0.load(Relaxed)
-    }
-
-    pub(crate) fn note(&self) {
-        self.0.store(self.count() + 1, Relaxed);
-    }
-}
-
-/// The sockets of `squall-net` announce changes to wakers.
-impl Wake for Changes {
-    fn wake(self: Arc<Self>) {
-        self.note();
-    }
-}
-
 /// What is left of an [`OpenFile`] to which nothing refers any more.
 pub(crate) struct ClosedFile {
     pub id: u64,
@@ -134,7 +112,7 @@ pub(crate) struct OpenFile {
     /// The flags of `open`, such as the access mode and `O_NONBLOCK`.
     pub flags: Cell<i32>,
     pub changes: Arc<Changes>,
-    pub waker: Waker,
+    pub wakers: Wakers,
     closed: Closed,
 }
 
@@ -146,7 +124,7 @@ impl OpenFile {
                 id: original.id,
                 file: RefCell::new(File::Blank),
                 flags: original.flags.clone(),
-                waker: Arc::clone(&changes).into(),
+                wakers: changes.make_wakers(),
                 changes,
                 closed: Rc::clone(&copier.open_files.closed),
             }
@@ -218,7 +196,7 @@ impl OpenFiles {
             id: self.make_id(),
             file: RefCell::new(file),
             flags: Cell::new(flags & !ONLY_FOR_OPENING),
-            waker: Arc::clone(&changes).into(),
+            wakers: changes.make_wakers(),
             changes,
             closed: Rc::clone(&self.closed),
         })
@@ -252,7 +230,7 @@ impl<'a> Poller<'a> {
             File::Device(device) if device.seems_pipe() => OUT,
             // POSIX: a regular file always polls as ready for reading and writing.
             File::Regular(_) | File::Directory(_) | File::Device(_) => IN | OUT,
-            File::Socket(socket) => socket.find_events(self.sockets, &open.waker),
+            File::Socket(socket) => socket.find_events(self.sockets, &open.wakers),
             File::Pipe(end) => end.find_events(),
             File::Eventfd(eventfd) => eventfd.find_events() & PLAIN,
             File::Timerfd(timerfd) => flag(timerfd.expirations > 0, IN & PLAIN),
@@ -269,12 +247,13 @@ impl<'a> Poller<'a> {
         events & (wanted | ALWAYS)
     }
 
-    /// Returns a number that grows with each edge of a file. An epoll has none, and is reported while it has events.
-    fn count_changes(&self, open: &OpenFile) -> Option<u64> {
+    /// Returns two numbers, which change with each edge of a file: one for its readers, and one for its writers. An
+    /// epoll has no edges, and is reported while it has events.
+    fn find_edges(&self, open: &OpenFile) -> Option<[u64; 2]> {
         match &*open.file.borrow() {
             File::Epoll(_) => None,
-            File::Signalfd(_) => Some(self.processes.signals_sent),
-            _ => Some(open.changes.count()),
+            File::Signalfd(_) => Some([self.processes.signals_sent; 2]),
+            _ => Some([open.changes.input.last(), open.changes.room.last()]),
         }
     }
 

@@ -181,7 +181,7 @@ pub(super) fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
         File::Eventfd(_) | File::Timerfd(_) if room < size_of::<u64>() => fail(Errno::INVAL),
         File::Eventfd(eventfd) => {
             // A read makes room in the counter, which is an edge for a writer.
-            let taken = eventfd.take().inspect(|_| open.changes.note());
+            let taken = eventfd.take().inspect(|_| open.changes.note_room());
             taken.map(|count| count.to_ne_bytes().to_vec())
         }
         // timerfd_create(2): a read returns the expirations since the last one, and waits while there are none.
@@ -269,7 +269,7 @@ fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
                 Err(SyscallError::Failed(Errno::AGAIN)) if blocks => return caller.block_on(fd, &open, OUT, None),
                 added => added?,
             }
-            open.changes.note();
+            open.changes.note_input();
             Ok(size_of::<u64>() as i64)
         }
         // An empty write to a pipe succeeds even without a reader, and raises no `SIGPIPE`.

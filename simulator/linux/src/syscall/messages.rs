@@ -3,12 +3,12 @@
 use super::arguments::Ptr;
 use super::caller::{Caller, measure, to_iovecs};
 use super::control;
-use super::sockets::{find_socket, find_unix, load_address, store_address};
+use super::sockets::{borrow_socket, find_socket, find_unix, load_address, store_address};
 use crate::abi::{Iovec, Mmsghdr, Msghdr, Siginfo, Timespec};
 use crate::fd::socket::address::Address;
 use crate::fd::socket::{Protocol, Received, Socket};
 use crate::fd::table::Fd;
-use crate::fd::{File, IN, OUT, OpenFile};
+use crate::fd::{File, IN, MORE_INPUT, OUT, OpenFile};
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::{Progress, Wait};
 use rustix::io::Errno;
@@ -18,6 +18,8 @@ use std::rc::Rc;
 pub(super) const WRITE_BYTES_MAX: usize = 256 << 10;
 /// The most messages in one call, as on Linux.
 const MESSAGES_MAX: usize = 1_024;
+
+const PEEK_AT_ALL: i32 = libc::MSG_WAITALL | libc::MSG_PEEK;
 
 const NO_URGENT_DATA: &str = "urgent data stays in the stream, as with `SO_OOBINLINE`";
 
@@ -261,9 +263,11 @@ pub(super) fn put(
                 udp.send(socket.family, bytes, to, &socket.options, network, host)
             }
             Protocol::Unix(unix) => unix.send(bytes, rights, receiver, caller.pid),
-            Protocol::Netlink(netlink) => netlink
-                .send(bytes, caller.network().own_ip())
-                .inspect(|_| open.changes.note()),
+            Protocol::Netlink(netlink) => match netlink.protocol {
+                libc::NETLINK_SOCK_DIAG => netlink.ask_for_sockets(bytes, &caller.list_sockets()),
+                _ => netlink.ask_for_interfaces(bytes, caller.network().own_ip()),
+            }
+            .inspect(|_| open.changes.note()),
         },
         _ => fail(Errno::INVAL),
     };
@@ -325,12 +329,32 @@ pub(super) fn receive(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], flags: 
             received.bytes.len()
         })
     });
+    if let Ok(len @ 1..) = result
+        && len < room
+        && blocks
+        && flags & PEEK_AT_ALL == PEEK_AT_ALL
+    {
+        wait_to_peek_more(caller, fd, &open, len)?;
+    }
     // recv(2): `MSG_WAITALL` waits for the whole length. Files that have come along end the read, or they would be
     // lost.
-    let wants_all = flags & (libc::MSG_WAITALL | libc::MSG_PEEK) == libc::MSG_WAITALL && received.rights.is_empty();
+    let wants_all = flags & PEEK_AT_ALL == libc::MSG_WAITALL && received.rights.is_empty();
     let insisting = (blocks && is_stream && wants_all).then_some(room);
     let len = conclude(caller, fd, &open, result, insisting, IN, blocks)?;
     Ok((len, received))
+}
+
+/// Makes the thread wait until a TCP socket has more than it has `peeked` at. Linux's Unix sockets do not wait.
+fn wait_to_peek_more(caller: &mut Caller<'_>, fd: Fd, open: &Rc<OpenFile>, peeked: usize) -> Outcome<()> {
+    let socket = &mut *borrow_socket(open);
+    if let Protocol::Tcp(tcp) = &mut socket.protocol
+        && tcp.expect_more(peeked, &mut caller.network().sockets)
+        // After a timeout or a signal, the call returns the bytes that are there.
+        && let blocked @ Err(SyscallError::Blocked(_)) = caller.block_on(fd, open, MORE_INPUT, socket.options.receive_timeout())
+    {
+        return blocked;
+    }
+    Ok(())
 }
 
 pub(super) fn recvfrom(

@@ -72,8 +72,8 @@ pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: 
         return fail(Errno::INVAL);
     };
     match operation {
-        libc::EPOLL_CTL_ADD => epoll.add(fd, &target, wanted)?,
-        libc::EPOLL_CTL_MOD => epoll.modify(fd, &target, wanted)?,
+        libc::EPOLL_CTL_ADD => epoll.add(fd, &target, wanted, &mut caller.poller())?,
+        libc::EPOLL_CTL_MOD => epoll.modify(fd, &target, wanted, &mut caller.poller())?,
         libc::EPOLL_CTL_DEL => epoll.remove(fd, &target)?,
         _ => return fail(Errno::INVAL),
     }

@@ -6,8 +6,8 @@ use super::sockets::{borrow_socket, find_socket};
 use crate::abi::{Ifconf, Ifreq, Ucred};
 use crate::fd::socket::address::Address;
 use crate::fd::socket::netlink::Interface;
-use crate::fd::socket::options::{check_known, describe_ignored};
-use crate::fd::socket::{Protocol, Socket};
+use crate::fd::socket::options::{BUFFER_BYTES_MAX, check_known, describe_ignored};
+use crate::fd::socket::{Protocol, Socket, tcp_info};
 use crate::fd::table::Fd;
 use crate::kernel::USER;
 use crate::outcome::{Outcome, fail, require};
@@ -17,11 +17,6 @@ use std::net::Ipv4Addr;
 
 /// No option is longer.
 const VALUE_BYTES_MAX: usize = 256;
-/// The size of a `tcp_info`, and the states that its first byte has.
-const TCP_INFO_BYTES: usize = 232;
-const ESTABLISHED: u8 = 1;
-const CLOSED: u8 = 7;
-const LISTENING: u8 = 10;
 
 pub(super) fn setsockopt(caller: &mut Caller<'_>, fd: Fd, level: i32, name: i32, value: Ptr<u8>, len: i32) -> Outcome {
     let open = find_socket(caller, fd)?;
@@ -61,6 +56,9 @@ pub(super) fn getsockopt(
     let socket = &*borrow_socket(&open);
     check_known((level, name), socket.family, socket.kind, false)?;
     let room = usize::try_from(caller.load(len)?).or(fail(Errno::INVAL))?;
+    if (level, name) == (libc::IPPROTO_TCP, libc::TCP_INFO) {
+        caller.settle_loopback();
+    }
     let sockets = &mut caller.network().sockets;
     let number = |value: i32| value.to_ne_bytes().to_vec();
     let value = match ((level, name), &socket.protocol) {
@@ -81,14 +79,22 @@ pub(super) fn getsockopt(
             let pid = peer.map_or(0, |pid| pid.0);
             bytemuck::bytes_of(&Ucred { pid, user, group: user }).to_vec()
         }
-        ((libc::IPPROTO_TCP, libc::TCP_INFO), Protocol::Tcp(tcp)) => {
-            let mut info = vec![0; TCP_INFO_BYTES];
-            info[0] = match tcp.peer_address(sockets) {
-                Some(_) => ESTABLISHED,
-                None if tcp.is_listening() => LISTENING,
-                None => CLOSED,
-            };
-            info
+        ((SOL_SOCKET, libc::SO_PROTOCOL), Protocol::Netlink(netlink)) => number(netlink.protocol),
+        ((libc::IPPROTO_TCP, libc::TCP_INFO), Protocol::Tcp(tcp)) => tcp_info::encode(tcp, sockets),
+        (name, _) if sockets.is_simple => socket.options.get(name),
+        ((libc::IPPROTO_TCP, libc::TCP_MAXSEG), Protocol::Tcp(tcp)) if tcp.key().is_some() => {
+            number(tcp_info::measure_segment(tcp, sockets) as i32)
+        }
+        // Only TCP has defaults of its own for the sizes of buffers.
+        ((SOL_SOCKET, libc::SO_SNDBUF), Protocol::Udp(_) | Protocol::Unix(_))
+            if socket.options.send_bytes.is_none() =>
+        {
+            number(BUFFER_BYTES_MAX)
+        }
+        ((SOL_SOCKET, libc::SO_RCVBUF), Protocol::Udp(_) | Protocol::Unix(_))
+            if socket.options.receive_bytes.is_none() =>
+        {
+            number(BUFFER_BYTES_MAX)
         }
         (name, _) => socket.options.get(name),
     };

@@ -80,8 +80,8 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
         (AF_INET | AF_INET6, SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp(Tcp::new(family)),
         (AF_INET | AF_INET6, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp(Udp::default()),
         (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET, 0 | AF_UNIX) => Protocol::Unix(Unix::new(kind)),
-        (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE) => {
-            Protocol::Netlink(Netlink::new(caller.pid.0 as u32))
+        (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
+            Protocol::Netlink(Netlink::new(caller.pid.0 as u32, protocol))
         }
         // raw(7), packet(7): these need a privilege, so programs expect `EPERM`.
         (AF_INET | AF_INET6, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {
@@ -241,7 +241,7 @@ pub(super) fn accept4(
     let listener = borrow_socket(&open);
     let accepted = match &listener.protocol {
         Protocol::Tcp(tcp) => tcp
-            .accept(&open.waker, &mut caller.network().sockets)
+            .accept(&open.wakers.input, &mut caller.network().sockets)
             .map(|(tcp, peer)| (Protocol::Tcp(tcp), Address::Inet(peer))),
         Protocol::Unix(unix) => unix.accept().map(|unix| {
             // A client may wait for room in the backlog.
@@ -299,7 +299,7 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
         (Protocol::Udp(udp), Address::Unspecified) => udp.disconnect(network),
         (Protocol::Tcp(tcp), address) => {
             let before = tcp.key();
-            let connected = tcp.connect(address.into_inet()?, &socket.options, &open.waker, network);
+            let connected = tcp.connect(address.into_inet()?, &socket.options, &open.wakers.room, network);
             if tcp.key() != before {
                 open.changes.note();
             }

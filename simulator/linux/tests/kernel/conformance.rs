@@ -100,6 +100,7 @@ programs!(
     processes,
     queries,
     signals,
+    socket_lists,
     socket_options,
     tcp,
     timers,

@@ -172,10 +172,72 @@ static void epoll_closed(void) {
     show_next("all are closed", epoll, 0);
 }
 
+static void show_order(const char *label, int epoll, int most) {
+    struct epoll_event events[8];
+    int count = MUST(epoll_wait(epoll, events, most, 0));
+    printf("%s:", label);
+    for (int i = 0; i < count; i++) printf(" %d", events[i].data.fd);
+    puts("");
+}
+
+/* Files are reported in the order of their first events. What did not fit comes next, before what was reported. */
+static void epoll_order(void) {
+    const uint32_t triggers[] = {0, EPOLLET};
+    for (size_t i = 0; i < COUNT(triggers); i++) {
+        int epoll = MUST(epoll_create1(0));
+        struct pipe pipe = make_pipe(0);
+        struct pair pairs[] = {tcp_pair(), unix_pair(SOCK_STREAM), {pipe.writer, pipe.reader}, tcp_pair()};
+        for (size_t j = 0; j < COUNT(pairs); j++) {
+            MUST(watch(epoll, EPOLL_CTL_ADD, pairs[j].server, EPOLLIN | triggers[i]));
+        }
+        const int writes[] = {3, 1, 0, 2, 1, 3};
+        for (size_t j = 0; j < COUNT(writes); j++) {
+            put(pairs[writes[j]].client, "x");
+            nap();
+        }
+        MUST(watch(epoll, EPOLL_CTL_ADD, MUST(eventfd(1, 0)), EPOLLIN | triggers[i]));
+        MUST(watch(epoll, EPOLL_CTL_MOD, pairs[1].server, EPOLLIN | triggers[i]));
+        show_order("two", epoll, 2);
+        show_order("the rest", epoll, 8);
+        put(pairs[2].client, "x");
+        put(pairs[1].client, "x");
+        show_order("after more", epoll, 8);
+    }
+}
+
+/* Room to write is no edge for a reader, and input is none for a writer. A hang-up is one for both. */
+static void epoll_directions(void) {
+    static char bytes[65536];
+    const struct pair pairs[] = {unix_pair(SOCK_STREAM), tcp_pair()};
+    for (size_t i = 0; i < COUNT(pairs); i++) {
+        int ours = pairs[i].client, theirs = pairs[i].server;
+        int reader = epoll_on(ours, EPOLLIN | EPOLLET), writer = epoll_on(ours, EPOLLOUT | EPOLLET);
+        show_next("writer", writer, -1);
+        put(theirs, "unread");
+        show_next("reader", reader, -1);
+        show_next("writer after input", writer, 0);
+        long sent = 0;
+        for (ssize_t length; (length = send(ours, bytes, sizeof bytes, MSG_DONTWAIT)) > 0;) sent += length;
+        while (sent > 0) sent -= MUST(read(theirs, bytes, sizeof bytes));
+        show_next("writer after room", writer, -1);
+        show_next("reader after room", reader, 0);
+        put(ours, "unread");
+        await_events(theirs, POLLIN);
+        close(theirs);
+        show_next("reader after a reset", reader, -1);
+        show_next("writer after a reset", writer, -1);
+    }
+    int counter = MUST(eventfd(2, EFD_SEMAPHORE));
+    int epoll = epoll_on(counter, EPOLLIN | EPOLLET);
+    show_next("counter", epoll, 0);
+    MUST(eventfd_read(counter, &(eventfd_t){0}));
+    show_next("counter after a read", epoll, 0);
+}
+
 static const struct test_case cases[] = {
     CASE(poll_entries), CASE(poll_rdnorm), CASE(select_time_left), CASE(select_closed), CASE(temporary_masks),
     CASE(epoll_errors), CASE(epoll_level), CASE(epoll_edge), CASE(epoll_oneshot), CASE(epoll_nested),
-    CASE(epoll_closed),
+    CASE(epoll_closed), CASE(epoll_order), CASE(epoll_directions),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

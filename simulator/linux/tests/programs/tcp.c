@@ -169,11 +169,69 @@ static void urgent_inline(void) {
     show_read("in the stream", pair.server);
 }
 
+static void *write_twice_and_close(void *fd) {
+    for (int i = 0; i < 2; i++) {
+        nap();
+        put(*(int *)fd, "cd");
+    }
+    nap();
+    close(*(int *)fd);
+    return NULL;
+}
+
+/* MSG_PEEK with MSG_WAITALL waits for all bytes, until the timeout or the end of the stream. */
+static void peek_at_all(void) {
+    struct pair pair = tcp_pair();
+    char text[16] = "";
+    put(pair.client, "ab");
+    await_events(pair.server, POLLIN);
+    set_timeout(pair.server, SO_RCVTIMEO, 10);
+    SHOW(recv(pair.server, text, 6, MSG_PEEK | MSG_WAITALL));
+    set_timeout(pair.server, SO_RCVTIMEO, 0);
+    pthread_t thread = start_thread(write_twice_and_close, &pair.client);
+    SHOW(recv(pair.server, text, 6, MSG_PEEK | MSG_WAITALL));
+    SHOW(recv(pair.server, text, 12, MSG_PEEK | MSG_WAITALL));
+    puts(text);
+    pthread_join(thread, NULL);
+}
+
+static struct tcp_info info_of(int fd) {
+    struct tcp_info info;
+    MUST(getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}));
+    return info;
+}
+
+/* TCP_INFO follows both ends through a close, and shows a listener's queue. */
+static void information(void) {
+    int listener = make_listener("127.0.0.1");
+    struct pair pair = connect_pair(listener);
+    struct tcp_info info = info_of(pair.client);
+    SHOW(info.tcpi_state);
+    SHOW(info.tcpi_snd_mss > 1000 && info.tcpi_rcv_mss > 0 && info.tcpi_snd_cwnd > 0 && info.tcpi_rto > 0);
+    SHOW(get_option(pair.client, IPPROTO_TCP, TCP_MAXSEG) == (int)info.tcpi_snd_mss);
+    MUST(shutdown(pair.client, SHUT_WR));
+    await_events(pair.server, POLLIN);
+    /* Linux delays its acknowledgement. */
+    while (info_of(pair.client).tcpi_state == TCP_FIN_WAIT1) nap();
+    SHOW(info_of(pair.client).tcpi_state);
+    SHOW(info_of(pair.server).tcpi_state);
+    MUST(shutdown(pair.server, SHUT_WR));
+    await_events(pair.client, POLLIN);
+    while (info_of(pair.server).tcpi_state == TCP_LAST_ACK) nap();
+    SHOW(info_of(pair.client).tcpi_state);
+    SHOW(info_of(pair.server).tcpi_state);
+    MUST(connect_to(make_socket(AF_INET, SOCK_STREAM), local_address(listener)));
+    await_events(listener, POLLIN);
+    SHOW(info_of(listener).tcpi_state);
+    SHOW(info_of(listener).tcpi_unacked);
+    SHOW(info_of(listener).tcpi_sacked);
+}
+
 static const struct test_case cases[] = {
     CASE(urgent_inline),
     CASE(connection), CASE(unconnected), CASE(bind_twice), CASE(connect_again), CASE(connect_nonblocking),
     CASE(connect_timeout), CASE(receive_flags), CASE(half_close), CASE(reset), CASE(write_after_close),
-    CASE(backpressure),
+    CASE(backpressure), CASE(peek_at_all), CASE(information),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -121,6 +121,7 @@ impl Sockets {
                     link.is_accepted.store(true, Relaxed);
                     let mut connection = Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition);
                     connection.set_options(listener.options);
+                    connection.heard_at = now;
                     let key = self.connections.insert(connection);
                     listener.queue.push_back((key, source));
                     listener.waiting.wake();

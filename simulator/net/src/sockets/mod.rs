@@ -74,7 +74,6 @@ pub struct Sockets {
     lingering: Lingering,
     /// Whether it leaves out `TIME_WAIT`, and shortens the loopback's rules. Tokio's hosts keep their runs that way.
     pub is_simple: bool,
-    /// The time of the last flush or expiry.
     now: u64,
 }
 
@@ -302,6 +301,11 @@ impl Sockets {
 
 /// The network's side.
 impl Sockets {
+    /// Returns the time of the last flush or expiry.
+    pub fn now(&self) -> u64 {
+        self.now
+    }
+
     pub fn has_output(&self) -> bool {
         !self.touched.is_empty() || !self.outbox.is_empty()
     }

@@ -87,6 +87,15 @@ impl Address {
     }
 }
 
+/// Returns the bytes of an address as a socket of this family shows them.
+pub(crate) fn to_octets(ip: IpAddr, family: i32) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) if family == libc::AF_INET => ip.octets().to_vec(),
+        IpAddr::V4(ip) => ip.to_ipv6_mapped().octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
+}
+
 /// Returns the wildcard address of a family, without a port.
 pub(crate) fn any_address(family: i32) -> SocketAddr {
     if family == libc::AF_INET6 {

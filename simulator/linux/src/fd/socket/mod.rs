@@ -2,17 +2,22 @@
 //!
 //! `tcp` and `udp` are on the sockets of `squall-net`, as are those of a node that shares the run's process. `unix` and
 //! `netlink` never leave the machine. `address`, `options` and `ports` serve them, and `dns` is the name server.
+//! `listing` describes all sockets of a node, and `diag` tells that to programs that ask by netlink.
 
 pub(crate) mod address;
+mod diag;
 pub(crate) mod dns;
+mod filter;
+pub(crate) mod listing;
 pub(crate) mod netlink;
 pub(crate) mod options;
 mod ports;
 pub(crate) mod tcp;
+pub(crate) mod tcp_info;
 pub(crate) mod udp;
 pub(crate) mod unix;
 
-use super::{Changes, OpenFile};
+use super::{Changes, OpenFile, Wakers};
 use crate::copy::Copier;
 use crate::outcome::to_errno;
 use crate::process::Pid;
@@ -27,7 +32,6 @@ use squall_net::sockets::{Sockets, Wiring};
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::task::Waker;
 use tcp::Tcp;
 use udp::Udp;
 use unix::Unix;
@@ -127,11 +131,11 @@ impl Socket {
         }
     }
 
-    /// Returns its events of `poll`, and has `waker` woken when they may have changed.
-    pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
+    /// Returns its events of `poll`, and has `wakers` woken when they may have changed.
+    pub(super) fn find_events(&self, sockets: &mut Sockets, wakers: &Wakers) -> u32 {
         match &self.protocol {
-            Protocol::Tcp(tcp) => tcp.find_events(sockets, waker),
-            Protocol::Udp(udp) => udp.find_events(sockets, waker),
+            Protocol::Tcp(tcp) => tcp.find_events(sockets, wakers),
+            Protocol::Udp(udp) => udp.find_events(sockets, &wakers.input),
             Protocol::Unix(unix) => unix.find_events(),
             Protocol::Netlink(netlink) => netlink.find_events(),
         }

@@ -1,7 +1,8 @@
-//! The interfaces of a machine, and the part of netlink that lists them with their addresses: see rtnetlink(7).
+//! Netlink sockets, and the interfaces of a machine that they list: see rtnetlink(7). `diag` lists its sockets.
 
-use super::Received;
 use super::address::Address;
+use super::listing::Listing;
+use super::{Received, diag};
 use crate::abi::Nlmsghdr;
 use crate::fd::{IN, OUT, flag};
 use crate::outcome::{Outcome, fail, require, unsupported};
@@ -12,8 +13,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 /// The numbers of the two interfaces.
 pub(crate) const LOOPBACK: i32 = 1;
 pub(crate) const ETHERNET: i32 = 2;
+pub(super) const LOOPBACK_MTU: i32 = 65_536;
+pub(super) const ETHERNET_MTU: i32 = 1_500;
 
 const HEADER_BYTES: usize = size_of::<Nlmsghdr>();
+/// netlink(7): programs count on a reply's datagrams to fit into a page.
+const DATAGRAM_BYTES_MAX: usize = 3_776;
 /// The attribute of a route that names its interface.
 const RTA_OIF: u16 = 4;
 
@@ -42,7 +47,7 @@ impl Interface {
             flags: up | libc::IFF_LOOPBACK,
             hardware: libc::ARPHRD_LOOPBACK,
             mac: [0; 6],
-            mtu: 65_536,
+            mtu: LOOPBACK_MTU,
             ip: Ipv4Addr::LOCALHOST,
             prefix: 8,
         };
@@ -54,7 +59,7 @@ impl Interface {
             hardware: libc::ARPHRD_ETHER,
             // The first byte says that nobody has registered it.
             mac: [2, 0, a, b, c, d],
-            mtu: 1_500,
+            mtu: ETHERNET_MTU,
             ip: own,
             prefix: 15,
         };
@@ -115,7 +120,7 @@ impl Interface {
     }
 }
 
-fn encode_attribute(kind: u16, value: &[u8]) -> Vec<u8> {
+pub(super) fn encode_attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     let len = 4 + value.len() as u16;
     let mut bytes = [&len.to_ne_bytes()[..], &kind.to_ne_bytes(), value].concat();
     bytes.resize(bytes.len().next_multiple_of(4), 0);
@@ -125,13 +130,16 @@ fn encode_attribute(kind: u16, value: &[u8]) -> Vec<u8> {
 #[derive(Clone)]
 pub(crate) struct Netlink {
     pub port: u32,
+    /// `NETLINK_ROUTE` or `NETLINK_SOCK_DIAG`.
+    pub protocol: i32,
     replies: VecDeque<Vec<u8>>,
 }
 
 impl Netlink {
-    pub(crate) fn new(port: u32) -> Self {
+    pub(crate) fn new(port: u32, protocol: i32) -> Self {
         Self {
             port,
+            protocol,
             replies: VecDeque::new(),
         }
     }
@@ -140,8 +148,38 @@ impl Netlink {
         OUT | flag(!self.replies.is_empty(), IN)
     }
 
-    /// Takes a request, and queues the reply.
-    pub(crate) fn send(&mut self, request: &[u8], own: IpAddr) -> Outcome<usize> {
+    /// Takes requests for sockets, and queues the replies. An error is a reply too.
+    pub(crate) fn ask_for_sockets(&mut self, requests: &[u8], listing: &Listing) -> Outcome<usize> {
+        let mut rest = requests;
+        while let Some(header) = rest.get(..HEADER_BYTES).map(bytemuck::pod_read_unaligned::<Nlmsghdr>)
+            && let Some(body) = rest.get(HEADER_BYTES..header.len as usize)
+        {
+            let is_dump = i32::from(header.flags) & libc::NLM_F_DUMP != 0;
+            let answer = match header.kind {
+                diag::SOCK_DIAG_BY_FAMILY => diag::answer(body, is_dump, listing),
+                // Closing another's socket needs a privilege.
+                diag::SOCK_DESTROY => Err(Errno::PERM),
+                _ => return unsupported(Errno::OPNOTSUPP, "sock_diag answers only `SOCK_DIAG_BY_FAMILY`"),
+            };
+            let request = &rest[..header.len as usize];
+            match answer {
+                Ok(bodies) if is_dump => self.queue_list(header.kind, header.sequence, &bodies),
+                Ok(bodies) => {
+                    let reply = self.encode_message(header.kind, 0, header.sequence, &bodies.concat());
+                    self.replies.push_back(reply);
+                    if i32::from(header.flags) & libc::NLM_F_ACK != 0 {
+                        self.queue_error(0, header.sequence, &request[..HEADER_BYTES]);
+                    }
+                }
+                Err(errno) => self.queue_error(errno.raw_os_error(), header.sequence, request),
+            }
+            rest = rest.get(request.len().next_multiple_of(4)..).unwrap_or_default();
+        }
+        Ok(requests.len())
+    }
+
+    /// Takes a request for interfaces, addresses or routes, and queues the reply.
+    pub(crate) fn ask_for_interfaces(&mut self, request: &[u8], own: IpAddr) -> Outcome<usize> {
         require(request.len() > HEADER_BYTES, Errno::INVAL)?;
         let header: Nlmsghdr = bytemuck::pod_read_unaligned(&request[..HEADER_BYTES]);
         let wants = |family: i32| [libc::AF_UNSPEC, family].contains(&request[HEADER_BYTES].into());
@@ -168,22 +206,36 @@ impl Netlink {
             }
             _ => return unsupported(Errno::OPNOTSUPP, "netlink only lists interfaces, addresses and routes"),
         };
-        let messages = bodies
-            .iter()
-            .flat_map(|body| self.encode_message(kind, header.sequence, body));
-        let list: Vec<u8> = messages.collect();
-        // netlink(7): a reply of several parts ends with `NLMSG_DONE`.
-        let done = self.encode_message(libc::NLMSG_DONE as u16, header.sequence, &[0; 4]);
-        self.replies
-            .extend([list, done].into_iter().filter(|it| !it.is_empty()));
+        self.queue_list(kind, header.sequence, &bodies);
         Ok(request.len())
     }
 
-    fn encode_message(&self, kind: u16, sequence: u32, body: &[u8]) -> Vec<u8> {
+    fn queue_list(&mut self, kind: u16, sequence: u32, bodies: &[Vec<u8>]) {
+        let mut datagram = Vec::new();
+        for body in bodies {
+            if datagram.len() + HEADER_BYTES + body.len() > DATAGRAM_BYTES_MAX {
+                self.replies.push_back(std::mem::take(&mut datagram));
+            }
+            datagram.extend(self.encode_message(kind, libc::NLM_F_MULTI, sequence, body));
+        }
+        // netlink(7): a reply of several parts ends with `NLMSG_DONE`.
+        let done = self.encode_message(libc::NLMSG_DONE as u16, libc::NLM_F_MULTI, sequence, &[0; 4]);
+        self.replies
+            .extend([datagram, done].into_iter().filter(|it| !it.is_empty()));
+    }
+
+    /// Queues an `nlmsgerr`, which quotes the request. With 0 it is an acknowledgement.
+    fn queue_error(&mut self, errno: i32, sequence: u32, request: &[u8]) {
+        let body = [&(-errno).to_ne_bytes(), request].concat();
+        let reply = self.encode_message(libc::NLMSG_ERROR as u16, 0, sequence, &body);
+        self.replies.push_back(reply);
+    }
+
+    fn encode_message(&self, kind: u16, flags: i32, sequence: u32, body: &[u8]) -> Vec<u8> {
         let header = Nlmsghdr {
             len: (HEADER_BYTES + body.len()) as u32,
             kind,
-            flags: libc::NLM_F_MULTI as u16,
+            flags: flags as u16,
             sequence,
             port: self.port,
         };

@@ -19,6 +19,8 @@ pub(super) struct Binding {
     /// What the socket says that it has.
     pub address: SocketAddr,
     pub is_only_v6: bool,
+    /// Whether the program has asked for the very port that it has.
+    pub has_chosen_port: bool,
     reuses_address: bool,
     reuses_port: bool,
     /// Whether it has one queue with all others at its address, as simple sockets have.
@@ -33,6 +35,7 @@ impl Binding {
             is_tcp: true,
             address: connection.local,
             is_only_v6: false,
+            has_chosen_port: false,
             reuses_address: connection.options.reuses_address,
             reuses_port: connection.options.reuses_port,
             shares_queue: false,
@@ -121,6 +124,7 @@ impl Network {
             is_tcp,
             address: wanted,
             is_only_v6: options.is_only_v6,
+            has_chosen_port: wanted.port() != 0,
             reuses_address: options.reuses_address,
             reuses_port: options.reuses_port,
             shares_queue: self.sockets.is_simple,

@@ -4,7 +4,7 @@ use super::Network;
 use super::address::{any_address, check_route};
 use super::options::Options;
 use super::ports::Binding;
-use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
+use crate::fd::{ERROR, HUNG_UP, IN, INPUT_ENDED, MORE_INPUT, OUT, OpenFile, Wakers, flag};
 use crate::host::Host;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
@@ -27,6 +27,8 @@ pub(crate) struct Tcp {
     state: State,
     /// Whether the program has shut down its reading.
     is_read_shut: bool,
+    /// How many bytes a `MSG_PEEK` has seen that waits for more.
+    peeked: Option<usize>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -54,6 +56,10 @@ impl Tcp {
         }
     }
 
+    pub(super) fn binding(&self) -> Option<Binding> {
+        self.binding
+    }
+
     pub(crate) fn is_bound(&self) -> bool {
         self.binding.is_some() || self.key().is_some()
     }
@@ -71,32 +77,49 @@ impl Tcp {
         }
     }
 
-    pub(crate) fn count_unaccepted(&self, sockets: &mut Sockets) -> usize {
-        match self.state {
-            State::Listening(receiver) => sockets.backlog(receiver).queue.len(),
-            _ => 0,
-        }
+    /// If it listens, returns how many connections wait, and the backlog that the program has asked for.
+    pub(super) fn measure_backlog(&self, sockets: &mut Sockets) -> Option<(usize, usize)> {
+        let State::Listening(receiver) = self.state else {
+            return None;
+        };
+        let backlog = sockets.backlog(receiver);
+        Some((backlog.queue.len(), backlog.capacity - 1))
     }
 
-    pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
+    /// Returns whether more bytes can come than a `MSG_PEEK` has seen. If so, they will be the event [`MORE_INPUT`].
+    pub(crate) fn expect_more(&mut self, peeked: usize, sockets: &mut Sockets) -> bool {
+        self.peeked = Some(peeked);
+        let connection = self
+            .key()
+            .filter(|_| !sockets.is_simple && !self.is_read_shut)
+            .map(|key| sockets.get(key));
+        connection.is_some_and(|it| !it.readiness(Readiness::READABLE).has(Readiness::READ_CLOSED))
+    }
+
+    pub(super) fn find_events(&self, sockets: &mut Sockets, wakers: &Wakers) -> u32 {
         let key = match self.state {
             // Linux shows a TCP socket that was never connected as writable and hung up.
             State::Closed => return OUT | HUNG_UP,
             State::Listening(receiver) => {
                 let backlog = sockets.backlog(receiver);
-                backlog.waiting.add(waker);
+                backlog.waiting.add(&wakers.input);
                 return flag(!backlog.queue.is_empty(), IN);
             }
             State::Connecting(key) | State::Connected(key) => key,
         };
         let connection = sockets.get(key);
-        connection.readers.add(waker);
+        connection.readers.add(&wakers.input);
         // connect(2): a socket becomes writable when connecting has ended, also if that has failed.
         let is_writable = connection.has_failed || !connection.is_connecting && connection.is_writable();
         let ready = connection.readiness(Readiness::READABLE);
+        let has_ended = ready.has(Readiness::READ_CLOSED) || self.is_read_shut;
+        let has_more = self
+            .peeked
+            .is_some_and(|len| has_ended || len != connection.measure_readable());
         let events = flag(connection.is_readable() || self.is_read_shut, IN)
             | flag(is_writable, OUT)
-            | flag(ready.has(Readiness::READ_CLOSED) || self.is_read_shut, INPUT_ENDED)
+            | flag(has_ended, INPUT_ENDED)
+            | flag(has_more, MORE_INPUT)
             | flag(
                 ready.has(Readiness::WRITE_CLOSED) || self.is_read_shut && connection.is_shut(),
                 HUNG_UP,
@@ -104,7 +127,7 @@ impl Tcp {
             | flag(connection.has_error(), ERROR);
         if !is_writable {
             // Unlike `get`, `touch` has a retry timer set, in case the peer's notice of room is lost.
-            sockets.touch(key).wait_for_room(waker);
+            sockets.touch(key).wait_for_room(&wakers.room);
         }
         events
     }
@@ -262,7 +285,7 @@ impl Tcp {
         };
         let connection = network.sockets.touch(key);
         if !connection.has_failed && (connection.is_connecting || !connection.is_writable()) {
-            connection.wait_for_room(&open.waker);
+            connection.wait_for_room(&open.wakers.room);
             return fail(Errno::AGAIN);
         }
         // Linux cuts a write short only if it may not wait.
@@ -281,7 +304,7 @@ impl Tcp {
         }
         // A program takes a short write for a full buffer, and waits to hear of room.
         if len < offered {
-            open.changes.note();
+            open.changes.note_room();
         }
         Ok(len)
     }

@@ -17,8 +17,6 @@ use std::task::Waker;
 #[derive(Clone, Default)]
 pub(crate) struct Udp {
     binding: Option<Binding>,
-    /// Whether the program has asked for the very port that it has.
-    has_chosen_port: bool,
     /// Whether the program has shut down its reading, and its writing.
     is_read_shut: bool,
     is_shut: bool,
@@ -39,6 +37,10 @@ impl Udp {
         events
     }
 
+    pub(super) fn binding(&self) -> Option<Binding> {
+        self.binding
+    }
+
     pub(crate) fn is_bound(&self) -> bool {
         self.binding.is_some()
     }
@@ -50,7 +52,6 @@ impl Udp {
             .begin_receiving(binding)
             .inspect_err(|_| network.unbind(binding))?;
         self.binding = Some(binding);
-        self.has_chosen_port = address.port() != 0;
         self.apply(options, network);
         Ok(())
     }
@@ -92,7 +93,7 @@ impl Udp {
         let mailbox = network.sockets.mailbox(binding.receiver());
         mailbox.peer = None;
         mailbox.local = binding.route();
-        if !self.has_chosen_port && binding.address.ip().is_unspecified() {
+        if !binding.has_chosen_port && binding.address.ip().is_unspecified() {
             self.close(network);
         }
     }

@@ -124,6 +124,21 @@ impl Unix {
         self.0.borrow().backlog.is_some()
     }
 
+    pub(super) fn is(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// Returns how much waits here and at its peer. For a listener, it is the connections that wait and that may.
+    pub(super) fn measure_queues(&self) -> (usize, usize) {
+        match &self.0.borrow().backlog {
+            Some((room, waiting)) => (waiting.len(), room - 1),
+            None => (
+                self.measure_input(),
+                self.peer().map_or(0, |peer| peer.0.borrow().queued),
+            ),
+        }
+    }
+
     pub(super) fn take_error(&self) -> Option<Errno> {
         self.0.borrow_mut().error.take()
     }
@@ -237,7 +252,7 @@ impl Unix {
         let peer = &mut *peer.0.borrow_mut();
         require(!peer.has_input_ended, Errno::PIPE)?;
         // A connected socket for datagrams takes them only from its peer.
-        let is_admitted = peer.peer.as_ref().is_none_or(|its| Rc::ptr_eq(&its.0, &self.0));
+        let is_admitted = peer.peer.as_ref().is_none_or(|its| its.is(self));
         require(is_admitted, Errno::PERM)?;
         // An empty message in a stream would look like its end to the reader.
         if kind == libc::SOCK_STREAM && bytes.is_empty() {
@@ -255,7 +270,7 @@ impl Unix {
             from,
             sender,
         });
-        peer.changes.note();
+        peer.changes.note_input();
         Ok(len)
     }
 
@@ -310,7 +325,7 @@ impl Unix {
             .and_then(|peer| peer.0.try_borrow().ok())
             .filter(|_| !peeks)
         {
-            peer.changes.note();
+            peer.changes.note_room();
         }
         Ok(received)
     }

@@ -2,6 +2,7 @@
 
 use super::Caller;
 use crate::fd::socket::Network;
+use crate::fd::socket::listing::Listing;
 use crate::fd::table::Fd;
 use crate::fd::{File, OpenFile, Poller};
 use crate::fs::path::{Place, shows_mappings};
@@ -37,6 +38,11 @@ impl Caller<'_> {
         if !self.kernel.rules.has_simple_sockets {
             self.kernel.flush_sockets(self.host);
         }
+    }
+
+    pub(crate) fn list_sockets(&mut self) -> Listing {
+        self.settle_loopback();
+        self.kernel.list_sockets()
     }
 
     pub(crate) fn poller(&mut self) -> Poller<'_> {
