@@ -9,7 +9,9 @@
 //! | `secrets` | the values of `env` and `files` that traces and failures do not show |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
-//! | `basis`, `endings`, `record` | what a pass rests on, the failures of programs, and all else that a run notes |
+//! | `basis`, `endings` | what a pass rests on, and the failures of programs |
+//! | `order`, `dependencies` | what those with `after` wait for, and the dependencies that have not come back |
+//! | `record` | all that a run notes |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
@@ -31,6 +33,7 @@ cfg_select! {
         mod binding;
         mod boot;
         mod client_machine;
+        mod dependencies;
         mod disk;
         mod driven;
         mod dump;
@@ -38,6 +41,7 @@ cfg_select! {
         mod file;
         mod loose_json;
         mod machine;
+        mod order;
         mod packets;
         mod record;
         mod replies;

@@ -2,7 +2,9 @@
 
 use crate::assertions::{Assertion, Outcome};
 use crate::basis::Coverage;
+use crate::dependencies::Dependencies;
 use crate::endings::{TEST, place_on};
+use crate::order::Order;
 use crate::secrets;
 use simulator::{Endpoint, Exposure, NodeId};
 use squall_engine::run::activity::Counter;
@@ -40,6 +42,8 @@ pub(crate) struct Record {
     /// The processes that have opened a socket, on any node.
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,
+    pub order: Order,
+    pub dependencies: Dependencies,
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
     pub is_set_up: bool,

@@ -195,6 +195,7 @@ impl HostedCluster for Run {
 
     fn crash_node(&self, node: NodeId) {
         self.backlogs[node.index()].take();
+        self.setup.record().order.note_crash(node);
         if let Some(servers) = self.nodes[node.index()].take() {
             self.network().crash(node, servers.machine.kernel.sockets());
             self.network().forget_absent_clients(node, self.clients.len());

@@ -1,13 +1,15 @@
 //! The processes of one node, and their supervisor: it judges each crash and exit, and restarts what may be restarted.
 
+use crate::dependencies;
 use crate::endings::{self, RecentCrash};
 use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Start};
+use crate::order::LOOK_EVERY;
 use crate::setup::Setup;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
 use squall_base::names::intern;
 use squall_engine::prelude::Obstacle;
-use squall_engine::verdict::Failure;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::Volume;
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
 use squall_hosting::hosted::MachineContext;
@@ -33,6 +35,8 @@ const READY_WITHIN: Duration = Duration::from_millis(15_000);
 /// before they read all their options, and `ready = ""` holds from the first instant.
 pub(crate) const STARTING_FOR: Duration = Duration::from_millis(30);
 
+const NOT_READY_AGAIN: &str = "has not got ready since its last start";
+
 pub(crate) struct Servers {
     pub machine: Machine,
     node: NodeId,
@@ -45,6 +49,8 @@ pub(crate) struct Slot {
     /// Also its place in the file.
     pub job: JobId,
     pub process: &'static Process,
+    /// While its first start waits for its `after`, when it looks at those again.
+    looks_at: Option<LocalTime>,
     restarts_at: Option<LocalTime>,
     /// When it was last started again after an exit.
     restarted_at: Option<LocalTime>,
@@ -89,6 +95,7 @@ impl Servers {
         let slots = processes.map(|(place, process)| Slot {
             job: place as JobId,
             process,
+            looks_at: Some(LocalTime::ZERO),
             restarts_at: None,
             restarted_at: None,
             exits: 0,
@@ -108,7 +115,7 @@ impl Servers {
         let commands: Vec<&Command> = slots.iter().flat_map(|slot| slot.process.list_commands()).collect();
         let mut machine = Machine::boot(setup, start, &commands)?;
         for slot in &mut slots {
-            slot.start(&mut machine);
+            slot.start_in_order(node, &mut machine);
         }
         Ok(Self { machine, node, slots })
     }
@@ -170,6 +177,8 @@ impl Servers {
             let what = if slot.has_known_failure {
                 // It may never get over that.
                 return None;
+            } else if slot.is_waiting() && self.may_start(slot) {
+                "has not been started"
             } else if slot.stable_at.is_some() && !slot.was_stable {
                 "keeps exiting"
             } else if slot.awaited_until.is_some() || slot.restarts_at.is_some() && !slot.was_stable {
@@ -186,12 +195,23 @@ impl Servers {
         })
     }
 
+    fn may_start(&self, slot: &Slot) -> bool {
+        let setup = &self.machine.setup;
+        setup.record().order.may_start(setup.file, self.node, slot.job)
+    }
+
     /// Counts the processes that are not ready at the end of a run which passes all the same.
     pub(crate) fn excuse_unready(&self) {
         let mut record = self.machine.setup.record();
         for slot in self.list_unready() {
             // A process that is known to fail, or is recycled all the time, may just be between two starts.
-            if !slot.has_known_failure && !slot.was_stable {
+            if slot.has_known_failure || slot.was_stable {
+                continue;
+            }
+            if slot.process.is_dependency && !slot.is_waiting() {
+                let end = slot.describe_unready(self.node, NOT_READY_AGAIN, &self.find_output_tail(slot));
+                record.dependencies.lose(end);
+            } else {
                 record.incidents.excuse(&slot.process.name, Excuse::NotReadyAgain);
             }
         }
@@ -199,7 +219,7 @@ impl Servers {
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
         let own = self.slots.iter().filter_map(|slot| {
-            [slot.restarts_at, slot.awaited_until, slot.stable_at]
+            [slot.looks_at, slot.restarts_at, slot.awaited_until, slot.stable_at]
                 .into_iter()
                 .flatten()
                 .min()
@@ -210,6 +230,13 @@ impl Servers {
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
         let now = self.machine.now(context);
         for slot in &mut self.slots {
+            if slot.looks_at.is_some_and(|at| at <= now) {
+                slot.looks_at = Some(LocalTime(now.0 + LOOK_EVERY.0));
+                if slot.start_in_order(self.node, &mut self.machine) {
+                    context.tell("process-starts", &format!("starts its process {}", slot.process.name));
+                    slot.await_ready(now, &self.machine);
+                }
+            }
             if slot.restarts_at.take_if(|at| *at <= now).is_some() {
                 context.tell(
                     "process-restarts",
@@ -223,7 +250,12 @@ impl Servers {
             let started_at = *slot.started_at.get_or_insert(now);
             slot.has_come_up |=
                 self.machine.is_ready(slot.job) && slot.was_ready && now.0 >= started_at.0 + STARTING_FOR.0;
-            slot.awaited_until.take_if(|at| *at <= now);
+            let is_overdue = slot.awaited_until.take_if(|at| *at <= now).is_some() && !slot.is_waiting();
+            if is_overdue && slot.process.is_dependency {
+                let end = slot.describe_unready(self.node, NOT_READY_AGAIN, &self.machine.kernel.job_tail(slot.job));
+                let mut record = self.machine.setup.record();
+                record.dependencies.note_overdue(self.node, slot.job, end);
+            }
             if slot.stable_at.take_if(|at| *at <= now).is_some() {
                 slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
             }
@@ -251,6 +283,7 @@ impl Servers {
                 }
                 self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
             }
+            slot.publish_readiness(self.node, &self.machine);
         }
     }
 
@@ -283,9 +316,11 @@ impl Servers {
             slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
             return;
         }
-        let is_known = slot.fail(failure.clone(), setup);
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
-        setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
+        let is_mistake = is_undefined || matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::Runtime);
+        let is_known = slot.fail(failure.clone(), is_mistake, self.node, &self.machine);
+        setup.record().has_undefined_behaviour |=
+            is_undefined && !is_known && crash.gap.is_none() && !slot.process.is_dependency;
         let judged = if is_known {
             Judged::Known(Box::new(failure))
         } else {
@@ -322,7 +357,8 @@ impl Servers {
             }
         };
         if let Some(failure) = failure {
-            if !slot.fail(failure.clone(), setup) {
+            let is_mistake = ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime);
+            if !slot.fail(failure.clone(), is_mistake, self.node, &self.machine) {
                 return;
             }
             slot.has_known_failure = true;
@@ -338,6 +374,10 @@ impl Servers {
         slot.awaited_until = None;
         slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
         slot.exits += 1;
+        if slot.process.is_dependency && slot.is_in_loop() {
+            let end = slot.describe_unready(self.node, "keeps exiting", &ended.output_tail);
+            setup.record().dependencies.note_overdue(self.node, job, end);
+        }
     }
 }
 
@@ -346,9 +386,72 @@ fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
 }
 
 impl Slot {
+    /// Returns whether its first start still waits for its `after`.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.looks_at.is_some()
+    }
+
+    fn is_in_loop(&self) -> bool {
+        self.late_exits >= 2
+    }
+
+    /// Starts it unless it must wait, and returns whether it has.
+    fn start_in_order(&mut self, node: NodeId, machine: &mut Machine) -> bool {
+        let may_start = machine
+            .setup
+            .record()
+            .order
+            .may_start(machine.setup.file, node, self.job);
+        if may_start {
+            machine.setup.record().order.note_start(node, self.job);
+            self.looks_at = None;
+            self.start(machine);
+        }
+        may_start
+    }
+
+    /// Tells the other machines whether it is ready.
+    fn publish_readiness(&self, node: NodeId, machine: &Machine) {
+        let is_ready = machine.is_ready(self.job);
+        let mut record = machine.setup.record();
+        // A boot does not wait twice for a process, so nothing in it may.
+        let has_come_up = self.has_come_up && machine.setup.is_booting();
+        record.order.note_readiness(node, self.job, is_ready || has_come_up);
+        if is_ready && !self.is_in_loop() {
+            record.dependencies.note_recovery(node, self.job);
+        }
+    }
+
+    fn describe_unready(&self, node: NodeId, what: &str, output_tail: &str) -> Failure {
+        dependencies::describe_unready(&self.process.name, node, what, output_tail)
+    }
+
+    /// Returns whether a failure of this process is none of the application, and notes what it then means for the run.
+    /// If it `is_mistake` of the program, such as an invalid address, no missing dependency explains it.
+    fn blame_dependency(&self, failure: &mut Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
+        let setup = &machine.setup;
+        let mut record = setup.record();
+        if failure.kind == FailureKind::Inconclusive || failure.is_known(&setup.scenario) {
+            false
+        } else if !self.process.is_dependency {
+            !is_mistake && record.with_sockets.contains(&self.job) && record.dependencies.take_blame().is_some()
+        } else if setup.is_booting() {
+            // A boot ends at once. Before the process has come up, it is a failed boot as for any other.
+            if self.has_come_up || machine.is_ready(self.job) {
+                *failure = dependencies::describe_failure(&self.process.name, node, failure);
+            }
+            false
+        } else {
+            let end = dependencies::describe_failure(&self.process.name, node, failure);
+            record.dependencies.lose(end);
+            true
+        }
+    }
+
     /// As [`Setup::fail`], for a crash or an exit of this process.
-    fn fail(&mut self, failure: Failure, setup: &Setup) -> bool {
-        let is_known = setup.fail(failure);
+    fn fail(&mut self, mut failure: Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
+        let setup = &machine.setup;
+        let is_known = !self.blame_dependency(&mut failure, is_mistake, node, machine) && setup.fail(failure);
         let mut record = setup.record();
         record.has_process_failed = true;
         self.has_failed_run |= !is_known && record.has_failed();
@@ -401,7 +504,7 @@ impl Slot {
         let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
         self.late_exits += 1;
         // Until then it may only be waiting for another process, which takes its time to recover.
-        if self.late_exits < 2 || since_faults < time.settle_ns / 2 {
+        if !self.is_in_loop() || since_faults < time.settle_ns / 2 {
             return None;
         }
         let name = &self.process.name;

@@ -27,6 +27,8 @@ pub(crate) struct Tests {
 #[derive(Clone)]
 struct Copy {
     test: &'static Test,
+    /// The place of the test in the file.
+    place: usize,
     number: u16,
     job: JobId,
     state: State,
@@ -60,7 +62,7 @@ enum State {
 /// Where a run stands.
 #[derive(Clone, Copy)]
 pub(crate) enum Stage {
-    /// Before its first event. All servers are ready.
+    /// Before its first event.
     Boot,
     Run {
         now: Time,
@@ -71,13 +73,14 @@ pub(crate) enum Stage {
 impl Tests {
     /// Their jobs have the numbers from `first_job` on.
     pub(crate) fn new(tests: &'static [Test], first_job: JobId) -> Self {
-        let mut tests: Vec<&Test> = tests.iter().collect();
-        tests.sort_by_key(|test| test.phase);
+        let mut tests: Vec<(usize, &Test)> = tests.iter().enumerate().collect();
+        tests.sort_by_key(|(_, test)| test.phase);
         let numbered = tests
             .into_iter()
-            .flat_map(|test| (1..=test.copies).map(move |number| (test, number)));
-        let copies = numbered.zip(first_job..).map(|((test, number), job)| Copy {
+            .flat_map(|(place, test)| (1..=test.copies).map(move |number| (place, test, number)));
+        let copies = numbered.zip(first_job..).map(|((place, test, number), job)| Copy {
             test,
+            place,
             number,
             job,
             state: State::Due(Time::ZERO),
@@ -129,7 +132,8 @@ impl Tests {
         };
         let phase = self.copies[first].test.phase;
         let Stage::Run { now, are_servers_ready } = stage else {
-            return phase == Phase::Setup && self.copies[first].start(machine, context);
+            let are_all_ready = machine.setup.record().order.has_all_come_up;
+            return self.start_setup(machine, are_all_ready, context);
         };
         let scenario = &machine.setup.scenario;
         let faults_end = Time(scenario.time.chaos_ns);
@@ -144,14 +148,20 @@ impl Tests {
             return false;
         }
         self.next_look = Some(faults_end + settle);
-        if phase != Phase::Faults {
-            // A server need not print its line again after a restart, so the wait for that has an end.
-            let has_waited = are_servers_ready || now >= faults_end + Duration(settle.0 / 2);
-            if now >= faults_end + quiet && has_waited {
-                return self.copies[first].start(machine, context);
+        // A server need not print its line again after a restart, so the wait for that has an end.
+        let has_waited = are_servers_ready || now >= faults_end + Duration(settle.0 / 2);
+        // After faults in the first start, a process may have begun only at the end of the last test of `setup`.
+        let awaits_boot = self.copies[0].test.phase == Phase::Setup && !machine.setup.record().was_ready;
+        if phase != Phase::Faults || awaits_boot && !has_waited {
+            let is_quiet = now >= faults_end + quiet;
+            if !is_quiet || !has_waited {
+                self.next_look = Some((faults_end + quiet).max(now + LOOK_EVERY));
             }
-            self.next_look = Some((faults_end + quiet).max(now + LOOK_EVERY));
-            return false;
+            return match phase {
+                Phase::Setup => is_quiet && self.start_setup(machine, has_waited, context),
+                Phase::Faults => false,
+                Phase::End => is_quiet && has_waited && self.copies[first].start(machine, context),
+            };
         }
         let mut has_started = false;
         for copy in self.copies.iter_mut().filter(|copy| copy.test.phase == Phase::Faults) {
@@ -164,13 +174,32 @@ impl Tests {
         has_started
     }
 
+    /// Starts the tests of `setup` that have nothing left to wait for, and returns whether there were any.
+    fn start_setup(&mut self, machine: &mut Machine, are_all_ready: bool, context: &mut dyn MachineContext) -> bool {
+        let mut has_started = false;
+        for copy in self.copies.iter_mut().filter(|copy| copy.test.phase == Phase::Setup) {
+            let setup = &machine.setup;
+            let may_start = setup
+                .record()
+                .order
+                .may_start_test(setup.file, copy.test, are_all_ready);
+            if may_start && copy.state != State::Over {
+                has_started |= copy.start(machine, context);
+            }
+        }
+        has_started
+    }
+
     /// Fails the tests that are not over by a time, which `when` describes.
     pub(crate) fn time_out(&mut self, machine: &mut Machine, when: &str, context: &mut dyn MachineContext) {
+        // A test that has not begun is to blame only if no other can have held it up.
+        let is_any_running = self.list_running().next().is_some();
         let first = self.copies.iter().position(|copy| copy.state != State::Over);
-        for (place, copy) in self.copies.iter_mut().enumerate() {
-            if copy.state == State::Running || Some(place) == first {
+        for (index, copy) in self.copies.iter_mut().enumerate() {
+            if copy.state == State::Running || Some(index) == first && !is_any_running {
                 copy.time_out(machine, when, context);
             }
+            machine.setup.record().order.note_end_of_test(copy.place);
         }
         // The run goes on only if it skips this property, or knows the failure.
         self.copies.clear();
@@ -235,6 +264,7 @@ impl Tests {
         let scenario = &machine.setup.scenario;
         copy.judge_end(machine, ended, machine.now(context));
         let mut record = machine.setup.record();
+        record.order.note_end_of_test(copy.place);
         let before_faults = &mut record.coverage.tests_before_faults;
         if context.exposure().is_some_and(has_fault_struck) {
             before_faults.remove(copy.test.name.as_str());
@@ -305,6 +335,7 @@ impl Copy {
             machine,
             endings::describe_hang(name, when, &machine.kernel.job_tail(self.job)),
         );
+        machine.setup.record().order.note_end_of_test(self.place);
         let was_running = std::mem::replace(&mut self.state, State::Over) == State::Running;
         if was_running && !machine.setup.record().has_failed() {
             machine.kill(self.job, context);
@@ -314,14 +345,20 @@ impl Copy {
         }
     }
 
-    /// Fails the run, unless the failure is known, or may only follow from one that is.
+    /// Fails the run, unless the failure is known, or may only follow from one that is or from a missing dependency.
     fn fail(&self, machine: &Machine, failure: Failure) {
         let mut record = machine.setup.record();
         // A test under faults must expect a server to be down for a while, but not for good.
         let was_disturbed = self.test.phase != Phase::Faults && record.known_endings > self.attempt.known_endings;
-        let has_met_outage = (was_disturbed || self.attempt.began_in_outage || !record.known_outages.is_empty())
-            && machine.sent > self.attempt.sent;
-        if has_met_outage && failure.kind != FailureKind::Inconclusive && !failure.is_known(&machine.setup.scenario) {
+        let has_met_outage = was_disturbed || self.attempt.began_in_outage || !record.known_outages.is_empty();
+        let may_be_excused = machine.sent > self.attempt.sent
+            && failure.kind != FailureKind::Inconclusive
+            && !failure.is_known(&machine.setup.scenario);
+        if may_be_excused && record.dependencies.take_blame().is_some() {
+            // The run ends as inconclusive, and names the dependency.
+            return;
+        }
+        if may_be_excused && has_met_outage {
             record.incidents.excuse(&self.test.name, Excuse::KnownOutage);
             record.coverage.tests_excused.insert(&self.test.name);
         } else {

@@ -2,6 +2,7 @@
 
 use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
+use crate::endings::TEST;
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
@@ -28,6 +29,9 @@ pub(crate) fn find_doubt(setup: &Setup, are_servers_ready: bool) -> Option<Failu
     // Another property is about to fail the run.
     if !record.broken.is_empty() {
         return None;
+    }
+    if let Some(lost) = record.dependencies.find_lost() {
+        return Some(lost.clone());
     }
     if !record.was_ready && !are_servers_ready && !record.has_process_failed {
         let message = "after faults in their first start, the servers have never all been ready".to_owned();
@@ -64,6 +68,9 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
             time: failure.time,
             ..of_boot
         };
+    } else if let Some(of_dependency) = blame_dependency(setup, failure) {
+        *failure = of_dependency;
+        return true;
     } else if failure.property == RECOVERS
         && let Some(other) = find_cause_of_stall(setup, failure)
     {
@@ -81,6 +88,19 @@ fn find_failed_boot(setup: &Setup) -> Option<Failure> {
         return None;
     }
     boot::try_without_faults(setup)
+}
+
+/// Returns what ends the run in place of a stall of the whole cluster, if a dependency is missing.
+fn blame_dependency(setup: &Setup, failure: &Failure) -> Option<Failure> {
+    // The failures of one test or process were judged when they happened.
+    if failure.kind != FailureKind::Liveness || [TEST, KEEPS_RUNNING].contains(&failure.property.as_str()) {
+        return None;
+    }
+    Some(Failure {
+        event: failure.event,
+        time: failure.time,
+        ..setup.record().dependencies.take_blame()?.clone()
+    })
 }
 
 /// Returns what ends the run in place of a missed recovery, if that is no new bug of the servers.

@@ -3,7 +3,7 @@
 //! A process that does not get ready without any fault says nothing about the servers under faults, and most often
 //! shows a mistake in the system file. So whatever the seed, the run has no verdict, and the exit code of a bad file.
 
-use crate::file::{File, Readiness};
+use crate::file::{File, Phase, Readiness, Step};
 use crate::record::{ASSERTION, Record};
 use crate::servers::{Servers, Slot};
 use simulator::{Duration, Endpoint};
@@ -88,23 +88,29 @@ struct Culprit {
     node: Endpoint,
     /// Its last lines, and what its machine has missed.
     details: String,
+    /// What it might have needed first, as advice.
+    order: Option<String>,
 }
 
 /// Returns why the boot has failed after it has `waited` for the `nodes`, unless it has not or has found a bug.
-pub(super) fn find(nodes: &[Servers], record: &Record, waited: Duration) -> Option<FailedBoot> {
+pub(super) fn find(file: &File, nodes: &[Servers], record: &Record, waited: Duration) -> Option<FailedBoot> {
     // A wrong option often ends in a panic or an abort, but never in one of these.
     let is_ruled_out = record
         .halt
         .as_ref()
         .is_some_and(|halt| halt.property == MUST_NOT_HAPPEN);
     let is_bug = is_ruled_out || record.has_undefined_behaviour || record.broken.contains_key(ASSERTION);
-    // The failure of a process that has come up is a bug too, however far the others have come.
-    if record.has_failed() && (is_bug || nodes.iter().any(Servers::has_failed_after_start)) {
+    // The failure of a test, or of a process that has come up, is a bug too, however far the others have come.
+    if record.has_failed()
+        && (is_bug || record.order.has_test_failed || nodes.iter().any(Servers::has_failed_after_start))
+    {
         return None;
     }
     let unready = nodes
         .iter()
-        .flat_map(|node| node.list_awaited().map(move |slot| (node, slot)));
+        .flat_map(|node| node.list_awaited().map(move |slot| (node, slot)))
+        // One that has not been started only waits for the true cause.
+        .filter(|(_, slot)| !slot.is_waiting());
     // A process that has failed may be why the others are not ready.
     let (node, slot) = unready.min_by_key(|(_, slot)| (!slot.has_failed_run, slot.last_end.is_none()))?;
     let death = record.broken.get(KEEPS_RUNNING);
@@ -116,14 +122,46 @@ pub(super) fn find(nodes: &[Servers], record: &Record, waited: Duration) -> Opti
         (None, None, Readiness::Prints(_)) => Unready::NoReadyLine(waited),
         (None, None, _) => Unready::NoPort(waited),
     };
+    let has_stopped = matches!(why, Unready::Exited(_) | Unready::Crashed(_));
+    let is_late = matches!(why, Unready::NoReadyLine(_) | Unready::Silent(_) | Unready::NoPort(_));
+    let order = advise_order(file, record, slot.job.into(), has_stopped).filter(|_| has_stopped || is_late);
     Some(FailedBoot {
         why: Box::new(why),
-        culprit: Some(Box::new(Culprit::new(node, slot))),
+        culprit: Some(Box::new(Culprit::new(node, slot, order))),
     })
 }
 
+/// Returns advice on `after`, if the process at `place` may have been started before something that it needs.
+fn advise_order(file: &File, record: &Record, place: usize, has_stopped: bool) -> Option<String> {
+    let own = Step::Process(place);
+    let name = &file.processes[place].name;
+    let mut advice = Vec::new();
+    // A process that is only late has had the time to wait for the others.
+    let others = (0..file.processes.len()).filter(|other| has_stopped && file.processes[*other].name != *name);
+    let unordered = others
+        .filter(|other| !file.waits_for(own, Step::Process(*other)) && !file.waits_for(Step::Process(*other), own));
+    // One that is ready by now may not have been when it was called.
+    if let Some(other) = unordered.min_by_key(|other| record.order.is_done(file, Step::Process(*other))) {
+        let other = &file.processes[other].name;
+        advice.push(format!(
+            "{name} does not wait for {other}. If it needs that, give it after = [\"{other}\"]"
+        ));
+    }
+    let mut tests = file.tests.iter().enumerate();
+    if let Some((_, test)) =
+        tests.find(|(place, test)| test.phase == Phase::Setup && !record.order.is_done(file, Step::Test(*place)))
+    {
+        let test = &test.name;
+        advice.push(format!(
+            "The test {test} has not run. If {name} needs that, give it after = [\"{test}\"], and give the test an \
+             `after` with only what it needs"
+        ));
+    }
+    (!advice.is_empty()).then(|| advice.join("\n"))
+}
+
 impl Culprit {
-    fn new(node: &Servers, slot: &Slot) -> Self {
+    fn new(node: &Servers, slot: &Slot, order: Option<String>) -> Self {
         let mut details = quote_output_tail(&node.find_output_tail(slot));
         add_lines(
             &mut details,
@@ -135,6 +173,7 @@ impl Culprit {
             place: slot.job.into(),
             node: node.machine.me,
             details,
+            order,
         }
     }
 }
@@ -198,7 +237,8 @@ impl FailedBoot {
                 _ if culprit.details.is_empty() => "it printed nothing".to_owned(),
                 _ => culprit.details,
             };
-            details = format!("{output}\nSQUALL_PRINT=all shows all lines of all processes");
+            let order = culprit.order.map(|advice| advice + "\n").unwrap_or_default();
+            details = format!("{order}{output}\nSQUALL_PRINT=all shows all lines of all processes");
         }
         Failure {
             details: format!("remedy: {remedy}\n{details}").trim_end().to_owned(),

@@ -19,7 +19,7 @@ mod world;
 
 use crate::client_machine::ClientMachine;
 use crate::machine::Start;
-use crate::servers::{STARTING_FOR, Servers};
+use crate::servers::{STARTING_FOR, Servers, Slot};
 use crate::setup::Setup;
 use failure::FailedBoot;
 use simulator::pulse::Pulse;
@@ -41,7 +41,7 @@ const EVENTS_MAX: u64 = 2_000_000;
 #[derive(Default)]
 pub(crate) struct Booted {
     pub nodes: Vec<Servers>,
-    /// They boot once the servers are ready. The first has the tests.
+    /// They boot once the servers are ready, or at once if a test has `after`. The first has the tests.
     pub clients: Vec<ClientMachine>,
 }
 
@@ -139,26 +139,78 @@ impl Boot<'_> {
     fn await_servers(&mut self) -> Result<(), FailedBoot> {
         // A process that is ready at once has not come up before this.
         self.run_until(Time::ZERO + START_SPREAD + STARTING_FOR, |_| false);
-        self.run_until(Time::ZERO + self.find_patience(), |boot| {
-            let nodes = &boot.machines.borrow().nodes;
-            nodes.iter().all(|node| node.list_awaited().next().is_none())
-        });
-        let waited = Duration(self.world.now().0);
-        match failure::find(&self.machines.borrow().nodes, &self.setup.record(), waited) {
+        let file = self.setup.file;
+        if !self.has_failed() && file.tests.iter().any(|test| test.has_own_order) {
+            self.start_tests()
+                .map_err(|failure| FailedBoot::without_process(*failure))?;
+        }
+        let waited = self.follow_order();
+        if self.have_all_come_up() && file.processes.iter().any(|process| !process.after.is_empty()) {
+            // The last process has only just been started, and may yet fail at once.
+            self.run_until(self.world.now() + STARTING_FOR, |_| false);
+            self.run_until(self.world.now() + self.find_patience(), Self::have_all_come_up);
+        }
+        match failure::find(file, &self.machines.borrow().nodes, &self.setup.record(), waited) {
             Some(failed) => Err(failed),
             None => Ok(()),
         }
     }
 
-    /// Runs the tests of the phase `setup`, one after the other, and then starts the clients.
-    fn set_up(&mut self) -> Result<(), Box<Failure>> {
-        for id in self.world.clients() {
+    /// Runs until all processes are ready or something fails. Each step of the order renews the patience, so that no
+    /// process pays for the time of those before it. Returns the time since the last step.
+    fn follow_order(&mut self) -> Duration {
+        let mut since = Time::ZERO;
+        loop {
+            let steps = self.count_steps();
+            self.run_until(since + self.find_patience(), |boot| {
+                boot.have_all_come_up() || boot.count_steps() > steps
+            });
+            let is_late = self.count_steps() == steps && !self.has_failed() && !Pulse::of_this_thread().is_abandoned();
+            if is_late && self.is_held_up_by_test() {
+                // If that failure is known, the processes that have waited for the test now start.
+                world::time_out_setup(&mut self.world);
+            }
+            if self.count_steps() == steps || self.has_failed() {
+                return Duration(self.world.now().0 - since.0);
+            }
+            since = self.world.now();
+        }
+    }
+
+    fn count_steps(&self) -> usize {
+        let record = self.setup.record();
+        record.order.count_steps() + record.tests.len()
+    }
+
+    fn have_all_come_up(&self) -> bool {
+        let nodes = &self.machines.borrow().nodes;
+        nodes.iter().all(|node| node.list_awaited().next().is_none())
+    }
+
+    /// Returns whether some processes have not been started, although all others are ready.
+    fn is_held_up_by_test(&self) -> bool {
+        let Booted { nodes, clients } = &*self.machines.borrow();
+        let mut awaited = nodes.iter().flat_map(Servers::list_awaited).peekable();
+        !clients.is_empty() && awaited.peek().is_some() && awaited.all(Slot::is_waiting)
+    }
+
+    /// Boots the machines of the clients unless they are up, and lets the tests begin whose turn it is.
+    fn start_tests(&mut self) -> Result<(), Box<Failure>> {
+        let booted = self.machines.borrow().clients.len();
+        for id in self.world.clients().skip(booted) {
             let client = ClientMachine::boot(self.setup, id, self.seed, self.world.now())?;
             self.machines.borrow_mut().clients.push(client);
         }
         if self.setup.file.count_warm_clients() > 0 {
             self.wake(ClientId(0));
         }
+        Ok(())
+    }
+
+    /// Runs the rest of the tests of the phase `setup`, and then starts the clients.
+    fn set_up(&mut self) -> Result<(), Box<Failure>> {
+        self.setup.record().order.has_all_come_up = true;
+        self.start_tests()?;
         self.run_until(self.world.now() + self.find_patience(), Self::is_set_up);
         if self.has_failed() {
             return Ok(());
@@ -243,13 +295,11 @@ impl Boot<'_> {
     fn name_awaited(&self) -> progress::Awaited {
         let Booted { nodes, clients } = &*self.machines.borrow();
         for node in nodes {
-            if let Some(slot) = node.list_awaited().next() {
+            if let Some(slot) = node.list_awaited().find(|slot| !slot.is_waiting()) {
                 return progress::Awaited::Process(&slot.process.name, node.machine.me);
             }
         }
-        match clients.first().filter(|client| !client.tests.is_setup_over()) {
-            Some(client) if let Some(test) = client.tests.find_unfinished() => progress::Awaited::Test(&test.name),
-            _ => progress::Awaited::Start,
-        }
+        let test = clients.first().and_then(|client| client.tests.list_running().next());
+        test.map_or(progress::Awaited::Start, progress::Awaited::Test)
     }
 }

@@ -3,6 +3,7 @@
 //! It owns the queue of events, the time and the trace. The machines belong to the boot, which hands them to the run.
 
 use super::Booted;
+use crate::order::LOOK_EVERY;
 use crate::secrets;
 use crate::test_programs::Stage;
 use simulator::{
@@ -99,7 +100,7 @@ pub(super) struct BootingClient(Machines);
 impl BootingClient {
     fn run(&self, arrival: Option<Arrival>, ctx: &mut ClientContext<'_, Self>) {
         let mut machines = self.0.borrow_mut();
-        // The clients' machines boot only once the servers are ready.
+        // The clients' machines boot only once they are needed.
         let Some(client) = machines.clients.get_mut(ctx.id().index()) else {
             return;
         };
@@ -108,8 +109,15 @@ impl BootingClient {
             stalls: None,
             mask: secrets::mask,
         };
+        let had_failed = client.machine.setup.record().has_failed();
         client.advance(arrival, Stage::Boot, &mut context);
-        ctx.set_timer(client.machine.find_deadline(None).map(|at| Time(at.0)));
+        let mut record = client.machine.setup.record();
+        record.order.has_test_failed |= !had_failed && record.has_failed();
+        // A test with `after` may wait for a process.
+        let is_waiting = !record.order.has_all_come_up && !client.tests.is_setup_over();
+        let own = client.machine.find_deadline(None).map(|at| Time(at.0));
+        let look = is_waiting.then(|| ctx.now() + LOOK_EVERY);
+        ctx.set_timer(own.into_iter().chain(look).min());
     }
 }
 
@@ -128,7 +136,7 @@ impl Client for BootingClient {
     }
 }
 
-/// Ends the test of `setup` that is still running, as an event of the first client.
+/// Ends the tests of `setup` that are still running, as an event of the first client.
 pub(super) fn time_out_setup(world: &mut BootWorld) {
     world.wake_client(ClientId(0), |client, ctx| {
         let client = &mut client.0.borrow_mut().clients[0];
@@ -140,5 +148,7 @@ pub(super) fn time_out_setup(world: &mut BootWorld) {
         };
         let when = format!("within {patience} (`time.settle`)");
         client.tests.time_out(&mut client.machine, &when, &mut context);
+        let mut record = client.machine.setup.record();
+        record.order.has_test_failed = record.has_failed();
     });
 }

@@ -46,6 +46,8 @@ pub(super) enum Form {
     Count(u16),
     /// A list of the names of nodes, which is not empty.
     Nodes,
+    /// A list of the names of processes and tests.
+    Steps,
     /// A table whose keys the user names. Each is like this key.
     Entries(&'static Key),
     /// A `[section]` with these keys.
@@ -141,6 +143,7 @@ const PROCESS: &[Key] = &[
         "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
          \"\" at once",
     ),
+    AFTER,
     optional(
         "supervised",
         Form::Flag,
@@ -181,6 +184,7 @@ const TEST: &[Key] = &[
     COMMAND,
     ENV,
     FILES,
+    AFTER,
     optional(
         "copies",
         Form::Count(64),
@@ -200,6 +204,12 @@ const COMMAND: Key = required(
     Form::Text,
     r#""redis-server --port 6379""#,
     "a program and its arguments, which no shell reads; {node}, {number}, {address} and {here} are replaced",
+);
+const AFTER: Key = optional(
+    "after",
+    Form::Steps,
+    r#"["db", "migrate"]"#,
+    "the processes that must be ready, and the tests of `setup` that must have passed, before its first start",
 );
 const ENV: Key = optional(
     "env",

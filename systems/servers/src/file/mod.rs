@@ -1,6 +1,8 @@
 //! What a system file says. `keys` declares its format, which `section` checks and `schema` describes. `read` makes a
 //! [`File`] of a text. `script` and `braces` look for mistakes in what a command starts, and in its names.
+//! `after` has the order of a boot.
 
+mod after;
 mod braces;
 mod command;
 mod keys;
@@ -11,6 +13,7 @@ mod section;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub(crate) use after::Step;
 pub(crate) use command::{Command, Names};
 pub(crate) use read::read;
 pub(crate) use schema::json_schema;
@@ -52,6 +55,8 @@ pub(crate) struct Process {
     pub upgrade: Option<Command>,
     pub nodes: Vec<NodeId>,
     pub ready: Readiness,
+    /// What its first start waits for.
+    pub after: Vec<Step>,
     pub is_supervised: bool,
     /// Whether it is not under test.
     pub is_dependency: bool,
@@ -78,6 +83,10 @@ pub(crate) struct Test {
     pub name: String,
     pub command: Command,
     pub phase: Phase,
+    /// Whether it has the key `after`. Without that, a test of `setup` waits for all processes too.
+    pub has_own_order: bool,
+    /// What that key names, or else the tests of `setup` before it.
+    pub after: Vec<Step>,
     pub copies: u16,
     pub repeats: bool,
 }

@@ -4,7 +4,7 @@ use super::braces::find_strays;
 use super::command::{Command, check_names};
 use super::keys::{Form, RESERVED, SCHEMA, SITUATIONS_MAX, TOP};
 use super::section::{Mistake, Result, Section, shown};
-use super::{File, Phase, Process, Readiness, Test};
+use super::{File, Phase, Process, Readiness, Test, after};
 use simulator::{DiskEffect, NodeId};
 use squall_base::names::intern;
 use squall_engine::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
@@ -72,6 +72,7 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         file.tests.push(test);
         note_strays(&section, &mut file);
     }
+    after::read(top, &mut file)?;
     check_workload(top, &file)?;
     Ok(file)
 }
@@ -217,6 +218,7 @@ fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
         name,
         nodes,
         ready,
+        after: Vec::new(),
         is_supervised: section.flag("supervised"),
         is_dependency: section.flag("dependency"),
         leader: section.find_pattern("leader")?,
@@ -295,10 +297,21 @@ fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
             return section.refuse(key, what, "remove it, or change `phase`");
         }
     }
+    let has_own_order = section.table.contains_key("after");
+    if has_own_order && phase != Phase::Setup {
+        let what = "only a test of the phase \"setup\" has `after`".to_owned();
+        return section.refuse(
+            "after",
+            what,
+            "remove it: the other tests begin when the whole boot is over",
+        );
+    }
     Ok(Test {
         name,
         command: read_command(section, "command", file, file.list_commands_of_clients())?,
         phase,
+        has_own_order,
+        after: Vec::new(),
         copies: section.count("copies"),
         repeats: section.flag("repeat"),
     })

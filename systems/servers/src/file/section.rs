@@ -241,6 +241,9 @@ impl Section<'_> {
             }
             (Form::Nodes, ..) => "a list of nodes".to_owned(),
 
+            (Form::Steps, _, Value::Array(names)) if names.iter().all(Value::is_str) => return Ok(()),
+            (Form::Steps, ..) => "a list of names".to_owned(),
+
             (Form::Entries(_) | Form::Section(_) | Form::OfScenario(_), ..) => match self.find_section(name) {
                 Some(section) => return section.check(),
                 None => "a table".to_owned(),

@@ -86,6 +86,50 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
 }
 
 #[test]
+fn an_impossible_order_is_refused_at_an_after() {
+    let process = |name: &str, after: &str| format!("[[process]]\nname = '{name}'\ncommand = 'true'\n{after}\n");
+    let test = |name: &str, phase: &str, after: &str| {
+        format!("[[test]]\nname = '{name}'\ncommand = 'true'\nphase = '{phase}'\n{after}\n")
+    };
+    let app = |after: &str| process("app", &format!("after = {after}"));
+    let migrate = |after: &str| test("migrate", "setup", after);
+    for (text, line, advice) in [
+        (app("'db'"), 6, "must be a list of names"),
+        (app("['app']"), 6, "a cycle: app waits for app"),
+        (app("['migrat']") + &migrate(""), 6, "did you mean \"migrate\"?"),
+        (app("['xyz']") + &migrate(""), 6, "tests of `setup`: app, migrate"),
+        (app("['audit']") + &test("audit", "end", ""), 6, "phase = \"setup\""),
+        (
+            app("[]") + &test("audit", "end", "after = []"),
+            11,
+            "only a test of the phase",
+        ),
+        (
+            app("['migrate']") + &process("migrate", "") + &migrate(""),
+            6,
+            "both a process and a test",
+        ),
+        (
+            app("['db']") + &process("db", "after = ['app']"),
+            6,
+            "app waits for db, which waits for app",
+        ),
+        (
+            app("['migrate']") + &migrate(""),
+            6,
+            "without `after`, the test migrate waits for all processes",
+        ),
+        (
+            app("[]") + &migrate("after = ['seed']") + &test("seed", "setup", ""),
+            11,
+            "the test migrate waits for the test seed, which waits for the test migrate",
+        ),
+    ] {
+        assert_refused("system.toml", &format!("{HEAD}{text}"), line, advice);
+    }
+}
+
+#[test]
 fn a_file_of_another_format_is_named_as_such_whatever_keys_it_has() {
     for (schema, advice) in [
         ("'squall-scenario/1'", "this is a scenario"),
