@@ -361,6 +361,11 @@ impl Disk {
         self.writes.iter().take(covers.saturating_sub(self.resolved) as usize)
     }
 
+    /// Returns the token of the sync that ends next.
+    pub fn oldest_sync(&self) -> Option<SyncToken> {
+        Some(self.syncs.front()?.token)
+    }
+
     fn pop_sync(&mut self) -> PendingSync {
         self.syncs
             .pop_front()

@@ -43,6 +43,11 @@ pub trait Volume: Debug + Send {
     /// Returns whether a sync that is under way covers the file and region of a lie.
     fn is_hit_by(&self, token: SyncToken, aim: FaultAim) -> bool;
 
+    /// Returns whether a sync that is under way must neither fail nor lie, since its program is not under test.
+    fn is_sync_spared(&self, _token: SyncToken) -> bool {
+        false
+    }
+
     /// Damages settled data, or returns `None` if there is none.
     fn damage(&mut self, fault: DiskFault, aim: FaultAim, drive: &mut dyn Drive) -> Option<Damage>;
 

@@ -14,6 +14,7 @@ pub struct Files {
     pub device: Device,
     volume: Volume,
     now: LocalTime,
+    is_spared: bool,
 }
 
 /// Looking.
@@ -23,6 +24,7 @@ impl Files {
             device: Device::default(),
             volume: volume.clone(),
             now: LocalTime::ZERO,
+            is_spared: false,
         }
     }
 
@@ -30,6 +32,12 @@ impl Files {
     #[must_use]
     pub fn at(self, now: LocalTime) -> Self {
         Self { now, ..self }
+    }
+
+    /// Makes this the view of a program that `is_spared`: no fault reaches the files that it creates or writes to.
+    #[must_use]
+    pub fn spared(self, is_spared: bool) -> Self {
+        Self { is_spared, ..self }
     }
 
     fn look(&self) -> MutexGuard<'_, FileSystem> {
@@ -98,10 +106,10 @@ impl Files {
         &self,
         work: impl FnOnce(&mut FileSystem, &mut dyn Drive) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let now = self.now;
+        let Self { now, is_spared, .. } = *self;
         let timed = move |files: &mut FileSystem, drive: &mut dyn Drive| {
             files.now = now;
-            work(files, drive)
+            files.operate(is_spared, drive, work)
         };
         self.device.ask(&self.volume, timed).await
     }
@@ -184,7 +192,11 @@ impl Files {
         work: impl FnOnce(&mut FileSystem, u32, &mut dyn Drive) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let file = file.clone();
-        self.ask(move |files, drive| work(files, file.inode(), drive)).await
+        self.ask(move |files, drive| {
+            files.follow_file(file.inode());
+            work(files, file.inode(), drive)
+        })
+        .await
     }
 
     /// Reads up to `len` bytes.

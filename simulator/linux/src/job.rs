@@ -40,7 +40,7 @@ pub enum Channel {
     Assertions,
 }
 
-/// What a job runs. It starts at the root of the node's disk.
+/// What a job runs.
 #[derive(Clone, Debug, Default)]
 pub struct Command {
     /// The path of the program, and its arguments.
@@ -49,6 +49,10 @@ pub struct Command {
     pub variables: Vec<(String, String)>,
     /// Whether the host [feeds](Kernel::feed_job) it. Its standard output is then no part of its log.
     pub has_input: bool,
+    /// Its working directory, which is created if it is missing. By default it is the root of the node's disk.
+    pub directory: Option<String>,
+    /// Whether no fault of the disk reaches its files.
+    pub is_spared: bool,
 }
 
 pub(crate) struct Job {
@@ -56,6 +60,7 @@ pub(crate) struct Job {
     /// Until the first process has asked for it.
     command: Option<Command>,
     input: Option<PipeEnd>,
+    is_spared: bool,
 }
 
 /// The jobs of a node. Other modules can look at a job, but only this one can change it.
@@ -93,6 +98,7 @@ impl Job {
             leader: self.leader,
             command: self.command.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
+            is_spared: self.is_spared,
         }
     }
 }
@@ -111,11 +117,26 @@ impl Launcher {
 fn become_program() {
     let mut reply = vec![0; COMMAND_BYTES_MAX];
     let len = exchange(&[], &mut reply);
-    let (words, variables): (Vec<String>, Vec<(String, String)>) =
+    let (words, variables, directory): (Vec<String>, Vec<(String, String)>, Option<String>) =
         serde_json::from_slice(&reply[..len]).expect("the kernel answers with a command");
+    if let Some(directory) = directory
+        && let Err(error) = enter_directory(&directory)
+    {
+        exchange(format!("cannot enter {directory}: {error}").as_bytes(), &mut []);
+        return;
+    }
     let mut command = std::process::Command::new(&words[0]);
     let error = command.args(&words[1..]).env_clear().envs(variables).exec();
     exchange(format!("cannot start {}: {error}", words[0]).as_bytes(), &mut []);
+}
+
+/// Runs in a job's first process, whose calls are simulated. So no real folder is created.
+fn enter_directory(path: &str) -> io::Result<()> {
+    if std::env::set_current_dir(path).is_err() {
+        std::fs::create_dir_all(path)?;
+        std::env::set_current_dir(path)?;
+    }
+    Ok(())
 }
 
 impl Kernel {
@@ -147,6 +168,7 @@ impl Kernel {
         }
         let job = Job {
             leader,
+            is_spared: command.is_spared,
             command: Some(command),
             input,
         };
@@ -187,6 +209,13 @@ impl Kernel {
         }
     }
 
+    /// Returns whether no fault of the disk may reach the files of a process.
+    pub(crate) fn is_spared(&self, pid: Pid) -> bool {
+        let job = self.processes.find(pid).and_then(|process| process.job);
+        job.and_then(|id| self.jobs.running.get(&id))
+            .is_some_and(|job| job.is_spared)
+    }
+
     /// Returns whether a job runs.
     pub fn has_job(&self, id: JobId) -> bool {
         self.jobs.running.contains_key(&id)
@@ -203,7 +232,7 @@ impl Kernel {
         let has_executed = self.processes[job.leader].has_executed;
         match job.command.take() {
             Some(command) => HypercallReply::Bytes(
-                serde_json::to_vec(&(command.words, command.variables)).expect("it has only texts"),
+                serde_json::to_vec(&(command.words, command.variables, command.directory)).expect("it has only texts"),
             ),
             // A program has made this call by chance.
             None if has_executed => HypercallReply::Bytes(Vec::new()),

@@ -49,16 +49,22 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[cold]
     pub(super) fn conclude_volume_sync(&mut self, node: NodeId, queue: Inode) -> Option<Completion> {
         let state = &mut self.nodes[node.index()];
+        let token = state.files.inode_mut(queue)?.oldest_sync()?;
+        let is_spared = state.ask_volume(|volume| volume.is_sync_spared(token)) == Some(true);
         let disk = state.files.inode_mut(queue)?;
         self.disk_stream.about(Topic::SyncError, node);
-        let result = disk.ending(&self.disk_config, &mut self.disk_stream, self.now);
+        let result = if is_spared {
+            SyncResult::Durable
+        } else {
+            disk.ending(&self.disk_config, &mut self.disk_stream, self.now)
+        };
         let has_failed = matches!(result, SyncResult::Fail(_));
         let done = disk.end_without_writes(has_failed.then_some(DiskError::Io));
         state.files.close_queue(queue);
         let ending = if has_failed {
             let leaves_phantoms = decide_phantoms(self.disk_model.phantom, &mut self.disk_stream, node);
             SyncEnding::Failure { leaves_phantoms }
-        } else if result == SyncResult::Lie || self.is_volume_lied_to(node, done.token) {
+        } else if result == SyncResult::Lie || !is_spared && self.is_volume_lied_to(node, done.token) {
             SyncEnding::Lie
         } else {
             SyncEnding::Durable

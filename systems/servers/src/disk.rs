@@ -64,12 +64,18 @@ impl IdealDisk {
 
     /// Makes all files durable. No other sync may be under way.
     pub(crate) fn sync_all(&mut self) {
-        self.carry_out(async |files| files.sync(Extent::All).await)
+        let is_spared = false;
+        self.carry_out(is_spared, async |files| files.sync(Extent::All).await)
             .expect("this disk has no errors");
     }
 
-    /// Writes a file with all folders above it.
-    pub(crate) fn put_file(&mut self, path: &str, text: &str) -> Result<(), FileError> {
+    /// Creates a folder with all above it.
+    pub(crate) fn put_folder(&mut self, path: &str, is_spared: bool) -> Result<(), FileError> {
+        self.carry_out(is_spared, async |files| files.adopt_directories(path).await)
+    }
+
+    /// Writes a file with all folders above it. No fault ever reaches one that `is_spared`.
+    pub(crate) fn put_file(&mut self, path: &str, text: &str, is_spared: bool) -> Result<(), FileError> {
         let (folder, _) = path.rsplit_once('/').expect("it begins at the root");
         let how = Opening {
             creates: true,
@@ -84,7 +90,7 @@ impl IdealDisk {
             ),
             ..Opening::default()
         };
-        self.carry_out(async |files| {
+        self.carry_out(is_spared, async |files| {
             files.adopt_directories(&format!("{folder}/")).await?;
             let Entry::File(file) = files.open(Directory::ROOT, path, how).await? else {
                 return Err(FileError::IsADirectory);
@@ -93,8 +99,8 @@ impl IdealDisk {
         })
     }
 
-    fn carry_out<T>(&mut self, work: impl AsyncFnOnce(&Files) -> T) -> T {
-        let files = Files::new(&self.volume);
+    fn carry_out<T>(&mut self, is_spared: bool, work: impl AsyncFnOnce(&Files) -> T) -> T {
+        let files = Files::new(&self.volume).spared(is_spared);
         let mut future = pin!(work(&files));
         loop {
             if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {

@@ -338,6 +338,7 @@ impl Servers {
         slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
         let setup = &self.machine.setup;
         let who = format!("{name} on {}", self.node);
+        let has_just_exited = slot.stable_at.is_some();
         let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
             Some(Judged::Known(failure) | Judged::Deferred(failure)) => Some(Failure::clone(failure)),
@@ -374,7 +375,7 @@ impl Servers {
         slot.awaited_until = None;
         slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
         slot.exits += 1;
-        if slot.process.is_dependency && slot.is_in_loop() {
+        if slot.process.is_dependency && has_just_exited {
             let end = slot.describe_unready(self.node, "keeps exiting", &ended.output_tail);
             setup.record().dependencies.note_overdue(self.node, job, end);
         }
@@ -389,10 +390,6 @@ impl Slot {
     /// Returns whether its first start still waits for its `after`.
     pub(crate) fn is_waiting(&self) -> bool {
         self.looks_at.is_some()
-    }
-
-    fn is_in_loop(&self) -> bool {
-        self.late_exits >= 2
     }
 
     /// Starts it unless it must wait, and returns whether it has.
@@ -417,7 +414,7 @@ impl Slot {
         // A boot does not wait twice for a process, so nothing in it may.
         let has_come_up = self.has_come_up && machine.setup.is_booting();
         record.order.note_readiness(node, self.job, is_ready || has_come_up);
-        if is_ready && !self.is_in_loop() {
+        if is_ready && self.stable_at.is_none() {
             record.dependencies.note_recovery(node, self.job);
         }
     }
@@ -504,7 +501,7 @@ impl Slot {
         let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
         self.late_exits += 1;
         // Until then it may only be waiting for another process, which takes its time to recover.
-        if !self.is_in_loop() || since_faults < time.settle_ns / 2 {
+        if self.late_exits < 2 || since_faults < time.settle_ns / 2 {
             return None;
         }
         let name = &self.process.name;

@@ -31,7 +31,7 @@ impl FileSystem {
         let named = self
             .nodes
             .iter()
-            .filter(|(inode, node)| node.names > 0 && is_target(**inode));
+            .filter(|(inode, node)| node.names > 0 && is_target(**inode) && !self.spared.contains(inode));
         let mut files: Vec<Inode> = named.map(|(inode, _)| *inode).collect();
         stream.shuffle(&mut files);
         let (file, offset) = files.into_iter().find_map(|inode| {

@@ -56,7 +56,8 @@ impl FileSystem {
 
     /// Puts bytes into the page cache.
     pub(crate) fn put(&mut self, inode: Inode, offset: u64, bytes: &[u8], drive: &mut dyn Drive) {
-        let share = drive.admit();
+        self.claim(inode);
+        let share = self.admit(drive);
         let mut end = offset + bytes.len() as u64 * u64::from(share.ppm()) / u64::from(Ratio::ONE.ppm());
         // Linux copies a page at a time, so a write that a crash interrupts gets to the end of one.
         if !share.is_zero() && !drive.model().tear_sectors {
@@ -104,7 +105,8 @@ impl FileSystem {
             Layout::Punch(_) => false,
         };
         self.touch(inode);
-        if is_needless || drive.admit().is_zero() {
+        self.claim(inode);
+        if is_needless || self.admit(drive).is_zero() {
             return Ok(());
         }
         let number = self.record(verb, Undo::Layout(inode), Vec::new(), drive);
@@ -127,7 +129,7 @@ impl FileSystem {
 
     /// Returns the free bytes if the disk is full.
     pub(crate) fn find_room(&mut self, drive: &dyn Drive) -> Option<u64> {
-        let until = drive.full_until()?;
+        let until = drive.full_until().filter(|_| !self.is_sparing)?;
         if self.room.0 != until {
             self.room = (until, 0);
         }

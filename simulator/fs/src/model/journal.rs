@@ -103,6 +103,10 @@ impl Journal {
             .collect()
     }
 
+    pub fn has_change_from(&self, start: Number) -> bool {
+        self.changes.range(start..).next().is_some()
+    }
+
     pub fn list_before(&self, end: Number) -> Vec<Number> {
         self.changes.range(..end).map(|(number, _)| *number).collect()
     }

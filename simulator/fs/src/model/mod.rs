@@ -9,6 +9,7 @@
 //! | `fate` | which of a file's unsynced writes survive |
 //! | `syncs`, `power` | what a sync covers, and what the end of a process or a power cut does |
 //! | `damage`, `fresh` | rot, unreadable sectors and misdirected writes, and which bytes are too young for them |
+//! | `spared` | the files that no fault reaches |
 
 mod content;
 mod copy;
@@ -20,6 +21,7 @@ mod image;
 mod journal;
 mod power;
 mod ranges;
+mod spared;
 mod syncs;
 mod tree;
 
@@ -136,6 +138,9 @@ pub(crate) struct FileSystem {
     broken_promises: u64,
     /// The files with a higher inode can decay by their age alone.
     decays_after: Option<Inode>,
+    /// The files that no fault reaches, and whether the current operation is on behalf of such a file or program.
+    spared: BTreeSet<Inode>,
+    is_sparing: bool,
 }
 
 impl Default for FileSystem {
@@ -162,6 +167,8 @@ impl Default for FileSystem {
             torn: BTreeSet::new(),
             broken_promises: 0,
             decays_after: None,
+            spared: BTreeSet::new(),
+            is_sparing: false,
         }
     }
 }

@@ -61,6 +61,10 @@ impl Volume for FileSystem {
     }
 
     fn erase(&mut self, drive: &mut dyn Drive) -> bool {
+        if !self.spared.is_empty() {
+            self.end_processes();
+            return self.erase_unspared(drive);
+        }
         let had_files = self.count_stored() > 0;
         *self = Self {
             // A handle that a host has leaked must not come to stand for another file.
@@ -80,6 +84,10 @@ impl Volume for FileSystem {
 
     fn is_hit_by(&self, token: SyncToken, aim: FaultAim) -> bool {
         self.is_sync_hit_by(token, aim)
+    }
+
+    fn is_sync_spared(&self, token: SyncToken) -> bool {
+        self.syncs.get(&token).is_some_and(|sync| sync.is_spared)
     }
 
     fn damage(&mut self, fault: DiskFault, aim: FaultAim, drive: &mut dyn Drive) -> Option<Damage> {

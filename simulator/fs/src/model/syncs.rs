@@ -23,6 +23,8 @@ pub(super) struct PendingSync {
     end: Number,
     /// False for `sync_file_range`.
     is_durable: bool,
+    /// Whether it can neither fail nor lie.
+    pub is_spared: bool,
     /// The number of its event in the trace.
     seq: u64,
 }
@@ -56,6 +58,7 @@ impl FileSystem {
             range,
             end: self.next,
             is_durable: !matches!(extent, Extent::WriteOut(..)) || drive.model().range_sync,
+            is_spared: self.is_sparing,
             seq,
         };
         self.syncs.insert(token, sync);

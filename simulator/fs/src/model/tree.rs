@@ -126,6 +126,16 @@ impl FileSystem {
         Some(self.listing(directory)?.entries.get(name)?.0)
     }
 
+    /// Returns all names of all directories, each with what it stands for.
+    pub(super) fn list_names(&self) -> Vec<(Place, Inode)> {
+        let mut names = Vec::new();
+        for directory in self.nodes.keys().copied().map(Directory) {
+            let entries = self.listing(directory).into_iter().flat_map(|listing| &listing.entries);
+            names.extend(entries.map(|(name, (inode, _))| (Place::new(directory, name), *inode)));
+        }
+        names
+    }
+
     pub(crate) fn is_empty(&self, directory: Directory) -> bool {
         self.listing(directory).is_none_or(|listing| listing.entries.is_empty())
     }
@@ -273,10 +283,12 @@ impl FileSystem {
 
     pub(crate) fn set_mode(&mut self, inode: Inode, permissions: u32, drive: &mut dyn Drive) {
         self.set_times(inode, None, None, self.now);
-        let Some(node) = self.nodes.get_mut(&inode) else { return };
-        let mode = node.mode & KIND | permissions & !KIND;
-        if mode != node.mode && !drive.admit().is_zero() {
-            let before = std::mem::replace(&mut node.mode, mode);
+        let Some(before) = self.nodes.get(&inode).map(|node| node.mode) else {
+            return;
+        };
+        let mode = before & KIND | permissions & !KIND;
+        if mode != before && !self.admit(drive).is_zero() {
+            self.nodes.entry(inode).and_modify(|node| node.mode = mode);
             self.record("chmod", Undo::Mode { inode, before }, Vec::new(), drive);
         }
     }
@@ -288,6 +300,7 @@ impl FileSystem {
         self.nodes.insert(self.last_inode, node);
         // It is freed again unless it gets a name, or is kept open.
         self.orphans.insert(self.last_inode);
+        self.claim(self.last_inode);
         self.last_inode
     }
 
@@ -384,7 +397,7 @@ impl FileSystem {
         needs: Vec<Number>,
         drive: &mut dyn Drive,
     ) {
-        if drive.admit().is_zero() {
+        if self.admit(drive).is_zero() {
             return;
         }
         self.draw_listing_key(drive);
@@ -489,6 +502,7 @@ impl FileSystem {
             self.bind(&Place::new(Directory(inode), &name), None);
         }
         self.change_content(inode, |content| *content = Content::default());
+        self.spared.remove(&inode);
         self.held_bytes -= self.nodes.remove(&inode).map_or(0, |node| node.weigh());
     }
 }

@@ -5,4 +5,5 @@ mod errors;
 mod lab;
 mod limits;
 mod names;
+mod spared;
 mod traces;

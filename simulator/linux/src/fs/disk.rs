@@ -136,7 +136,18 @@ impl Vfs<'_> {
     /// Carries out an operation that changes the disk.
     pub(crate) fn change_disk<T>(&mut self, work: impl AsyncFnOnce(&Files) -> Result<T, FileError>) -> Outcome<T> {
         self.begin_changing();
-        self.kernel.on_disk(self.host, work)
+        self.on_disk(work)
+    }
+
+    /// As [`Kernel::on_disk`], on behalf of the calling process.
+    pub(super) fn on_disk<T>(&mut self, work: impl AsyncFnOnce(&Files) -> Result<T, FileError>) -> Outcome<T> {
+        let is_spared = self.is_spared();
+        self.kernel
+            .on_disk(self.host, async |files| work(&files.clone().spared(is_spared)).await)
+    }
+
+    fn is_spared(&self) -> bool {
+        self.kernel.is_spared(self.kernel.threads[self.thread].pid)
     }
 
     /// Blocks the thread until `extent` is durable, and then gives its call `result`.
@@ -159,7 +170,7 @@ impl Vfs<'_> {
         self.begin_changing();
         // A sync covers the stores to shared mappings too, since those are in the same page cache.
         self.kernel.write_back_mappings(self.host);
-        let files = self.kernel.view_files();
+        let files = self.kernel.view_files().spared(self.is_spared());
         let mut sync = PendingSync {
             waiter: Waiter::Thread(self.thread),
             result,

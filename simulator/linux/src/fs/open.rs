@@ -91,8 +91,7 @@ impl Vfs<'_> {
 
     /// Creates a file for `O_TMPFILE`. No crash can show a file without a name, so pending packets may stay.
     pub(crate) fn create_nameless(&mut self, mode: u32) -> Outcome<Handle> {
-        self.kernel
-            .on_disk(self.host, async |files| files.create_nameless(mode).await)
+        self.on_disk(async |files| files.create_nameless(mode).await)
     }
 
     /// Returns another handle of a file, which is told of failed syncs by itself.

@@ -186,8 +186,7 @@ impl Vfs<'_> {
             Content::Disk(handle) => {
                 // Stores that are not yet on the disk go there first, in the order in which the program has acted.
                 self.kernel.write_back(handle, self.host);
-                self.kernel
-                    .on_disk(self.host, async |files| files.resize(handle, len).await)?;
+                self.on_disk(async |files| files.resize(handle, len).await)?;
                 self.kernel.truncate_mapping(handle, len)
             }
             Content::Memory(file) => file.resize(len),

@@ -158,7 +158,7 @@ impl Vfs<'_> {
 
     /// Returns how many bytes are free, if a fault limits that.
     pub(crate) fn find_room(&mut self) -> Outcome<Option<u64>> {
-        self.kernel.on_disk(self.host, async |files| files.find_room().await)
+        self.on_disk(async |files| files.find_room().await)
     }
 
     fn describe_entry(&self, entry: &Entry, status: &mut Status) {

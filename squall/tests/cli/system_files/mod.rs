@@ -1,5 +1,6 @@
 //! Servers from a system file, and nodes with `--native`. Most tests run `store.c`, and so need only a C compiler.
 
+mod after;
 mod assertions;
 mod basis;
 mod blame;
@@ -7,6 +8,8 @@ mod boots;
 mod braces;
 mod crashes;
 mod definite_errors;
+mod dependencies;
+mod directory;
 mod failed_boots;
 mod failures;
 mod known;

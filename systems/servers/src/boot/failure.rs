@@ -17,13 +17,15 @@ use squall_hosting::endings::{describe_exit, quote_output_tail};
 use squall_linux::End;
 
 const STAY_IN_FOREGROUND: &str = "it must stay in the foreground, so turn off any option like `daemonize`";
-const READ_ITS_OUTPUT: &str = "read what it has printed, and check its options. It starts in an empty folder, so write {here}/NAME for a file beside this one";
+const READ_ITS_OUTPUT: &str = "read what it has printed, and check its options. Without `directory` it starts in an \
+    empty folder, so write {here}/NAME for a file beside this one";
 const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it waits \
                          for other nodes, check their addresses, and that it does not listen on 127.0.0.1 alone. If it \
                          is only slow, raise `time.settle`";
 const FLUSH_OUTPUT: &str = "have it log to its standard output and flush that, as `python3 -u` does. Without `ready`, \
                             Squall waits for its port. If it is only slow, raise `time.settle`";
-const NAME_THE_FOLDER: &str = "a program in the folder of this file is {here}/NAME";
+const NAME_THE_FOLDER: &str =
+    "a program in the folder of this file is {here}/NAME. To start a command there, set directory = \"{here}\"";
 const OUR_GAP: &str =
     "that is a gap of Squall, and no bug of the server. Turn the feature off, if the server has an option";
 const REAL_LIMIT: &str = "that is a limit of this machine, and no bug of the server";
@@ -133,31 +135,57 @@ pub(super) fn find(file: &File, nodes: &[Servers], record: &Record, waited: Dura
 
 /// Returns advice on `after`, if the process at `place` may have been started before something that it needs.
 fn advise_order(file: &File, record: &Record, place: usize, has_stopped: bool) -> Option<String> {
-    let own = Step::Process(place);
     let name = &file.processes[place].name;
     let mut advice = Vec::new();
     // A process that is only late has had the time to wait for the others.
-    let others = (0..file.processes.len()).filter(|other| has_stopped && file.processes[*other].name != *name);
-    let unordered = others
-        .filter(|other| !file.waits_for(own, Step::Process(*other)) && !file.waits_for(Step::Process(*other), own));
-    // One that is ready by now may not have been when it was called.
-    if let Some(other) = unordered.min_by_key(|other| record.order.is_done(file, Step::Process(*other))) {
-        let other = &file.processes[other].name;
+    if has_stopped && let Some(other) = find_unawaited_process(file, record, place) {
         advice.push(format!(
             "{name} does not wait for {other}. If it needs that, give it after = [\"{other}\"]"
         ));
     }
-    let mut tests = file.tests.iter().enumerate();
-    if let Some((_, test)) =
-        tests.find(|(place, test)| test.phase == Phase::Setup && !record.order.is_done(file, Step::Test(*place)))
-    {
-        let test = &test.name;
+    if let Some(test) = find_unawaited_test(file, record, place) {
         advice.push(format!(
-            "The test {test} has not run. If {name} needs that, give it after = [\"{test}\"], and give the test an \
-             `after` with only what it needs"
+            "The test {test} has not run yet. If {name} needs that, give it after = [\"{test}\"], and give the test \
+             an `after` with only what it needs"
         ));
     }
     (!advice.is_empty()).then(|| advice.join("\n"))
+}
+
+/// Returns the process that the one at `place` has most likely missed.
+fn find_unawaited_process<'a>(file: &'a File, record: &Record, place: usize) -> Option<&'a str> {
+    let own = &file.processes[place];
+    let mut found = None;
+    for (other_place, other) in file.processes.iter().enumerate() {
+        let [own_step, other_step] = [place, other_place].map(Step::Process);
+        if other.name == own.name || file.waits_for(own_step, other_step) || file.waits_for(other_step, own_step) {
+            continue;
+        }
+        if !record.order.is_done(file, other_step) {
+            return Some(&other.name);
+        }
+        // It may have got ready just too late. But a supervised process has been started again since.
+        if !own.is_supervised {
+            found.get_or_insert(other.name.as_str());
+        }
+    }
+    found
+}
+
+/// Returns the first test of `setup` that has not ended, unless the file says that the process comes before the tests.
+fn find_unawaited_test<'a>(file: &'a File, record: &Record, place: usize) -> Option<&'a str> {
+    let mut found = None;
+    for (test_place, test) in file.tests.iter().enumerate() {
+        let step = Step::Test(test_place);
+        if test.phase != Phase::Setup || record.order.is_done(file, step) {
+            continue;
+        }
+        if test.has_own_order && file.waits_for(step, Step::Process(place)) {
+            return None;
+        }
+        found.get_or_insert(test.name.as_str());
+    }
+    found.filter(|_| !file.processes[place].is_dependency)
 }
 
 impl Culprit {

@@ -1,7 +1,8 @@
-//! The keys `command`, `env` and `files`, which a process, the client and a test all have, and the names in them.
+//! The keys `command`, `directory`, `env` and `files`, which a process, the client and a test all have, and the names in them.
 
+use super::directory::{OF_KERNEL, WorkingDirectory};
 use super::script::{self, Surroundings};
-use super::section::{Result, Section, from_root, shown};
+use super::section::{Result, Section, shown};
 use squall_engine::scenario::{NamedChoices, nearest};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
@@ -15,6 +16,9 @@ pub(crate) struct Command {
     /// The first is an absolute path, and has no names left in it.
     words: Vec<String>,
     variables: Vec<(String, String)>,
+    directory: WorkingDirectory,
+    /// Whether it is that of a dependency, whose files no fault reaches.
+    pub is_spared: bool,
     /// Each path begins at the root of the disk.
     pub files: Vec<(String, String)>,
     /// The real files and folders that hold its code.
@@ -44,11 +48,16 @@ impl Names<'_> {
 
 impl Command {
     /// `key` has its command line: `command` or `upgrade`.
-    pub(super) fn read(section: &Section<'_>, key: &str, here: &str) -> Result<Self> {
-        let files = read_files(section)?;
+    pub(super) fn read(section: &Section<'_>, key: &str, here: &str, choices: &str) -> Result<Self> {
+        let directory = WorkingDirectory::read(section, here, choices)?;
+        let files = read_files(section, &directory)?;
         let mut words = read_words(section, key)?;
         let program = NamedChoices::replace(&words[0], "here", here);
-        let on_disk = from_root(&program);
+        let on_disk = if program.contains('/') {
+            directory.require(&program, section, key)?
+        } else {
+            directory.resolve(&program).unwrap_or_default()
+        };
         let mut readable = Vec::new();
         if program.contains('/') && files.iter().any(|(path, _)| *path == on_disk) {
             words[0] = on_disk;
@@ -56,11 +65,14 @@ impl Command {
             let what = format!("\"{}\" is one of `files`, and not on the PATH", shown(&program));
             return section.refuse(key, what, &format!("write ./{}", shown(&program)));
         } else {
-            words[0] = find_program(section, key, &program, here)?;
+            words[0] = find_program(section, key, &program, here, &directory)?;
             readable = programs::list_readable(Path::new(&words[0]));
         }
 
+        readable.extend(directory.find_real().map(str::to_owned));
+
         let mut variables = programs::list_usual_variables(Path::new(&words[0]));
+        variables.extend(directory.text.clone().map(|text| ("PWD".to_owned(), text)));
         variables.push(("ANTITHESIS_OUTPUT_DIR".to_owned(), SDK_FOLDER.to_owned()));
         variables.push((
             "ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(),
@@ -76,6 +88,8 @@ impl Command {
         Ok(Self {
             words,
             variables,
+            directory,
+            is_spared: section.table.get("dependency") == Some(&Value::Boolean(true)),
             files,
             readable,
         })
@@ -94,6 +108,7 @@ impl Command {
         let around = Surroundings {
             key,
             here,
+            directory: &self.directory,
             search_path: search_path.map_or("", |(_, value)| value),
             files: files.map(|(path, _)| path.as_str()).collect(),
         };
@@ -101,7 +116,7 @@ impl Command {
         match own
             .into_iter()
             .flatten()
-            .find(|(path, _)| from_root(path) == self.words[0])
+            .find(|(path, _)| self.directory.resolve(path).as_ref() == Some(&self.words[0]))
         {
             Some((path, text)) => script::check_own(section, path, text.as_str().unwrap_or_default(), &around),
             None => script::check_real(section, Path::new(&self.words[0]), &around),
@@ -117,7 +132,22 @@ impl Command {
                 .map(|(name, value)| (name.clone(), names.fill(value)))
                 .collect(),
             has_input,
+            directory: self.directory.text.as_ref().map(|text| names.fill(text)),
+            is_spared: self.is_spared,
         }
+    }
+
+    /// Returns its working directory, if that is a folder of the simulated disk alone.
+    pub(crate) fn find_own_directory(&self, names: &Names<'_>) -> Option<String> {
+        let text = self.directory.text.as_ref().filter(|text| text.starts_with('/'))?;
+        Some(names.fill(text))
+    }
+
+    /// Returns one of the `files` of `other` that has the path of its working directory, or of a folder above it.
+    pub(super) fn find_file_in_way<'a>(&self, other: &'a Self) -> Option<&'a str> {
+        let directory = self.directory.resolve(".").or(self.directory.text.clone())?;
+        let mut paths = other.files.iter().map(|(path, _)| path.as_str());
+        paths.find(|path| Path::new(&directory).starts_with(path))
     }
 
     /// Returns the texts in which names are replaced.
@@ -152,13 +182,28 @@ pub(super) fn read_words(section: &Section<'_>, key: &str) -> Result<Vec<String>
     Ok(words)
 }
 
-fn find_program(section: &Section<'_>, key: &str, program: &str, here: &str) -> Result<String> {
+fn find_program(
+    section: &Section<'_>,
+    key: &str,
+    program: &str,
+    here: &str,
+    directory: &WorkingDirectory,
+) -> Result<String> {
     let name = shown(program);
     let refuse = |what: String, remedy: &str| section.refuse(key, what, remedy);
+    let in_real_directory = directory.find_real().and_then(|_| directory.resolve(program));
+    let program = match &in_real_directory {
+        Some(path) if program.contains('/') && !program.starts_with('/') => path,
+        Some(path) if !program.contains('/') && programs::locate(program).is_none() && Path::new(path).is_file() => {
+            let what = format!("\"{name}\" lies in `directory`, and not on the PATH");
+            return refuse(what, &format!("write ./{name}"));
+        }
+        _ => program,
+    };
     if !program.starts_with('/') && (program.contains('/') || programs::locate(program).is_none()) {
         if Path::new(here).join(program).is_file() {
             let remedy = format!(
-                "a node starts on its own disk: write {{here}}/{}",
+                "a command starts on its machine's own disk: write {{here}}/{}, or set directory = \"{{here}}\"",
                 name.trim_start_matches("./")
             );
             return refuse(
@@ -201,17 +246,17 @@ fn read_variables(section: &Section<'_>) -> Result<Vec<(String, String)>> {
     Ok(variables)
 }
 
-fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
+fn read_files(section: &Section<'_>, directory: &WorkingDirectory) -> Result<Vec<(String, String)>> {
     let Some(files) = section.find_section("files") else {
         return Ok(Vec::new());
     };
     let mut read = Vec::new();
     for path in files.table.keys() {
         let name = shown(path);
-        let absolute = from_root(path);
+        let absolute = directory.require(path, &files, path)?;
         let top = absolute.split('/').nth(1).unwrap_or_default();
         let is_unfit = path.ends_with('/') || path.contains(['\0', '{']) || path.split('/').any(|it| it.len() > 255);
-        if is_unfit || ["", "dev", "proc", "sys"].contains(&top) || absolute == "/tmp" {
+        if is_unfit || top.is_empty() || OF_KERNEL.contains(&top) || absolute == "/tmp" {
             let remedy = "write a path such as \"data/myid\", without braces, and outside /dev, /proc and /sys";
             return files.refuse(path, format!("\"{name}\" cannot be a file on a node's disk"), remedy);
         }

@@ -128,7 +128,7 @@ const PROCESS: &[Key] = &[
         "upgrade",
         Form::Text,
         r#""{here}/v2/server --port 6379""#,
-        "the command of the next version, for rolling upgrades; it has the same `env` and `files`",
+        "the command of the next version, for rolling upgrades; it has the same `directory`, `env` and `files`",
     ),
     optional(
         "nodes",
@@ -136,6 +136,7 @@ const PROCESS: &[Key] = &[
         r#"["n0", "n1"]"#,
         "the nodes that run the process; default all",
     ),
+    DIRECTORY,
     ENV,
     FILES,
     pattern(
@@ -166,7 +167,7 @@ const PROCESS: &[Key] = &[
     ),
 ];
 
-const CLIENT: &[Key] = &[COMMAND, ENV, FILES];
+const CLIENT: &[Key] = &[COMMAND, DIRECTORY, ENV, FILES];
 
 const TEST: &[Key] = &[
     required(
@@ -182,6 +183,7 @@ const TEST: &[Key] = &[
         "when the test runs: once the servers are ready, under the faults, or after them",
     ),
     COMMAND,
+    DIRECTORY,
     ENV,
     FILES,
     AFTER,
@@ -204,6 +206,12 @@ const COMMAND: Key = required(
     Form::Text,
     r#""redis-server --port 6379""#,
     "a program and its arguments, which no shell reads; {node}, {number}, {address} and {here} are replaced",
+);
+const DIRECTORY: Key = optional(
+    "directory",
+    Form::Text,
+    r#""{here}""#,
+    "the working directory of the command: {here}, a folder in it, or one on the simulated disk; default /",
 );
 const AFTER: Key = optional(
     "after",

@@ -1,10 +1,11 @@
 //! What a system file says. `keys` declares its format, which `section` checks and `schema` describes. `read` makes a
 //! [`File`] of a text. `script` and `braces` look for mistakes in what a command starts, and in its names.
-//! `after` has the order of a boot.
+//! `directory` has where a command starts, and `after` the order of a boot.
 
 mod after;
 mod braces;
 mod command;
+mod directory;
 mod keys;
 mod read;
 mod schema;

@@ -158,8 +158,8 @@ fn read_command<'a>(
     file: &File,
     neighbours: impl Iterator<Item = &'a Command>,
 ) -> Result<Command> {
-    let command = Command::read(section, key, &file.here)?;
     let choices = file.find_default("system.choices").and_then(Value::as_str);
+    let command = Command::read(section, key, &file.here, choices.unwrap_or_default())?;
     check_names(section, key, choices.unwrap_or_default())?;
     let neighbours: Vec<&Command> = neighbours.collect();
     command.check_script(section, key, &file.here, &neighbours)?;
@@ -175,6 +175,15 @@ fn read_command<'a>(
                 );
                 return section.refuse("files", what, "give each a path of its own");
             }
+        }
+    }
+    for other in neighbours.into_iter().chain([&command]) {
+        if let Some(path) = command.find_file_in_way(other).or(other.find_file_in_way(&command)) {
+            let what = format!(
+                "\"{}\" is both one of `files` and a folder of a `directory`",
+                shown(path)
+            );
+            return section.refuse("directory", what, "give each a path of its own");
         }
     }
     Ok(command)

@@ -1,6 +1,7 @@
 //! Finds why Linux could not start the script that a command names. Later, that would look like a gap of Squall.
 
-use super::section::{Result, Section, from_root, shown};
+use super::directory::WorkingDirectory;
+use super::section::{Result, Section, shown};
 use squall_engine::scenario::NamedChoices;
 use squall_hosting::programs;
 use std::io::Read;
@@ -17,6 +18,7 @@ pub(super) struct Surroundings<'a> {
     /// The key that has the command line.
     pub key: &'a str,
     pub here: &'a str,
+    pub directory: &'a WorkingDirectory,
     /// The command's variable `PATH`.
     pub search_path: &'a str,
     /// The paths of all `files` on its disk.
@@ -126,10 +128,18 @@ fn explain_start(text: &str) -> Flaw {
 }
 
 impl Surroundings<'_> {
-    /// A relative path starts at the root of the disk. What a `{name}` stands for is known only in a run.
+    /// A relative path starts at the command's directory. What a `{name}` stands for is known only in a run.
     fn has_program(&self, path: &str) -> bool {
-        let is_real = path.starts_with('/') && programs::is_executable(Path::new(path));
-        is_real || path.contains('{') || self.files.contains(&&*from_root(path))
+        let Some(absolute) = self.directory.resolve(path) else {
+            return true;
+        };
+        let real = if path.starts_with('/') {
+            Some(path)
+        } else {
+            self.directory.find_real().map(|_| &*absolute)
+        };
+        let is_real = real.is_some_and(|real| programs::is_executable(Path::new(real)));
+        is_real || path.contains('{') || self.files.contains(&&*absolute)
     }
 
     fn finds_program(&self, name: &str) -> bool {

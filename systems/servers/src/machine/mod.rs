@@ -94,7 +94,9 @@ impl Machine {
             Stream::new(start.seed, "server-disk", index),
         );
         if start.is_new {
-            put_files(&mut disk, commands, &setup.names_on(me));
+            // A wipe has left the files of a dependency, which may have changed them.
+            let new = commands.iter().filter(|command| boots == 1 || !command.is_spared);
+            put_files(&mut disk, &new.copied().collect::<Vec<_>>(), &setup.names_on(me));
             // Those files are the user's configuration and scripts, and no data.
             start.volume.let_new_files_decay();
         }
@@ -319,9 +321,17 @@ fn shift(reading: Reading, setup: &Setup) -> Reading {
 }
 
 fn put_files(disk: &mut IdealDisk, commands: &[&Command], names: &Names<'_>) {
-    for (path, text) in commands.iter().flat_map(|command| &command.files) {
-        let put = disk.put_file(path, &names.fill(text));
-        put.expect("the paths were checked when the system file was read");
+    for command in commands {
+        for (path, text) in &command.files {
+            let put = disk.put_file(path, &names.fill(text), command.is_spared);
+            put.expect("the paths were checked when the system file was read");
+        }
+    }
+    // A job would create its directory too, but a crash could undo that. If a file is in the way, the job says so.
+    for command in commands {
+        if let Some(path) = command.find_own_directory(names) {
+            _ = disk.put_folder(&path, command.is_spared);
+        }
     }
     disk.sync_all();
 }

@@ -47,6 +47,7 @@ impl Program {
                 words: Vec::new(),
                 variables: programs::list_usual_variables(&path),
                 has_input: true,
+                ..Command::default()
             },
         };
         let first = program.declare(&path);
