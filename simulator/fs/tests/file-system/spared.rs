@@ -77,16 +77,16 @@ fn only_the_files_of_others_rot() {
     let mut lab = Disk::default().start(0);
     for _ in 0..3 {
         lab.run(async |files| {
-            keep(&spare(files), "log", &[0; 2_000]).await;
-            keep(files, "other", &[0; 2_000]).await;
+            keep(&spare(files), "log", &[1; 2_000]).await;
+            keep(files, "other", &[1; 2_000]).await;
         });
     }
     lab.world.run_until(lab.world.now() + Duration::from_secs(100));
     for _ in 0..20 {
         lab.inject(DiskFault::Rot);
     }
-    assert!(lab.world.exposure().get(FaultClass::BitRot) > 0);
-    assert_eq!(lab.read("log").unwrap(), [0; 6_000]);
+    assert!(lab.world.exposure().count(FaultClass::BitRot) > 0);
+    assert_eq!(lab.read("log").unwrap(), [1; 6_000]);
 }
 
 #[test]
