@@ -4,6 +4,7 @@
 //! [`crate::world`] applies the actions. A plan is a list of [`PlannedFault`], in any order.
 
 mod check;
+mod json;
 mod stamp;
 mod target;
 #[cfg(test)]
@@ -15,6 +16,7 @@ pub use target::{HoldFilter, OneWay, Target, TargetError};
 use crate::disk::DiskFault;
 use crate::id::{Endpoint, NodeId};
 use crate::network::{CutId, Impairment, NetworkConfig};
+use crate::supervisor::Stop;
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +50,7 @@ pub struct Applied {
 /// assert_eq!(serde_json::to_string(&action).unwrap(), json);
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "kebab-case", deny_unknown_fields)]
+#[serde(remote = "Self", tag = "kind", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum FaultAction {
     // --- network ---
     /// Blocks all messages from each of `from` to each of `to`, and back unless it is one-way.
@@ -185,7 +187,7 @@ pub enum FaultAction {
         skip: u32,
         /// The fraction of the interrupted operation that takes effect, in parts per million. At zero, none of it does.
         /// Otherwise a write is cut to this fraction, a sync starts, and a completion happens without notifying the
-        /// process.
+        /// process. Values above a million are reserved: the fault `stop` of real servers is held in this variant.
         #[serde(default)]
         part: u32,
         /// The downtime. With `None`, the node stays down until it is explicitly restarted.
@@ -350,6 +352,7 @@ impl FaultAction {
             Self::Mend { .. } => "mend",
             Self::Isolate { .. } => "isolate",
             Self::Crash { .. } => "crash",
+            Self::CrashAtDisk { .. } if Stop::of(self).is_some() => json::STOP,
             Self::CrashAtDisk { .. } => "crash-at-disk",
             Self::CrashLoop { .. } => "crash-loop",
             Self::Wipe { .. } => "wipe",

@@ -51,6 +51,8 @@ use streams::StreamName;
 pub(crate) struct NodeState<M, Q, R> {
     pub up: bool,
     pub paused: bool,
+    /// Whether a pause holds only the threads of a machine. Its events are then handled as usual.
+    pub is_suspended: bool,
     /// Whether the process has asked to exit. It then receives no further events.
     pub exiting: bool,
     /// The crash and pause generations. Events scheduled for an earlier generation are ignored.
@@ -231,6 +233,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             NodeState {
                 up: false,
                 paused: false,
+                is_suspended: false,
                 exiting: false,
                 incarnation: 0,
                 pauses: 0,

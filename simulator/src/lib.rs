@@ -65,6 +65,8 @@ mod queue;
 pub mod random;
 mod serialized;
 pub mod step;
+#[doc(hidden)]
+pub mod supervisor;
 pub mod time;
 mod timer;
 pub mod trace;

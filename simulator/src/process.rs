@@ -12,6 +12,7 @@ use crate::latency::Latency;
 use crate::random::Stream;
 use crate::serialized;
 use crate::step::Halt;
+use crate::supervisor::Supervisor;
 use crate::time::{Duration, LocalTime};
 use crate::trace::LogLevel;
 use crate::trace::events::TypedEvent;
@@ -129,6 +130,12 @@ pub trait Process: Sized {
     fn poll_timer(&mut self, now: LocalTime) -> Polled<LocalTime> {
         let _ = now;
         Polled::Due
+    }
+
+    /// Returns the supervisor of a node that is a whole machine with processes.
+    #[doc(hidden)]
+    fn supervisor(&self) -> Option<&dyn Supervisor> {
+        None
     }
 
     /// Returns whether this node believes it is the primary. Used by faults that target the primary.

@@ -22,6 +22,8 @@ pub struct Fitting {
     given: Table,
     /// Every key, as it was before any change.
     unchanged: Table,
+    /// The properties that are left out.
+    skipped: Vec<&'static str>,
 }
 
 impl Fitting {
@@ -34,6 +36,7 @@ impl Fitting {
         Ok(Self {
             given: to_table(text),
             unchanged: to_table(&write_every_key(&scenario)),
+            skipped: Vec::new(),
             scenario,
         })
     }
@@ -63,6 +66,11 @@ impl Fitting {
         self.scenario.alternatives.retain(|list| list.path != path);
     }
 
+    /// Leaves out a property, which the names that the scenario was read with need not have.
+    pub fn skip_property(&mut self, name: &'static str) {
+        self.skipped.push(name);
+    }
+
     /// Sets `swarm.edition`.
     pub fn set_swarm_edition(&mut self, edition: u32) {
         self.scenario.settings.extensions.swarm_edition = edition;
@@ -87,6 +95,20 @@ impl Fitting {
             if let Value::Table(section) = written.entry(name).or_insert_with(|| Table::new().into()) {
                 section.insert(key.to_owned(), value.clone());
             }
+        }
+        if !self.skipped.is_empty()
+            && let Value::Table(expect) = written.entry("expect").or_insert_with(|| Table::new().into())
+            && let Value::Array(skipped) = expect.entry("skip").or_insert_with(|| Value::Array(Vec::new()))
+        {
+            // The overrides may leave it out already, and a name must not stand twice.
+            let is_new = |name: &Value| !skipped.contains(name);
+            let new: Vec<Value> = self
+                .skipped
+                .iter()
+                .map(|name| Value::from(*name))
+                .filter(is_new)
+                .collect();
+            skipped.extend(new);
         }
         written.to_string()
     }

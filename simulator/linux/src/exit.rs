@@ -51,6 +51,7 @@ impl Kernel {
         self.examine_end(pid, &end, host);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
+            Some(_) if self.is_shutting_down(pid) => self.exit_in_shutdown(pid, exit, end, host),
             Some(job) if self.jobs[&job].leader == pid => {
                 host.end_job(job, self.describe_process(pid), end);
                 self.kill_job(job, host);

@@ -1,7 +1,10 @@
 //! Programs that a host starts side by side on one node, as a supervisor would.
 //!
 //! A job is a command with all processes that descend from it. They share its output, so the host knows whose each line
-//! is. When its first process ends, the others are killed, and the node goes on.
+//! is. When its first process ends, the others are killed, and the node goes on. `shutdown` has the
+//! other ways in which a job ends.
+
+mod shutdown;
 
 use crate::clock::KernelTime;
 use crate::copy::Copier;
@@ -14,6 +17,7 @@ use crate::host::{Destination, End, Host, HypercallReply};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::process::Pid;
+use shutdown::Shutdown;
 use squall_tracer::exchange;
 use std::collections::BTreeMap;
 use std::io;
@@ -61,6 +65,7 @@ pub(crate) struct Job {
     command: Option<Command>,
     input: Option<PipeEnd>,
     is_spared: bool,
+    shutdown: Option<Shutdown>,
 }
 
 /// The jobs of a node. Other modules can look at a job, but only this one can change it.
@@ -99,6 +104,7 @@ impl Job {
             command: self.command.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
             is_spared: self.is_spared,
+            shutdown: self.shutdown.clone(),
         }
     }
 }
@@ -171,6 +177,7 @@ impl Kernel {
             is_spared: command.is_spared,
             command: Some(command),
             input,
+            shutdown: None,
         };
         self.jobs.running.insert(id, job);
         Ok(())
@@ -229,7 +236,8 @@ impl Kernel {
     /// Answers the hypercalls of [`become_program`].
     pub(crate) fn answer_hypercall_of_job(&mut self, id: JobId, message: &[u8]) -> HypercallReply {
         let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
-        let has_executed = self.processes[job.leader].has_executed;
+        // In a shutdown, the others may outlive the first process.
+        let has_executed = self.processes.find(job.leader).is_none_or(|first| first.has_executed);
         match job.command.take() {
             Some(command) => HypercallReply::Bytes(
                 serde_json::to_vec(&(command.words, command.variables, command.directory)).expect("it has only texts"),

@@ -116,6 +116,8 @@ pub(crate) struct Events {
     has_started: bool,
     /// No thread runs before this time, as on a machine that is overloaded.
     busy_until: Option<KernelTime>,
+    /// No thread runs until the host says so.
+    is_suspended: bool,
     is_cut_short: bool,
 }
 
@@ -201,6 +203,11 @@ impl Kernel {
         self.random = random;
     }
 
+    /// Stops all threads or lets them go on, as the freezer of a cgroup does. The sockets still work.
+    pub fn suspend(&mut self, is_suspended: bool) {
+        self.events.is_suspended = is_suspended;
+    }
+
     /// Returns whether a thread waits for a sync.
     pub fn is_syncing(&self) -> bool {
         self.files.is_syncing()
@@ -216,6 +223,7 @@ impl Kernel {
         let of_programs = [self.threads.deadline(), self.timers.deadline()];
         // While the node is busy, no deadline of a program can make a thread run earlier.
         let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());
+        let of_programs = of_programs.filter(|_| !self.events.is_suspended);
         let of_sockets = self.sockets().deadline().map(KernelTime::from_nanos);
         let next = [of_programs, of_sockets].into_iter().flatten().min()?;
         Some(self.clock.to_local(next))
@@ -257,7 +265,10 @@ impl Kernel {
         }
         let now = self.clock.now().as_nanos();
         self.network.cuts.refill(host.stream());
-        if std::mem::replace(&mut self.events.has_started, true) {
+        self.kill_doomed_jobs(host);
+        if self.events.is_suspended {
+            // No thread runs, so none can be delayed.
+        } else if std::mem::replace(&mut self.events.has_started, true) {
             self.draw_delay(packet.is_some(), host);
         } else {
             // Let a server begin to listen, without delays, before its first packet is delivered.
@@ -274,7 +285,7 @@ impl Kernel {
             }
             sockets.receive(from, packet, now, &mut host);
         }
-        if self.events.busy_until.is_some() {
+        if self.events.busy_until.is_some() || self.events.is_suspended {
             // The operating system answers packets, although no thread runs.
             self.flush_sockets(host);
             return Ok(());

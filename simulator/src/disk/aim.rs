@@ -24,6 +24,12 @@ pub struct FaultAim {
     /// It is skipped unless [`WorldConfig::max_down`](crate::WorldConfig::max_down) leaves room for the whole group.
     #[doc(hidden)]
     pub group: u64,
+    /// For a fault that a supervisor carries out: it is skipped while this many nodes are down or have a stopped process.
+    #[doc(hidden)]
+    pub max_stopped: Option<u16>,
+    /// For a planned fault with that limit: it waits for room instead, as the next step of a rolling deploy does.
+    #[doc(hidden)]
+    pub waits_for_room: bool,
 }
 
 /// A part of a file, from `start` up to but not including `end`.

@@ -21,6 +21,10 @@ pub(crate) enum Ending {
     Crash,
     /// A crash that is aimed at the power.
     PowerCut,
+    /// A crash for which that has been decided already.
+    Decided {
+        keeps_cache: bool,
+    },
     Exit,
     Wipe,
 }
@@ -80,11 +84,12 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         aim.decide(&mut self.disk_stream)
     }
 
-    /// Does to a node's disk what the end of its process does. `cause` is the trace number of that end.
-    pub fn end_process(&mut self, node: NodeId, ending: Ending, cause: u64) {
+    /// Decides whether the end of a process leaves its machine's page cache.
+    pub fn decide_to_keep_cache(&mut self, node: NodeId, ending: Ending) -> bool {
         let kill = self.disk_model.kill;
-        let keeps_cache = match ending {
+        match ending {
             Ending::Exit => self.disk_model.has_cache(),
+            Ending::Decided { keeps_cache } => keeps_cache,
             // A replay cannot tell the two apart, so both make the decision.
             Ending::Crash | Ending::PowerCut if !kill.is_zero() => {
                 begin_occasion(&mut self.disk_stream, Topic::Fate, node);
@@ -92,8 +97,18 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 self.disk_stream.decide(0, draw) != 0
             }
             Ending::Crash | Ending::PowerCut | Ending::Wipe => false,
-        };
-        if !keeps_cache {
+        }
+    }
+
+    /// Decides whether the pause of a machine holds only its threads. Half of them do.
+    pub fn decide_to_suspend(&mut self, node: NodeId) -> bool {
+        begin_occasion(&mut self.disk_stream, Topic::Process, node);
+        self.disk_stream.decide(0, |stream| u64::from(stream.below(2) == 0)) != 0
+    }
+
+    /// Does to a node's disk what the end of its process does. `cause` is the trace number of that end.
+    pub fn end_process(&mut self, node: NodeId, ending: Ending, cause: u64) {
+        if !self.decide_to_keep_cache(node, ending) {
             return self.cut_power(node, cause);
         }
         let state = &mut self.nodes[node.index()];

@@ -20,7 +20,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .chain([&state.disk])
             .filter_map(Disk::busy_until);
         NodeCondition {
-            is_running: state.listens() && !state.paused,
+            is_running: state.listens() && !self.is_paused(node),
             has_disk_fault: state.disk.faults.last(now) || state.aimed_lies.iter().any(|lie| lie.until > now),
             sync_backlog: syncs.fold(now, Time::max).since(now),
             has_lost_data: state.wiped || state.retired || self.broken_promises(node) > 0,

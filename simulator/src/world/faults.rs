@@ -7,6 +7,7 @@ mod disk;
 mod life;
 mod network;
 mod process;
+mod supervised;
 
 use super::World;
 use crate::client::ClientOf;
@@ -21,9 +22,14 @@ use crate::latency::Latency;
 use crate::network::{CutId, CutKind};
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
-use crate::time::Time;
+use crate::supervisor::{Order, Stop};
+use crate::time::{Duration, Time};
 use crate::trace::object;
 use serde_json::Value;
+
+/// How often a fault that waits for room looks again. It is no round number, so that the fault does not come at the
+/// instant of another event: a replay would then put it first.
+const ROOM_POLL: Duration = Duration(20_000_003);
 
 /// The faults of one instant that are events in this run and not in its replay, or the other way round.
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,6 +103,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
         let action = self.plan[index as usize].action.clone();
         let aim = self.aims.get(&(index as usize)).copied().unwrap_or_default();
+        if aim.waits_for_room && !self.has_room(aim) {
+            self.kernel
+                .schedule(self.kernel.now + ROOM_POLL, Event::Planned { index });
+            self.shift().skipped += 1;
+            return None;
+        }
         let step = self.apply_action(&action, aim, 0);
         self.fired[index as usize] = Some(match step.kind {
             StepKind::Skipped { reason } => Err(reason),
@@ -119,12 +131,20 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         if let Err(error) = action.check(self.kernel.nodes.len() as u16, self.kernel.client_count()) {
             panic!("world: {error}");
         }
-        let node = match action.target().map(|target| self.resolve(target)) {
+        let stop = Stop::of(action).map(Order::Stop);
+        let node = match action.target().map(|target| self.resolve(target, stop)) {
             Some(None) => return self.skip(action, None, SkipReason::NoTarget),
             Some(Some(node)) => Some(node),
             None => None,
         };
-        if let Some(reason) = self.skip_reason(action, node, aim) {
+        // Without a supervisor, an upgrade restarts the whole node.
+        let is_supervised = stop.is_some() || node.is_some_and(|node| self.supervisor(node).is_some());
+        let order = node.zip(supervised::to_order(action)).filter(|_| is_supervised);
+        let reason_to_skip = match order {
+            Some((node, order)) => self.find_reason_to_skip(node, &order, aim),
+            None => self.skip_reason(action, node, aim),
+        };
+        if let Some(reason) = reason_to_skip {
             return self.skip(action, node, reason);
         }
         if !matches!(action, FaultAction::Isolate { keeps: 1.., .. }) {
@@ -134,6 +154,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         let to = node.map_or(NO_ENDPOINT, |node| node.0);
         action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NO_ENDPOINT));
+        if let Some((node, order)) = order {
+            return self.stop_processes(node, order);
+        }
         match (action, node) {
             (FaultAction::Cut { id, from, to, one_way }, _) => {
                 let kind = CutKind {
@@ -234,7 +257,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 } else {
                     Ending::Crash
                 };
-                self.crash(node, ending, *restart_after, action)
+                if is_supervised {
+                    self.crash_machine(node, ending, *restart_after, action)
+                } else {
+                    self.crash(node, ending, *restart_after, action)
+                }
             }
             (
                 FaultAction::CrashAtDisk {
@@ -257,6 +284,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 },
                 Some(node),
             ) => self.upgrade(node, *version, *restart_after, action),
+            (FaultAction::Restart { node }, _) if self.is_up(*node) => self.restart_processes(*node),
             (FaultAction::Restart { node }, _) => self.restart(*node),
             (FaultAction::Pause { resume_after, .. }, Some(node)) => self.pause(node, *resume_after, action),
             (FaultAction::Resume { node }, _) => self.resume(*node),
@@ -289,8 +317,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    /// Resolves a target to a node.
-    fn resolve(&mut self, target: Target) -> Option<NodeId> {
+    /// Resolves a target to a node. For a `stop`, only the nodes on which it would hit something count.
+    fn resolve(&mut self, target: Target, stop: Option<Order>) -> Option<NodeId> {
         if let Target::Node(node) = target {
             return Some(node);
         }
@@ -298,7 +326,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let primary = |world: &Self, node: NodeId| {
             world.process(node).is_some_and(P::is_primary) || world.kernel.presumed_primary == Some(node)
         };
-        let all: Vec<NodeId> = self.nodes().filter(|node| live(self, *node)).collect();
+        let mut all: Vec<NodeId> = self.nodes().filter(|node| live(self, *node)).collect();
+        if let Some(stop) = stop {
+            all.retain(|node| self.has_victim(*node, &stop));
+        }
         let (primaries, backups): (Vec<NodeId>, Vec<NodeId>) = all.iter().partition(|node| primary(self, **node));
         let candidates = match target {
             Target::Primary if !primaries.is_empty() => &primaries,
@@ -327,12 +358,14 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 | FaultAction::Wipe { .. }
                 | FaultAction::Upgrade { .. },
                 _,
-            ) if self.down() + self.count_victims(aim) > usize::from(self.max_down) => {
+            ) if self.count_down(node) + self.count_victims(aim) > usize::from(self.max_down) => {
                 return Some(SkipReason::TooManyDown);
             }
             (FaultAction::ClockFreeze { .. }, Some(node)) => self.clock(node).is_frozen(),
             (FaultAction::Pause { .. }, Some(node)) => !self.is_up(node) || self.is_paused(node),
-            (FaultAction::Restart { node }, _) => self.is_up(*node) || self.is_retired(*node),
+            (FaultAction::Restart { node }, _) => {
+                self.is_up(*node) && !self.has_stopped_process(*node) || self.is_retired(*node)
+            }
             (FaultAction::Resume { node }, _) => !self.is_paused(*node),
             (FaultAction::ClockThaw { node, .. }, _) => !self.clock(*node).is_frozen(),
             (FaultAction::MendDisk { node }, _) => {
@@ -348,15 +381,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         pointless.then_some(SkipReason::AlreadySo)
     }
 
-    /// Returns the number of nodes that are down but not retired.
-    fn down(&self) -> usize {
-        self.nodes()
-            .filter(|node| !self.is_up(*node) && !self.is_retired(*node))
-            .count()
+    /// Returns the number of nodes that are down but not retired. A stopped process counts too, unless it is on the
+    /// `victim` of the fault, which is counted anyway.
+    fn count_down(&self, victim: Option<NodeId>) -> usize {
+        let is_down = |node: NodeId| !self.is_up(node) && !self.is_retired(node);
+        let is_stopped = |node: NodeId| Some(node) != victim && self.has_stopped_process(node);
+        self.nodes().filter(|node| is_down(*node) || is_stopped(*node)).count()
     }
 
     /// Returns how many more nodes a fault takes down. Each crash of a group moves one node from this count to that
-    /// of [`down`](Self::down), so the limit gives the same answer for all of them.
+    /// of [`count_down`](Self::count_down), so the limit gives the same answer for all of them.
     fn count_victims(&self, aim: FaultAim) -> usize {
         let is_in_group = |node: NodeId| aim.group.unbounded_shr(node.0.into()) & 1 == 1;
         let running = self.nodes().filter(|node| is_in_group(*node) && self.is_up(*node));
@@ -395,6 +429,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             self.kernel.change_clock(node, |clock, now| clock.set_drift(now, 0));
             if self.is_paused(node) {
                 self.resume(node);
+            }
+            // A process whose child was killed may stop later, so each supervisor learns that the faults are over.
+            if self.supervisor(node).is_some() {
+                self.give_order(node, Order::Restart);
             }
             if !self.is_up(node) && !self.is_retired(node) {
                 let incarnation = self.kernel.nodes[node.index()].incarnation;

@@ -50,7 +50,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             if self.is_paused(node) {
                 actions.push(FaultAction::Resume { node });
             }
-            if !self.is_up(node) {
+            if !self.is_up(node) || self.has_stopped_process(node) {
                 actions.push(FaultAction::Restart { node });
             }
         }

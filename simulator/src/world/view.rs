@@ -155,7 +155,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Returns whether a node is paused.
     pub fn is_paused(&self, node: NodeId) -> bool {
-        self.kernel.nodes[node.index()].paused
+        let state = &self.kernel.nodes[node.index()];
+        state.paused || state.is_suspended
     }
 
     /// Returns whether a node has permanently lost its disk and will never restart.

@@ -262,7 +262,39 @@ const WORLD: &[WorldEvent] = &[
     WorldEvent {
         kinds: &["pause"],
         about: "A fault pauses a node.",
-        fields: &[ACTION, TARGET, ("resume_after", Number, "The pause in nanoseconds.")],
+        fields: &[
+            ACTION,
+            TARGET,
+            ("resume_after", Number, "The pause in nanoseconds."),
+            ("only_threads", Flag, "Whether the node's kernel goes on."),
+        ],
+    },
+    WorldEvent {
+        kinds: &["squall:stop"],
+        about: "A fault stops or upgrades processes of a real server, whose machine stays up.",
+        fields: &[
+            ACTION,
+            TARGET,
+            ("processes", Anything, "Their names."),
+            (
+                "process",
+                Number,
+                "The position of the process in the system file, unless all are meant.",
+            ),
+            ("signal", Text, "`TERM` or `KILL`."),
+            ("child", Flag, "Whether the signal goes to one child instead."),
+            ("version", Number, "For an upgrade: an odd one has the second command."),
+            (
+                "restart_after",
+                Number,
+                "The nanoseconds from the end of a process to its start.",
+            ),
+        ],
+    },
+    WorldEvent {
+        kinds: &["squall:stops-end"],
+        about: "The stopped processes of a node are to be started early.",
+        fields: &[],
     },
     WorldEvent {
         kinds: &["resume"],

@@ -11,6 +11,10 @@ use squall_engine::verdict::Failure;
 pub enum Excuse {
     /// A program has chosen to stop, just after an error of its disk.
     DiskError,
+    /// A program has chosen to stop, after a fault has killed one of its children.
+    LostChild,
+    /// A process has not ended within the grace period of a stop, and was killed.
+    SlowShutdown,
     /// A broken connection has ended only the thread or the child that served it.
     BrokenConnection,
     /// A script has found nobody listening yet, and something will try again.
@@ -34,6 +38,8 @@ impl Excuse {
     fn describe(self) -> &'static str {
         match self {
             Self::DiskError => "stopped or panicked after a disk error",
+            Self::LostChild => "stopped or panicked after a fault killed its child",
+            Self::SlowShutdown => "did not end after SIGTERM, and was killed",
             Self::BrokenConnection => "lost a thread or a child to a broken connection or pipe",
             Self::FailedConnection => "ended at a failed connection",
             Self::MissingTool => "had a child that missed a module or a program",
@@ -59,6 +65,11 @@ impl Incidents {
     /// Counts that a supervisor starts `name` again.
     pub fn restart(&mut self, name: &str) {
         Counter::Restarted.add(&mut self.0, name, 1);
+    }
+
+    /// Counts a fault that the host has carried out.
+    pub fn inject(&mut self, fault: &str) {
+        Counter::Injected.add(&mut self.0, fault, 1);
     }
 
     /// Counts a failure if it is among the `known` ones, and returns whether it is.

@@ -7,7 +7,7 @@ use squall_base::names::intern;
 use squall_base::plain;
 use squall_engine::capsule::system_text;
 use squall_engine::prelude::SettingValue;
-use squall_engine::scenario::Scenario;
+use squall_engine::scenario::{Fault, FaultKind, Scenario};
 use squall_engine::system::binding::Origin;
 use squall_hosting::workload;
 
@@ -28,7 +28,7 @@ pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Resu
         Origin::Sweep if has_changed => Err(format!(
             "{path} has changed since this sweep began: restore it, or begin a new sweep"
         )),
-        Origin::Scenario => check_choices(file, scenario).map(|()| None),
+        Origin::Scenario => check_choices(file, scenario).map(|()| find_idle_upgrade(file, scenario)),
         _ => Ok(has_changed.then(|| format!("{path} has changed since this was recorded, so the run may differ"))),
     }
 }
@@ -70,6 +70,19 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+/// Returns a warning if the scenario has an upgrade, and the file nothing to upgrade to.
+fn find_idle_upgrade(file: &File, scenario: &Scenario) -> Option<String> {
+    let is_upgrade = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { .. });
+    (scenario.faults.iter().any(is_upgrade) && !file.has_upgrade()).then(|| {
+        format!(
+            "the fault `upgrade` of `{}` does nothing, since no [[process]] of {} has the key `upgrade`. Give one its \
+             second command there, or write kind = \"rolling-restart\"",
+            plain::line(&scenario.name),
+            plain::line(&file.path)
+        )
+    })
 }
 
 fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {

@@ -47,6 +47,7 @@ impl ClientMachine {
             boots: 1,
             reading: read_clock(now),
             seed,
+            version: 0,
             volume: Volume::default(),
             is_new: true,
         };

@@ -12,6 +12,7 @@ use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
 use crate::{secrets, verdict};
+use simulator::supervisor::Order;
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
 use squall_engine::system::own_client::Outcome;
@@ -159,6 +160,7 @@ impl HostedCluster for Run {
             boots: start.boots,
             reading: context.read_clock(),
             seed: start.seed,
+            version: start.version,
             volume: self.volume(node).clone(),
             is_new: start.is_new,
         };
@@ -199,6 +201,22 @@ impl HostedCluster for Run {
         if let Some(servers) = self.nodes[node.index()].take() {
             self.network().crash(node, servers.machine.kernel.sockets());
             self.network().forget_absent_clients(node, self.clients.len());
+        }
+    }
+
+    fn list_victims(&self, node: NodeId, order: &Order) -> Vec<&'static str> {
+        let servers = self.nodes[node.index()].borrow();
+        servers.as_ref().map(|it| it.list_victims(order)).unwrap_or_default()
+    }
+
+    fn has_stopped_process(&self, node: NodeId) -> bool {
+        let servers = self.nodes[node.index()].borrow();
+        servers.as_ref().is_some_and(Servers::has_stopped_process)
+    }
+
+    fn take_order(&self, node: NodeId, order: Order) {
+        if let Some(servers) = &mut *self.nodes[node.index()].borrow_mut() {
+            servers.take_order(order);
         }
     }
 

@@ -8,6 +8,7 @@ use squall_engine::situations::Situation;
 use squall_engine::{machine, swarm};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
 use squall_hosting::workload;
+use squall_scenario::harness::register_processes;
 use std::sync::LazyLock;
 
 /// A stored run has this, so that a replay can say whether the file has changed.
@@ -66,8 +67,11 @@ pub(crate) static KNOWN: LazyLock<KnownNames> = LazyLock::new(|| {
     let settings: &[Setting] = list().leak();
     let system_keys = ["name"].into_iter().chain(settings.iter().map(|setting| setting.name));
     let of_disk = DiskEffect::ALL.iter().map(|effect| effect.name());
+    // No file can have this name. The built-in scenarios have stops, but name no process.
+    let system = "real servers";
+    register_processes(system, &[]);
     KnownNames {
-        system: "servers",
+        system,
         systems: |_| None,
         models: &[Model::Kv],
         properties: &[],

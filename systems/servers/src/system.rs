@@ -16,6 +16,7 @@ use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, Description, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Workload};
+use squall_scenario::harness::{HostedProcess, register_processes};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -63,6 +64,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
         defaults: defaults.clone(),
         stray_names: file.list_stray_names(),
     });
+    register_processes(&file.name, list_processes(file).leak());
     let catalogue = scenarios::fit(file);
     let described = Described {
         file,
@@ -107,6 +109,16 @@ fn describe_traits(declaration: Declaration) -> Traits {
     traits.names_processes = true;
     traits.can_be_dumped = true;
     traits
+}
+
+fn list_processes(file: &'static File) -> Vec<HostedProcess> {
+    let describe = |process: &'static file::Process| HostedProcess {
+        name: &process.name,
+        nodes: &process.nodes,
+        is_dependency: process.is_dependency,
+        has_upgrade: process.upgrade.is_some(),
+    };
+    file.processes.iter().map(describe).collect()
 }
 
 fn list_host_names(file: &File) -> Vec<(String, Endpoint)> {

@@ -4,7 +4,7 @@ use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
 use crate::endings::TEST;
 use crate::servers::Servers;
-use crate::settings::has_first_boot_faults;
+use crate::settings::{has_first_boot_faults, is_durable};
 use crate::setup::Setup;
 use simulator::{Duration, NodeId};
 use squall_base::plain;
@@ -18,6 +18,9 @@ use squall_hosting::incidents::Excuse;
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
+
+const NOT_DURABLE: &str = "A process was restarted in this run. If it keeps its data only in memory, and may lose them, \
+                           the test must allow for that.";
 
 /// Returns why a run in which nothing has failed is no pass.
 pub(crate) fn find_doubt(setup: &Setup, are_servers_ready: bool) -> Option<Failure> {
@@ -75,6 +78,11 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
         && let Some(other) = find_cause_of_stall(setup, failure)
     {
         *failure = other;
+    }
+    let may_have_forgotten = setup.record().has_stopped_process && !is_durable(&setup.scenario);
+    // Each node that is up asks.
+    if failure.property == TEST && may_have_forgotten && !failure.details.contains(NOT_DURABLE) {
+        failure.details = format!("{}\n{NOT_DURABLE}", failure.details).trim().to_owned();
     }
     failure.is_failed_boot()
 }

@@ -8,8 +8,10 @@ use squall_engine::run::find_sandbox;
 use squall_search::subject::Subject;
 
 /// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.
-const FIRST: [&str; 15] = [
+const FIRST: [&str; 17] = [
     "calm",
+    "kills",
+    "deploys",
     "crash-in-a-write",
     "broken-connections",
     "power-loss",

@@ -2,10 +2,13 @@
 //! is escaped in comments, which a control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
+use simulator::supervisor::Stop;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
+use squall_scenario::harness::find_processes;
 use squall_scenario::scenario;
+use squall_scenario::scenario::Scenario;
 use std::fmt::Write;
 use std::path::Path;
 
@@ -71,7 +74,11 @@ fn sections(capsule: &Capsule) -> String {
     {
         let lasts = || fault_duration(capsule, &fault.action, fault.at);
         // An action becomes a comment if no `[[fault]]` can express it, or if one would be too late to fire.
-        match section(&fault.action, lasts).filter(|_| fault.at.0 < faults_end_ns) {
+        let section = match Stop::of(&fault.action) {
+            Some(stop) => describe_stop(stop, &capsule.scenario, lasts),
+            None => section(&fault.action, lasts),
+        };
+        match section.filter(|_| fault.at.0 < faults_end_ns) {
             Some(section) => {
                 let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(fault.at.0));
             }
@@ -166,6 +173,22 @@ fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<Str
     }
 }
 
+/// As [`section`], for a stop.
+fn describe_stop(stop: Stop, scenario: &Scenario, until: impl FnOnce() -> Duration) -> Option<String> {
+    let Target::Node(node) = stop.target else { return None };
+    let child = if stop.is_of_child { "child of " } else { "" };
+    let process = match stop.process {
+        Some(position) => format!("{} on ", find_processes(scenario)?.get(usize::from(position))?.name),
+        None => String::new(),
+    };
+    let target = serde_json::json!(format!("{child}{process}{node}"));
+    let signal = serde_json::json!(stop.signal);
+    let lasts = stop.restart_after.unwrap_or_else(until).max(Duration::from_micros(1));
+    Some(format!(
+        "kind = \"stop\"\ntarget = {target}\nsignal = {signal}\nfor = \"{lasts}\"\n"
+    ))
+}
+
 /// Returns the keys of a `[[fault]]` that impairs links in this way.
 fn impairment(by: &Impairment) -> String {
     let bandwidth = match by.bandwidth {
@@ -184,7 +207,10 @@ fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration
         | (FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. }, FaultAction::Restore { id: ended }) => {
             id == ended
         }
-        (FaultAction::Crash { target, .. }, FaultAction::Restart { node })
+        (
+            FaultAction::Crash { target, .. } | FaultAction::CrashAtDisk { target, .. },
+            FaultAction::Restart { node },
+        )
         | (FaultAction::Pause { target, .. }, FaultAction::Resume { node }) => *target == Target::Node(*node),
         _ => false,
     };

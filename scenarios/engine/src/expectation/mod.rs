@@ -166,7 +166,7 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
             (UNREACHED, situation.name().to_owned(), never)
         }
         Goal::Fault(number) => {
-            let kind = scenario.faults[number].kind.name();
+            let kind = harness::name_fault(scenario, number);
             let fault = harness::numbered("fault", number);
             // A warning about one of this fault's keys may say why it had no effect.
             let own = format!("fault.{number}.");

@@ -1,6 +1,7 @@
 //! Tags for selecting scenarios by topic.
 
 use super::goals::{Goal, list_goals};
+use squall_scenario::harness::name_fault;
 use squall_scenario::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 
@@ -35,6 +36,7 @@ const DOMAINS: [(&str, &[&str]); 4] = [
         "process",
         &[
             "crash",
+            "stop",
             "pause",
             "rolling-restart",
             "power-loss",
@@ -82,7 +84,7 @@ pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
         Goal::Fault(_) => None,
     });
     let mut tags: BTreeSet<&'static str> = goal_names.collect();
-    tags.extend(scenario.faults.iter().map(|fault| fault.kind.name()));
+    tags.extend((0..scenario.faults.len()).map(|index| name_fault(scenario, index)));
     tags.insert(scenario.workload.model.name());
     tags.extend(orders(scenario));
     for (domain, faults) in DOMAINS {

@@ -5,8 +5,10 @@
 
 use super::change::span_of;
 use crate::capsule::{Capsule, ends_a_fault};
+use simulator::supervisor::Stop;
 use simulator::{DiskFault, Duration, Endpoint, FaultAction, NodeId, Target};
-use squall_scenario::scenario::FaultKind;
+use squall_scenario::harness::{find_processes, name_fault};
+use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// A sort of fault, such as `crash`. Faults of one sort differ only in their time, their length and their target.
 pub(super) type Sort = &'static str;
@@ -81,14 +83,16 @@ fn find_own_length(action: &FaultAction) -> u64 {
 }
 
 fn takes_down(action: &FaultAction) -> bool {
-    matches!(
-        action,
-        FaultAction::Crash { .. }
-            | FaultAction::CrashAtDisk { .. }
-            | FaultAction::CrashLoop { .. }
-            | FaultAction::Wipe { .. }
-            | FaultAction::Upgrade { .. }
-    )
+    // A stop leaves its node up, and several may be in force on one node. Its scenario's limit is no assumption.
+    Stop::of(action).is_none()
+        && matches!(
+            action,
+            FaultAction::Crash { .. }
+                | FaultAction::CrashAtDisk { .. }
+                | FaultAction::CrashLoop { .. }
+                | FaultAction::Wipe { .. }
+                | FaultAction::Upgrade { .. }
+        )
 }
 
 fn find_node(action: &FaultAction) -> Option<NodeId> {
@@ -127,6 +131,7 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
     match action {
         FaultAction::Cut { from, .. } if from.iter().all(is_client) => "cut-clients",
         FaultAction::HoldAround { chosen, .. } if chosen.count.is_some() => "hold-some",
+        _ if Stop::of(action).is_some() => action.kind(),
         // The shrinker turns one into the other, to make a crash hit the same write after an edit.
         FaultAction::CrashAtDisk { .. } => "crash",
         FaultAction::Disk { fault, .. } => match fault {
@@ -141,9 +146,11 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
     }
 }
 
-/// Returns whether a scenario's fault of this kind puts actions of this sort into a plan.
-pub(super) fn is_source_of(kind: &FaultKind, sort: Sort) -> bool {
+/// Returns whether a scenario's fault at `index` puts actions of this sort into a plan.
+pub(super) fn is_source_of(scenario: &Scenario, index: usize, sort: Sort) -> bool {
+    let kind = &scenario.faults[index].kind;
     match kind {
+        FaultKind::RollingRestart { .. } if find_processes(scenario).is_some() => sort == "stop",
         FaultKind::Partition { clients, .. } => sort == "cut" || *clients && sort == "cut-clients",
         FaultKind::CutLinks { .. } => sort == "cut",
         FaultKind::OneWay { .. } => sort == "isolate",
@@ -155,6 +162,6 @@ pub(super) fn is_source_of(kind: &FaultKind, sort: Sort) -> bool {
         FaultKind::RollingRestart { .. } | FaultKind::PowerLoss { .. } | FaultKind::CrashAtDisk { .. } => {
             sort == "crash"
         }
-        _ => sort == kind.name(),
+        _ => sort == name_fault(scenario, index),
     }
 }

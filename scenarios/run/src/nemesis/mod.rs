@@ -16,6 +16,7 @@ mod leader;
 mod network;
 mod process;
 mod shape;
+mod stop;
 mod trigger;
 mod until;
 
@@ -28,7 +29,7 @@ pub use trigger::{PendingAction, Triggers};
 use checker::sort;
 use lasting::Lasting;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::FaultExtras;
+use squall_scenario::harness::{FaultExtras, HostedProcess, find_processes};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 
@@ -79,6 +80,10 @@ struct Planner<'a> {
     rates: Vec<i32>,
     /// The version of the latest upgrade.
     version: u32,
+    /// The processes of a system whose nodes are whole machines.
+    processes: Option<&'static [HostedProcess]>,
+    /// The seed, which chooses the process for the first `stop` of the current fault, until that is planned.
+    first_victim: Option<u64>,
 }
 
 impl<'a> Planner<'a> {
@@ -94,6 +99,8 @@ impl<'a> Planner<'a> {
             next_cut: 0,
             rates: Vec::new(),
             version: 0,
+            processes: find_processes(scenario),
+            first_victim: None,
         };
         planner.start_clocks(scenario.clock.drift_max_ppm);
         planner
@@ -133,6 +140,7 @@ impl Planner<'_> {
     fn plan_fault_number(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
         self.stream = Stream::new(seed, "nemesis", self.find_stream(number));
         self.origin = Some(number);
+        self.first_victim = Some(seed);
         self.fault(fault, end);
     }
 

@@ -1,13 +1,16 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, translate_target};
+use simulator::supervisor::{Stop, StopSignal};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 use squall_scenario::scenario::{DurationRange, FaultKind, Identity};
 
 impl Planner<'_> {
     /// Plans one injection of a process fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn process(&mut self, at: Time, kind: &FaultKind, end: Time) {
+        let stop = self.origin.and_then(|fault| self.extras.get(fault)?.stop);
         match *kind {
+            FaultKind::Crash { target, lasts, .. } if let Some(stop) = stop => self.stop(at, stop, target, lasts),
             FaultKind::Crash { target, lasts, .. } => {
                 let restart_after = Some(self.draw_duration(lasts));
                 self.add(
@@ -104,6 +107,9 @@ impl Planner<'_> {
         let version = self.version;
         let mut at = at;
         for node in (0..self.draw.all_nodes()).map(NodeId) {
+            if !self.can_upgrade(node) {
+                continue;
+            }
             let down = self.draw_duration(lasts);
             if at < end {
                 let upgrade = FaultAction::Upgrade {
@@ -124,13 +130,14 @@ impl Planner<'_> {
         for node in (0..self.draw.all_nodes()).map(NodeId) {
             let down = self.draw_duration(lasts);
             if at < end {
-                self.add(
-                    at,
-                    FaultAction::Crash {
-                        target: Target::Node(node),
-                        restart_after: Some(down),
-                    },
-                );
+                let target = Target::Node(node);
+                let restart_after = Some(down);
+                // An operator asks a real server to stop, and leaves its machine alone.
+                let action = match self.processes {
+                    Some(_) => Stop::of_all(target, StopSignal::Term, restart_after).to_action(),
+                    None => FaultAction::Crash { target, restart_after },
+                };
+                self.add(at, action);
             }
             at += down;
             at += self.draw_duration(gap);

@@ -3,6 +3,7 @@
 //! This module describes active faults and the actions that end them. `trigger` decides when to end them.
 
 use crate::situations::Situation;
+use simulator::supervisor::Stop;
 use simulator::{Duration, FaultAction, NodeId, Target, Time};
 use squall_scenario::harness::NodeGroup;
 use squall_scenario::scenario::Cue;
@@ -71,6 +72,8 @@ pub(super) fn end_of(action: &FaultAction, node: Option<NodeId>, now: Time) -> O
         FaultAction::Crash { restart_after, .. } => {
             (FaultAction::Restart { node: node? }, restart_after.and_then(by_itself))
         }
+        // How long a stop lasts depends on the shutdown, and it is safe to end one that is over.
+        _ if Stop::of(action).is_some() => (FaultAction::Restart { node: node? }, Some(Time::MAX)),
         FaultAction::Pause { resume_after, .. } => {
             (FaultAction::Resume { node: node? }, resume_after.and_then(by_itself))
         }

@@ -6,9 +6,11 @@ use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};
 use crate::system::System;
 use serde::Serialize;
+use simulator::NodeId;
 use simulator::{Duration, SkipReason};
 use squall_scenario::harness::order_path;
-use squall_scenario::scenario::{DiskKind, Fault, FaultKind, Order, When};
+use squall_scenario::harness::{find_processes, name_fault};
+use squall_scenario::scenario::{DiskKind, FaultKind, Order, When};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
@@ -68,7 +70,7 @@ impl<S: System> Run<'_, S> {
         let of_plan = reasons.first().map(|reason| (reasons.len(), *reason));
         let (count, reason) = of_plan.or_else(|| self.fault_effects.as_ref()?.skips_of(index))?;
         let fault = &self.scenario.faults[index];
-        let kind = fault.kind.name();
+        let kind = name_fault(self.scenario, index);
         let event = match (fault.when, fault.kind, reason) {
             (When::At { ns }, ..) => format!("{kind} at {}", Duration(ns)),
             (_, FaultKind::Pause { .. }, SkipReason::AlreadySo) => kind.to_owned(),
@@ -76,8 +78,8 @@ impl<S: System> Run<'_, S> {
             _ => return None,
         };
 
-        let mut whys = vec![self.explain_skip(reason, fault)];
-        for other in reasons.into_iter().map(|reason| self.explain_skip(reason, fault)) {
+        let mut whys = vec![self.explain_skip(reason, index)];
+        for other in reasons.into_iter().map(|reason| self.explain_skip(reason, index)) {
             if !whys.contains(&other) {
                 whys.push(other);
             }
@@ -104,9 +106,18 @@ impl<S: System> Run<'_, S> {
         })
     }
 
-    /// Says why the world has skipped an action of `fault`, in the terms of the scenario.
-    fn explain_skip(&self, reason: SkipReason, fault: &Fault) -> String {
-        match (reason, fault.kind) {
+    /// Says why the world has skipped an action of the fault number `index`, in the terms of the scenario.
+    fn explain_skip(&self, reason: SkipReason, index: usize) -> String {
+        let stop = self.scenario.extras(index).stop;
+        match (reason, self.scenario.faults[index].kind) {
+            (SkipReason::TooManyDown, _) if stop.is_some() => "its `max_down` left no room for it".to_owned(),
+            (SkipReason::NoTarget, _) if stop.is_some_and(|stop| stop.is_of_child) => {
+                "no process of its `target` was ready and had a child".to_owned()
+            }
+            (SkipReason::NoTarget, _) if stop.is_some() => "no running process matched its `target`".to_owned(),
+            (SkipReason::AlreadySo, _) if stop.is_some() => {
+                "its process was stopped already, or its node was paused or down".to_owned()
+            }
             (SkipReason::TooManyDown, _) => {
                 let most = self.scenario.max_down(self.draw.all_nodes().into());
                 format!("`max_down` allows {most} of the nodes to be down, and no more")
@@ -133,7 +144,11 @@ impl<S: System> Run<'_, S> {
         if planned.is_empty() || self.world.now() < self.faults_end {
             return None;
         }
-        let nodes = usize::from(self.draw.all_nodes());
+        let mut nodes = usize::from(self.draw.all_nodes());
+        if let (FaultKind::Upgrade { .. }, Some(processes)) = (fault.kind, find_processes(self.scenario)) {
+            let is_upgraded = |node: &NodeId| processes.iter().any(|it| it.has_upgrade && it.nodes.contains(node));
+            nodes = self.world.nodes().filter(is_upgraded).count();
+        }
         let had_no_effect = |origin: &&FaultOrigin| match origin.shows_as {
             // Applying such an action is its effect.
             EffectEvidence::AtOnce => false,
@@ -163,7 +178,7 @@ impl<S: System> Run<'_, S> {
         };
         Some(Deviation {
             path: format!("fault.{index}"),
-            event: format!("{} at {}", fault.kind.name(), Duration(ns)),
+            event: format!("{} at {}", name_fault(self.scenario, index), Duration(ns)),
             outcome,
         })
     }

@@ -3,9 +3,11 @@
 //! Users can write `Scenario`, `Fault` and the sections as literals, so none of them can get another field. The value
 //! of a new key goes here instead: in [`FaultExtras`] for a key of `[[fault]]`, and otherwise in [`Extensions`].
 
+use crate::spec::fault::FaultKind;
 use crate::spec::group::NodeGroup;
 use crate::spec::range::DurationRange;
 use crate::spec::source::SourceSlot;
+use simulator::supervisor::StopSignal;
 use simulator::{DiskModel, FileId, FileRegion};
 use std::collections::BTreeMap;
 
@@ -62,6 +64,27 @@ pub struct FaultExtras {
     pub is_exclusive: bool,
     /// `target`, if it names several nodes. The fault's own target, or `victim`, is then the last of them.
     pub group: NodeGroup,
+    /// Makes a `crash` the fault `stop`.
+    pub stop: Option<StopExtras>,
+}
+
+impl FaultExtras {
+    /// Returns the `kind` of the fault that has these extras.
+    pub(crate) fn name_kind(&self, kind: &FaultKind) -> &'static str {
+        if self.stop.is_some() { "stop" } else { kind.name() }
+    }
+}
+
+/// The keys of a `stop` that a `crash` lacks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StopExtras {
+    /// The process in `target`. Without one, `any` means any process, and a node all of its processes.
+    pub process: Option<&'static str>,
+    /// Whether `target` asks for a child of that process.
+    pub is_of_child: bool,
+    /// `signal`.
+    pub signal: StopSignal,
 }
 
 /// What a scenario asks beyond the default.

@@ -4,6 +4,8 @@ use crate::spec::disk_fault::DiskKind;
 use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind};
 use crate::spec::group::NodeGroup;
+use crate::spec::limits::small;
+use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::PermanentLoss;
 use crate::spec::target::Target;
@@ -88,6 +90,8 @@ impl Scenario {
             return nodes;
         }
         let limit = |(index, fault): (usize, &Fault)| match fault.kind {
+            // The limit of a stop is its own: see `find_aim`.
+            FaultKind::Crash { .. } if self.extras(index).stop.is_some() => 1,
             // A group that the file names must be able to go down, even if it is more than half of the nodes.
             FaultKind::Crash { max_down, .. } => {
                 FaultKind::max_down_of(max_down, nodes).max(self.extras(index).group.len())
@@ -164,7 +168,7 @@ impl Scenario {
         for index in 0..self.faults.len() {
             let extras = self.extras(index);
             match &mut self.faults[index].kind {
-                FaultKind::Crash { max_down: own, .. } => return *own = max_down,
+                FaultKind::Crash { max_down: own, .. } if extras.stop.is_none() => return *own = max_down,
                 kind if kind.has_extra_max_down() => return self.set_extras(index, FaultExtras { max_down, ..extras }),
                 _ => {}
             }
@@ -181,5 +185,19 @@ pub fn find_aim(scenario: &Scenario, index: usize) -> FaultAim {
     aim.region = extras.region;
     aim.cuts_power = matches!(kind, Some(FaultKind::PowerLoss { .. }));
     aim.group = extras.group.mask();
+    match kind {
+        Some(FaultKind::Crash { max_down, .. }) if extras.stop.is_some() => aim.max_stopped = max_down.map(small),
+        Some(FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }) if find_processes(scenario).is_some() => {
+            // Nobody knows beforehand how long a process takes to shut down.
+            aim.max_stopped = Some(small(extras.max_down.unwrap_or(1)));
+            aim.waits_for_room = true;
+        }
+        _ => {}
+    }
     aim
+}
+
+/// Returns the `kind` of the fault at `index`.
+pub fn name_fault(scenario: &Scenario, index: usize) -> &'static str {
+    scenario.extras(index).name_kind(&scenario.faults[index].kind)
 }

@@ -16,6 +16,7 @@ pub(crate) mod links;
 pub mod log;
 pub(crate) mod named;
 pub(crate) mod pace;
+pub(crate) mod processes;
 pub(crate) mod progress;
 pub(crate) mod range;
 pub(crate) mod rate;

@@ -18,7 +18,13 @@ impl Scenario {
     /// # Errors
     /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
     pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
+        // Real servers get few seeds, and the shapes of `kills` and `deploys` each take a value from several lists.
+        let has_stop = || (0..self.faults.len()).any(|index| self.extras(index).stop.is_some());
+        let takes_turns = self.settings.extensions.is_generic && has_stop();
         let draw = |list: &Alternatives| {
+            if takes_turns && (list.path == "time.chaos" || list.path.starts_with("fault.")) {
+                return (seed % list.options.len() as u64) as usize;
+            }
             let setting = self.known.settings.iter().find(|setting| setting.path() == list.path);
             let mut stream = match setting.filter(|_| list.is_system_setting()) {
                 Some(setting) => setting.list_stream(seed),

@@ -3,7 +3,7 @@
 
 use crate::keys::blank::blank_scenario;
 use crate::keys::fault::describe_fault;
-use crate::keys::fault::kinds::{KINDS, Kind};
+use crate::keys::fault::kinds::KINDS;
 use crate::keys::form::{Form, SchemaKey};
 use crate::keys::operator::{describe_commands, describe_operator};
 use crate::keys::pass::{Described, Keys};
@@ -162,8 +162,9 @@ pub fn json_schema(known: &KnownNames) -> Value {
     properties.insert("node".to_owned(), json!({ "type": "array", "items": node }));
     let kinds: Vec<Value> = KINDS
         .iter()
-        .map(|Kind { about, blank }| {
-            let kind = blank.name();
+        .map(|described| {
+            let kind = described.name();
+            let about = described.about;
             let mut schema = object(&keys, &format!("fault.{kind}."));
             schema["properties"]["kind"] = json!({ "const": kind, "description": about });
             schema["required"] = json!(["kind"]);

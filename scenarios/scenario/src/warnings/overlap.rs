@@ -5,6 +5,7 @@
 
 use crate::spec::disk_fault::DiskKind;
 use crate::spec::fault::{FaultKind, When};
+use crate::spec::fault_extras::name_fault;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::quantity::duration;
@@ -63,6 +64,8 @@ fn list_spans_of_target(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Sp
     };
     let down = span(State::Down);
     match fault.kind {
+        // The node stays up, and its other processes can still be hit.
+        _ if scenario.extras(index).stop.is_some() => Vec::new(),
         FaultKind::Crash { .. } | FaultKind::CrashAtDisk { .. } | FaultKind::Wipe { .. } => vec![down],
         FaultKind::CrashLoop { up, times, .. } => {
             let until_ns = ns + u64::from(times) * (lasts.max_ns + up.max_ns);
@@ -104,7 +107,7 @@ pub(crate) fn find_overlaps(scenario: &Scenario) -> Vec<Warning> {
         let (why, remedy) =
             find_same_node(span, &active).or_else(|| find_too_many(span, victims, &active, max_down))?;
         let at = duration(span.from_ns);
-        let what = format!("`fault.{index}` ({} at {at}) {why}", scenario.faults[index].kind.name());
+        let what = format!("`fault.{index}` ({} at {at}) {why}", name_fault(scenario, index));
         Some(Warning::new(&format!("fault.{index}.at"), &what, &remedy))
     };
     spans.iter().enumerate().filter_map(check).collect()

@@ -51,8 +51,9 @@ const STATELESS_KINDS: [&str; 18] = [
 ];
 
 /// The kinds of which each event counts, as does each fault. Of any other kind, a node's latest event says all.
-const CUMULATIVE_KINDS: [&str; 11] = [
+const CUMULATIVE_KINDS: [&str; 12] = [
     "boot",
+    "process-restarts",
     "restart",
     "exit",
     "resume",

@@ -33,7 +33,7 @@ const LAST_LINES: usize = 3;
 /// For so many nanoseconds before a crash, a node's lines say what it was doing then.
 const BEFORE_CRASH: u64 = 50_000_000;
 /// The kinds of events that rank with faults.
-const TROUBLES: [&str; 11] = [
+const TROUBLES: [&str; 12] = [
     "sync-failed",
     "sync-lies",
     "rot",
@@ -41,6 +41,7 @@ const TROUBLES: [&str; 11] = [
     "unreadable",
     "squall:no-space",
     "process-ready",
+    "process-killed",
     "process-ends",
     "process-restarts",
     "child-dies",

@@ -36,14 +36,32 @@ impl Band {
     }
 }
 
+/// The event in which a fault stops processes of a real server.
+pub(crate) const STOP: &str = "squall:stop";
+
 /// Identifies a lasting fault, so that the event that ends it can find it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum FaultKey {
-    Crash { node: u16 },
-    Pause { node: u16 },
-    Cut { id: u64 },
-    Hold { id: u64 },
-    Impair { id: u64 },
+    Crash {
+        node: u16,
+    },
+    Pause {
+        node: u16,
+    },
+    /// Without a process, it is of all on the node, and lasts until the first is started again.
+    Stop {
+        node: u16,
+        process: Option<u64>,
+    },
+    Cut {
+        id: u64,
+    },
+    Hold {
+        id: u64,
+    },
+    Impair {
+        id: u64,
+    },
     Network,
 }
 
@@ -54,6 +72,11 @@ fn fault_begun_by(event: &Event) -> Option<FaultKey> {
     Some(match &*event.kind {
         "crash" => FaultKey::Crash { node },
         "pause" => FaultKey::Pause { node },
+        // The death of a child is over at once.
+        STOP if event.fields.value("child").is_none() => FaultKey::Stop {
+            node,
+            process: event.fields.number("process"),
+        },
         "cut" => FaultKey::Cut { id: read_id(event) },
         "hold-links" => FaultKey::Hold { id: read_id(event) },
         "impair-links" => FaultKey::Impair { id: read_id(event) },
@@ -75,6 +98,16 @@ fn fault_ended_by(event: &Event) -> Option<FaultKey> {
         "network" => FaultKey::Network,
         _ => return None,
     })
+}
+
+/// Returns whether an event ends a stop: the process starts again, or its whole node crashes.
+fn ends_stop(event: &Event, key: FaultKey) -> bool {
+    let FaultKey::Stop { node, process } = key else {
+        return false;
+    };
+    let is_its_start =
+        event.kind == "process-restarts" && process.is_none_or(|it| event.fields.number("process") == Some(it));
+    event.node == Some(node) && (is_its_start || event.kind == "crash")
 }
 
 fn read_id(event: &Event) -> u64 {
@@ -99,11 +132,21 @@ pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
     for (row, event) in chronicle.events.iter().enumerate() {
         if event.kind == "heal" {
             // This ends all faults of the network. Nodes come back by events of their own.
-            let healed = open.extract_if(|key, _| !matches!(key, FaultKey::Crash { .. } | FaultKey::Pause { .. }));
+            let healed = open.extract_if(|key, _| {
+                !matches!(
+                    key,
+                    FaultKey::Crash { .. } | FaultKey::Pause { .. } | FaultKey::Stop { .. }
+                )
+            });
             for (_, indices) in healed {
                 end_bands(&mut bands, &indices, row, event.t);
             }
             continue;
+        }
+        if matches!(&*event.kind, "process-restarts" | "crash") {
+            for (_, indices) in open.extract_if(|key, _| ends_stop(event, *key)) {
+                end_bands(&mut bands, &indices, row, event.t);
+            }
         }
         let ended = fault_ended_by(event);
         if let Some(indices) = ended.and_then(|key| open.remove(&key)) {
@@ -146,6 +189,7 @@ fn begin_band(chronicle: &Chronicle, event: &TraceEvent, row: Row) -> Band {
         "hold-links" => describe_hold(chronicle, event),
         "network" => ("network settings changed".to_owned(), Vec::new()),
         "clock" => (describe_clock(event), own_lane),
+        STOP => (describe_stop(event), own_lane),
         kind @ ("crash" | "pause") => (format!("{} {kind}", name_node(event)), own_lane),
         kind => {
             let action = event.fields.get("action").and_then(Value::as_str).unwrap_or(kind);
@@ -169,6 +213,26 @@ fn find_lane(chronicle: &Chronicle, event: &TraceEvent) -> Option<usize> {
 
 fn name_node(event: &TraceEvent) -> String {
     event.node.map_or_else(String::new, |node| format!("n{node}"))
+}
+
+/// Returns the names of the processes that a stop hits.
+pub(crate) fn name_stopped(event: &TraceEvent) -> Vec<&str> {
+    let names = event.fields.get("processes").and_then(Value::as_array);
+    names.into_iter().flatten().filter_map(Value::as_str).collect()
+}
+
+fn describe_stop(event: &TraceEvent) -> String {
+    let what = match (
+        event.fields.number("version"),
+        event.fields.get("signal").and_then(Value::as_str),
+    ) {
+        (Some(version), _) if version % 2 == 1 => "upgraded",
+        (Some(_), _) => "rolled back",
+        _ if event.fields.get("child").is_some() => "loses a child",
+        (_, Some("KILL")) => "killed",
+        _ => "stopped",
+    };
+    format!("{} {} {what}", name_node(event), name_stopped(event).join(", "))
 }
 
 /// Describes the jump of a clock, or the change of its rate.

@@ -17,11 +17,12 @@ pub(super) const DETAIL_MAX: usize = 16 << 10;
 const NAMES_MAX: usize = 1000;
 
 /// The event fields that hold nanoseconds, as (kind, field).
-const TIMES: [(&str, &str); 5] = [
+const TIMES: [(&str, &str); 6] = [
     ("violation", "at"),
     ("timer", "local"),
     ("crash", "restart_after"),
     ("pause", "resume_after"),
+    ("squall:stop", "restart_after"),
     ("clock", "by"),
 ];
 

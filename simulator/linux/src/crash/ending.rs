@@ -193,6 +193,8 @@ impl Kernel {
         let expected_signals = self.processes[pid].expected_signals;
         let (number, function) = match (self.find_mistake(pid, end), end) {
             (Some((thread, mistake)), _) => (mistake.signal, self.name_function(thread, mistake)),
+            // Its supervisor has asked for this end, by whatever signal the program brings it about.
+            (None, End::Killed(signal)) if self.is_shutting_down(pid) && !OF_MISTAKES.has(*signal) => return None,
             (None, End::Killed(signal)) if self.describe_process(pid).is_first() => (*signal, None),
             (None, End::Killed(signal)) if expected_signals.has(*signal) => {
                 return OF_MISTAKES.has(*signal).then_some(Death::EndedByParent(*signal));

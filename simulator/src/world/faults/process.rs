@@ -5,12 +5,13 @@ use crate::client::ClientOf;
 use crate::digest::Entry;
 use crate::event::{Event, NodeEvent};
 use crate::exposure::FaultClass;
-use crate::fault::FaultAction;
+use crate::fault::{FaultAction, Target};
 use crate::id::NodeId;
 use crate::kernel::Ending;
 use crate::network::DropReason;
 use crate::process::Process;
 use crate::step::{Step, StepKind};
+use crate::supervisor::{Order, Stop, StopSignal};
 use crate::time::Duration;
 use crate::world::World;
 use serde_json::Value;
@@ -22,8 +23,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     pub(in crate::world) fn take_wakeup(&mut self, node: NodeId, pauses: u32) -> Option<Step> {
-        let state = &self.kernel.nodes[node.index()];
-        (state.pauses == pauses && state.paused).then(|| {
+        let is_current = self.kernel.nodes[node.index()].pauses == pauses;
+        (is_current && self.is_paused(node)).then(|| {
             self.fold(Entry::Resume, Some(node));
             self.resume(node)
         })
@@ -38,6 +39,23 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     ) -> Step {
         self.kernel.exposure.add(FaultClass::Crash);
         self.stop(node, ending, restart_after, || describe(action))
+    }
+
+    /// Crashes a node with a supervisor. If the page cache is to survive, so does the machine: only its processes die.
+    pub(super) fn crash_machine(
+        &mut self,
+        node: NodeId,
+        ending: Ending,
+        restart_after: Option<Duration>,
+        action: &FaultAction,
+    ) -> Step {
+        let keeps_cache = self.kernel.decide_to_keep_cache(node, ending);
+        let kill = Order::Stop(Stop::of_all(Target::Node(node), StopSignal::Kill, restart_after));
+        if keeps_cache && self.has_victim(node, &kill) {
+            self.stop_processes(node, kill)
+        } else {
+            self.crash(node, Ending::Decided { keeps_cache }, restart_after, action)
+        }
     }
 
     /// Cuts the power of a node whose process was killed before. Its restart stays as scheduled.
@@ -61,6 +79,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let state = &mut self.kernel.nodes[node.index()];
         state.up = false;
         state.paused = false;
+        state.is_suspended = false;
         state.exiting = false;
         state.incarnation = state.incarnation.wrapping_add(1);
         state.timer.clear();
@@ -90,23 +109,42 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     pub(super) fn pause(&mut self, node: NodeId, resume_after: Option<Duration>, action: &FaultAction) -> Step {
+        let is_of_threads = self.supervisor(node).is_some() && self.kernel.decide_to_suspend(node);
         let state = &mut self.kernel.nodes[node.index()];
-        state.paused = true;
+        state.paused = !is_of_threads;
+        state.is_suspended = is_of_threads;
         state.pauses = state.pauses.wrapping_add(1);
         let pauses = state.pauses;
         if let Some(after) = resume_after {
             self.kernel
                 .schedule(self.kernel.now + after, Event::Wakeup { node, pauses });
         }
-        self.record(Some(node), "pause", StepKind::Paused, || describe(action))
+        let step = self.record(Some(node), "pause", StepKind::Paused, || {
+            let mut fields = describe(action);
+            if is_of_threads {
+                fields["only_threads"] = true.into();
+            }
+            fields
+        });
+        if is_of_threads {
+            // No event will wait for this node, and be counted then.
+            self.kernel.exposure.add(FaultClass::Pause);
+            self.give_order(node, Order::Suspend);
+        }
+        step
     }
 
     pub(super) fn resume(&mut self, node: NodeId) -> Step {
         let state = &mut self.kernel.nodes[node.index()];
         state.paused = false;
+        let was_suspended = std::mem::take(&mut state.is_suspended);
         if !state.waiting.is_empty() {
             self.kernel.schedule(self.kernel.now, Event::Drain { node });
         }
-        self.record(Some(node), "resume", StepKind::Resumed, || Value::Null)
+        let step = self.record(Some(node), "resume", StepKind::Resumed, || Value::Null);
+        if was_suspended {
+            self.give_order(node, Order::Resume);
+        }
+        step
     }
 }

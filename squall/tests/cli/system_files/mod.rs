@@ -21,7 +21,9 @@ mod packages;
 mod panics;
 mod processes;
 mod sharing;
+mod stops;
 mod stories;
+mod survivors;
 mod test_programs;
 mod two_files;
 

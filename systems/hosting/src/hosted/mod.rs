@@ -20,6 +20,7 @@ pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext
 
 use crate::network::Network;
 use serde_json::Value;
+use simulator::supervisor::Order;
 use simulator::{Endpoint, Exposure, TraceEvent};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
@@ -120,6 +121,15 @@ pub trait HostedCluster: 'static {
     /// Kills all processes of a node.
     fn crash_node(&self, node: NodeId);
 
+    /// As [`Supervisor::list_victims`](simulator::supervisor::Supervisor::list_victims), for a node.
+    fn list_victims(&self, node: NodeId, order: &Order) -> Vec<&'static str>;
+
+    /// Returns whether a fault has stopped a process of a node, which has not been started again.
+    fn has_stopped_process(&self, node: NodeId) -> bool;
+
+    /// Gives a node the order of a fault. It [runs](Self::run_node) at the same instant.
+    fn take_order(&self, node: NodeId, order: Order);
+
     /// Returns whether a node leads, if that is known.
     fn is_leader(&self, node: NodeId) -> Option<bool>;
 
@@ -189,6 +199,8 @@ pub struct NodeStart {
     pub boots: u32,
     /// The source of its programs' random bytes.
     pub seed: u64,
+    /// The version of the latest upgrade that has reached it, or 0.
+    pub version: u32,
     /// Whether its disk is empty.
     pub is_new: bool,
 }

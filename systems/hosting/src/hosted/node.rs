@@ -3,6 +3,7 @@
 use super::{Arrival, HostedCluster, NodeMachineContext, NodeStart};
 use crate::to_file_error;
 use send_wrapper::SendWrapper;
+use simulator::supervisor::{Order, Supervisor};
 use squall_engine::panics;
 use squall_engine::prelude::*;
 use squall_net::packet::Packet;
@@ -66,6 +67,7 @@ impl<C: HostedCluster> Process for Node<C> {
             let start = NodeStart {
                 boots: ctx.boots(),
                 seed: node.seed,
+                version: ctx.version(),
                 is_new: ctx.boots() == 1 || ctx.wiped(),
             };
             node.cluster.start_node(node.id, start, &mut node.open_context(ctx));
@@ -99,8 +101,26 @@ impl<C: HostedCluster> Process for Node<C> {
         self.run(None, ctx);
     }
 
+    fn supervisor(&self) -> Option<&dyn Supervisor> {
+        Some(self)
+    }
+
     fn is_primary(&self) -> bool {
         self.cluster.is_leader(self.id) == Some(true)
+    }
+}
+
+impl<C: HostedCluster> Supervisor for Node<C> {
+    fn list_victims(&self, order: &Order) -> Vec<&'static str> {
+        self.cluster.list_victims(self.id, order)
+    }
+
+    fn has_stopped_process(&self) -> bool {
+        self.cluster.has_stopped_process(self.id)
+    }
+
+    fn take(&self, order: Order) {
+        self.cluster.take_order(self.id, order);
     }
 }
 

@@ -125,6 +125,7 @@ impl Boot<'_> {
                     stepped: 0,
                 },
                 seed: self.seed,
+                version: 0,
                 volume: volume.clone(),
                 is_new: true,
             };

@@ -118,6 +118,10 @@ impl File {
         situations
     }
 
+    pub(crate) fn has_upgrade(&self) -> bool {
+        self.processes.iter().any(|process| process.upgrade.is_some())
+    }
+
     pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
         let of_processes = self.processes.iter().flat_map(Process::list_commands);
         of_processes.chain(self.list_commands_of_clients())

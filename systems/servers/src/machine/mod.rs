@@ -63,6 +63,8 @@ pub(crate) struct Machine {
     pub seen: Seen,
     /// How many packets it has sent to other machines.
     pub sent: u64,
+    /// The version of the latest upgrade. With an odd one, a process starts with its second command.
+    pub version: u32,
     jobs: BTreeMap<JobId, Job>,
     ideal_disk: Option<IdealDisk>,
     /// When the syncs of that disk end.
@@ -75,6 +77,7 @@ pub(crate) struct Start {
     pub boots: u32,
     pub reading: Reading,
     pub seed: u64,
+    pub version: u32,
     pub volume: Volume,
     /// Whether its disk is empty, and so needs the files of its commands.
     pub is_new: bool,
@@ -127,6 +130,7 @@ impl Machine {
             volume: start.volume,
             seen: Seen::default(),
             sent: 0,
+            version: start.version,
             jobs: BTreeMap::new(),
             ideal_disk: Some(disk),
             synced_at: None,
@@ -169,6 +173,7 @@ impl Machine {
             volume: volume.clone(),
             seen: self.seen.clone(),
             sent: self.sent,
+            version: self.version,
             jobs: self.jobs.clone(),
             ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
             synced_at: self.synced_at,

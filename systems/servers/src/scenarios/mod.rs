@@ -9,8 +9,10 @@ mod tests;
 
 use crate::file::{self, File};
 use crate::settings::KNOWN;
+use squall_base::names::LINEARIZABLE;
 use squall_engine::scenario::{
-    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Fires, Scenario, Target, Trigger, When,
+    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Fires, Flips, Scenario, Target, Trigger,
+    When,
 };
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_scenario::fitting::{Fitting, list_paces, may_restart_nodes};
@@ -25,12 +27,16 @@ const ELECTION_OF_CLUSTER: DurationRange = millis(1_000, 2_000);
 const ELECTION_OF_SINGLE: DurationRange = millis(300, 600);
 /// With this election timeout, faults keep their length. It is twice the generic one, so that runs stay short.
 const ELECTION_UNSCALED: u64 = 600 * MILLISECOND;
+/// The fault phase of most seeds of `kills` and `deploys`.
+const STOPS_CHAOS: u64 = 15 * SECOND;
 const CLIENTS: u32 = file::CLIENTS as u32;
 /// About how many operations the clients of one run begin together.
 const OPERATIONS: u32 = 300;
 /// Real servers are busy even when they are idle.
 const EVENTS_MAX: i64 = 5_000_000;
 
+const KILLS: (&str, &str) = ("kills", include_str!("../../scenarios/kills.toml"));
+const DEPLOYS: (&str, &str) = ("deploys", include_str!("../../scenarios/deploys.toml"));
 const LEADER_PAUSES: (&str, &str) = ("leader-pauses", include_str!("../../scenarios/leader-pauses.toml"));
 const SITUATIONS: (&str, &str) = ("situations", include_str!("../../scenarios/situations.toml"));
 const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../../scenarios/first-boot.toml"));
@@ -113,6 +119,11 @@ pub(crate) fn fit(file: &File) -> Catalogue {
     let mut catalogue = Catalogue::default();
     for (name, text) in list_builtins(file) {
         let mut fitting = Fitting::read(name, text, &KNOWN).expect("a built-in scenario is valid");
+        if [KILLS.0, DEPLOYS.0].contains(&name) {
+            fit_stops(&mut fitting, file, &pace, is_durable);
+            catalogue.fitted.push((name, fitting.write(&overrides).leak()));
+            continue;
+        }
         aim(&mut fitting.scenario, file);
         let faults = &fitting.scenario.faults;
         let restarts = faults.iter().filter(|fault| may_restart_nodes(&fault.kind)).count();
@@ -145,6 +156,8 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
         [FOR_ANY_SYSTEM, OF_CLUSTER, &[LEADER_PAUSES]].concat()
     };
     builtins.retain(|(name, _)| !UNFIT.contains(name));
+    // They come right after `calm`.
+    builtins.splice(1..1, [KILLS, DEPLOYS]);
     if !file.list_situations().is_empty() {
         builtins.push(SITUATIONS);
     }
@@ -152,6 +165,58 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
         builtins.push(FIRST_BOOT);
     }
     builtins
+}
+
+/// Fits `kills` or `deploys`. Their times are those of libraries' timers, and do not depend on any election.
+fn fit_stops(fitting: &mut Fitting, file: &File, pace: &Pace, is_durable: bool) {
+    let scenario = &mut fitting.scenario;
+    scenario.workload.think = find_think(pace.chaos.unwrap_or(STOPS_CHAOS));
+    if pace.chaos.is_none() {
+        // The seeds with a long fault phase are there for timers, and not for more operations.
+        scenario.workload.operations = Choice::one(2 * OPERATIONS / CLIENTS);
+    }
+    if !is_durable && file.client.is_some() {
+        // Servers that have promised to keep nothing must still come back, but may have forgotten everything.
+        scenario.about += " The file does not say `durable`, so the history is not checked.";
+        fitting.skip_property(LINEARIZABLE);
+    }
+    if fitting.scenario.name == DEPLOYS.0 && file.has_upgrade() {
+        add_upgrades(fitting);
+    }
+    for fault in &mut fitting.scenario.faults {
+        // A fault must still strike twice in a fault phase that the file has made short.
+        if let (When::Every(every), Some(chaos)) = (&mut fault.when, pace.chaos) {
+            *every = stretch(*every, every.max_ns.min(chaos / 2));
+        }
+    }
+}
+
+/// Makes rolling upgrades and rollbacks the main fault of `deploys`. They would wait behind a long outage for ever.
+fn add_upgrades(fitting: &mut Fitting) {
+    fitting.drop_list("time.chaos");
+    fitting.drop_list("fault.0.for");
+    let scenario = &mut fitting.scenario;
+    scenario.time.chaos_ns = 2 * STOPS_CHAOS;
+    scenario.about =
+        "Processes are upgraded one node at a time, and rolled back. Each gets SIGTERM and ten seconds to \
+                      shut down."
+            .to_owned();
+    scenario.faults[0].when = When::Every(millis(5_000, 10_000));
+    scenario.faults[0].kind = FaultKind::Crash {
+        target: Target::Any,
+        lasts: millis(50, 2_000),
+        max_down: Some(1),
+    };
+    scenario.faults.push(Fault {
+        when: When::Every(millis(2_000, 8_000)),
+        kind: FaultKind::Upgrade {
+            lasts: millis(50, 1_000),
+            gap: millis(500, 2_000),
+            flips: Flips::ALL,
+        },
+        fires: Fires::Derived,
+        until: None,
+    });
 }
 
 /// Aims faults by what the file's patterns tell of its servers.
@@ -214,11 +279,7 @@ fn slow_down(fitting: &mut Fitting, pace: &Pace) {
     scenario.time.chaos_ns = chaos;
     for range in scenario.faults.iter_mut().flat_map(list_paces) {
         // A fault must still strike twice in most runs.
-        let longest = pace.lengthen(range.max_ns).min(chaos / 2);
-        *range = DurationRange {
-            min_ns: scale(range.min_ns, longest, range.max_ns),
-            max_ns: round(longest),
-        };
+        *range = stretch(*range, pace.lengthen(range.max_ns).min(chaos / 2));
     }
     scenario.workload.think = find_think(chaos);
     if scenario.swarm.is_some() {
@@ -278,6 +339,14 @@ const fn millis(min: u64, max: u64) -> DurationRange {
     DurationRange {
         min_ns: min * MILLISECOND,
         max_ns: max * MILLISECOND,
+    }
+}
+
+/// Scales a range so that it ends at `longest`.
+fn stretch(range: DurationRange, longest: u64) -> DurationRange {
+    DurationRange {
+        min_ns: scale(range.min_ns, longest, range.max_ns),
+        max_ns: round(longest),
     }
 }
 

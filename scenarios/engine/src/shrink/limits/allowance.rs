@@ -47,8 +47,8 @@ impl Allowance {
     /// Adds what the faults of a scenario allow. A plan does not say which `[[fault]]` an action came from, so where
     /// there are several of one sort, it adds only what all of them allow.
     pub(super) fn widen(&mut self, scenario: &Scenario) {
-        let faults = scenario.faults.iter();
-        let sources: Vec<&Fault> = faults.filter(|fault| is_source_of(&fault.kind, self.sort)).collect();
+        let indexes = (0..scenario.faults.len()).filter(|index| is_source_of(scenario, *index, self.sort));
+        let sources: Vec<&Fault> = indexes.map(|index| &scenario.faults[index]).collect();
         let Some(length_max) = sources.iter().map(|fault| find_length_max(fault)).min() else {
             return;
         };

@@ -31,6 +31,7 @@ mod impair;
 pub(crate) mod kinds;
 mod schedule;
 mod shared;
+mod stop;
 
 use crate::keys::form::Form;
 use crate::keys::order::{FAULT_IN_ERRORS, list_names};
@@ -69,9 +70,12 @@ pub(crate) fn declare_fault(
     scenario: &Scenario,
     end_ns: u64,
 ) -> Result<()> {
-    declare_kind(keys, &mut fault.kind, scenario)?;
+    declare_kind(keys, &mut fault.kind, extras, scenario)?;
     declare_schedule(keys, &mut fault.when, &scenario.known, end_ns)?;
-    declare_fields(keys, &mut fault.kind, &mut extras.group, scenario)?;
+    match &mut extras.stop {
+        Some(stop) => stop::declare_stop(keys, &mut fault.kind, stop, &mut extras.group, scenario)?,
+        None => declare_fields(keys, &mut fault.kind, &mut extras.group, scenario)?,
+    }
     if let Some(section) = keys.reading()
         && fault.kind.target() == Some(Target::Observed)
         && !matches!(fault.when, When::Reached(_))
@@ -91,18 +95,25 @@ pub(crate) fn declare_fault(
 }
 
 /// Declares `kind`. Reading it sets `kind` to the blank fault of that name, and rejects the keys that it does not have.
-fn declare_kind(keys: &mut Keys<'_>, kind: &mut FaultKind, scenario: &Scenario) -> Result<()> {
-    let current = find_kind(kind.name()).expect("every kind is in `KINDS`");
+fn declare_kind(
+    keys: &mut Keys<'_>,
+    kind: &mut FaultKind,
+    extras: &mut FaultExtras,
+    scenario: &Scenario,
+) -> Result<()> {
+    let name = extras.name_kind(kind);
+    let current = find_kind(name).expect("every kind is in `KINDS`");
     let given = keys
         .key("kind", KINDS[current].about)
         .required("kind = \"crash\", or another kind of fault")?
-        .text(Some(kind.name()), "\"crash\"")?;
+        .text(Some(name), "\"crash\"")?;
     let Some((word, mark)) = given else { return Ok(()) };
     let Some(index) = find_kind(word) else {
-        let names: Vec<&str> = KINDS.iter().map(|kind| kind.blank.name()).collect();
+        let names: Vec<&str> = KINDS.iter().map(Kind::name).collect();
         return Err(unknown_word(mark, &keys.section.path("kind"), word, &names));
     };
     *kind = KINDS[index].blank;
+    *extras = KINDS[index].blank_extras();
     let checked = keys.section.only_and(key_names(index, scenario), &UNLISTED);
     checked.map_err(|unknown| find_foreign_key(&keys.section, index, scenario).unwrap_or(unknown))
 }
@@ -142,8 +153,8 @@ pub(crate) fn read_fault(section: Section<'_>, scenario: &Scenario, end_ns: u64)
 /// Describes the keys of a kind, with those of all three schedules.
 pub(crate) fn describe_fault(kind: &Kind, scenario: &Scenario) -> Vec<Described> {
     let mut fault = blank_fault(kind);
-    Keys::describe(&format!("fault.{}.", kind.blank.name()), &mut |keys| {
-        declare_fault(keys, &mut fault, &mut FaultExtras::default(), scenario, u64::MAX)?;
+    Keys::describe(&format!("fault.{}.", kind.name()), &mut |keys| {
+        declare_fault(keys, &mut fault, &mut kind.blank_extras(), scenario, u64::MAX)?;
         for when in &mut [BLANK_EVERY, BLANK_WHEN] {
             declare_schedule(keys, when, &scenario.known, u64::MAX)?;
         }
@@ -162,7 +173,7 @@ fn blank_fault(kind: &Kind) -> Fault {
 
 /// Returns the index of a kind in [`KINDS`].
 fn find_kind(name: &str) -> Option<usize> {
-    KINDS.iter().position(|kind| kind.blank.name() == name)
+    KINDS.iter().position(|kind| kind.name() == name)
 }
 
 /// Returns the keys of the kind at `index`, except the [`UNLISTED`] ones. They are the same in every scenario.
@@ -183,10 +194,10 @@ fn find_foreign_key(section: &Section<'_>, index: usize, scenario: &Scenario) ->
     let mut kinds = Vec::new();
     for (other, kind) in KINDS.iter().enumerate() {
         if key_names(other, scenario).contains(&key) {
-            kinds.push(kind.blank.name());
+            kinds.push(kind.name());
         }
     }
-    let kind = KINDS[index].blank.name();
+    let kind = KINDS[index].name();
     let problem = Problem::ForeignKey {
         key,
         kind,

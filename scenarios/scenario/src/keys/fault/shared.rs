@@ -113,16 +113,28 @@ impl Key<'_, '_> {
             group.to_string()
         };
         match key.text(Some(&current), "\"leader\", or \"n0 n1\" for a group")? {
-            Some((text, mark)) if is_group(text) => {
-                *group = parse_group(mark, &path, text, cluster)?;
-                *field = group.last().map_or(Target::Any, Target::Node);
-            }
-            Some((word, mark)) => *field = parse_target(mark, path, word, cluster)?,
+            Some((text, mark)) => (*field, *group) = parse_nodes(mark, &path, text, cluster)?,
             None if pass == Pass::Read => *field = Target::Any,
             None => {}
         }
         Ok(())
     }
+}
+
+pub(super) fn is_role(word: &str) -> bool {
+    meaning_of(&TARGETS, word).is_some()
+}
+
+/// Reads a role, a node or a group. The target of a group is its last node.
+pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<(Target, NodeGroup)> {
+    if !is_group(text) {
+        return Ok((
+            parse_target(mark, path.to_owned(), text, cluster)?,
+            NodeGroup::default(),
+        ));
+    }
+    let group = parse_group(mark, path, text, cluster)?;
+    Ok((group.last().map_or(Target::Any, Target::Node), group))
 }
 
 fn parse_target(mark: SourceMark, path: String, word: &str, cluster: &Cluster) -> Result<Target> {

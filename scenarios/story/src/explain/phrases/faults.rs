@@ -2,7 +2,7 @@
 
 use super::{FOREVER, span, text};
 use crate::chronicle::{Chronicle, Event};
-use crate::timeline::faults::label;
+use crate::timeline::faults::{STOP, label, name_stopped};
 use serde_json::Value;
 use simulator::TraceEvent;
 
@@ -16,6 +16,8 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
         },
         "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
         "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
+        STOP => describe_stop(event),
+        "squall:stops-end" => "is told to start its stopped processes".to_owned(),
         "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),
         "skip" => format!(
@@ -34,6 +36,23 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
         "settings" => "gets new settings for its next start".to_owned(),
         _ => return None,
     })
+}
+
+/// Describes a fault that signals processes of a node, or a child of one.
+fn describe_stop(event: &TraceEvent) -> String {
+    let names = name_stopped(event);
+    if event.fields.get("child").is_some() {
+        return format!("is to lose a child of {}", names.join(" or "));
+    }
+    let who = match names[..] {
+        [one] => format!("its process {one} gets"),
+        _ => format!("its processes {} get", names.join(", ")),
+    };
+    match event.fields.number("version") {
+        Some(version) if version % 2 == 1 => format!("{who} SIGTERM, for an upgrade"),
+        Some(_) => format!("{who} SIGTERM, for a rollback"),
+        None => format!("{who} SIG{}", text(event, "signal")),
+    }
 }
 
 /// Makes a sentence of a label such as `links of n1 impaired`, by putting a verb and `adverb` before its `participle`.

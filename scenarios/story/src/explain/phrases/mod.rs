@@ -264,6 +264,9 @@ pub(crate) fn trigger(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
         }
         "crash" => "crashes".to_owned(),
         "exit" => "exits on its own".to_owned(),
+        "pause" if event.fields.get("only_threads").is_some() => {
+            "its threads are paused, and its kernel goes on".to_owned()
+        }
         "pause" => "is paused".to_owned(),
         "resume" => "resumes".to_owned(),
         "timer" => "its timer expires".to_owned(),

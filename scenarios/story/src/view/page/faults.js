@@ -1,8 +1,8 @@
 // Draws faults as bands above the lanes: individually labelled if they all fit, otherwise one row per kind.
 
 const FAULT_ROW = 15, FAULT_TRACKS = 6;
-const BAND_COLOUR = { cut: "cut", crash: "dim", pause: "accent", network: "cut", clock: "dim" };
-const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["pauses", "pause"], ["other faults", ""]];
+const BAND_COLOUR = { cut: "cut", crash: "dim", "squall:stop": "dim", pause: "accent", network: "cut", clock: "dim" };
+const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["stops", "squall:stop"], ["pauses", "pause"], ["other faults", ""]];
 const bandRow = (band) => { const row = BAND_ROWS.findIndex(([, kind]) => kind === band.kind); return row < 0 ? BAND_ROWS.length - 1 : row; };
 
 /** The side of a cut's label that has only clients, as `describe_cut` in `timeline/faults.rs` writes it. */
@@ -34,8 +34,8 @@ function bandLabel({ kind, labels }) {
 /** Returns the event that ended a fault, or -1 if it lasts to the end. */
 function endOf(data, band) {
   if (band.to === band.from) return band.row;
-  const isOfNode = band.kind === "crash" || band.kind === "pause";
-  const enders = isOfNode ? ["restart", "resume", "crash"] : ["mend", "heal", "restore", "release", "network", "cut", "impair-links", "hold-links"];
+  const isOfNode = ["crash", "pause", "squall:stop"].includes(band.kind);
+  const enders = isOfNode ? ["restart", "resume", "crash", "process-restarts"] : ["mend", "heal", "restore", "release", "network", "cut", "impair-links", "hold-links"];
   const first = lowerBound(data.t, band.to);
   for (let row = first; row < data.count && data.t[row] === band.to; row++) {
     if (row > band.row && kindIs(data, row, ...enders) && (!isOfNode || band.lanes.includes(data.lane[row]))) return row;

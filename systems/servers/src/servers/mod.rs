@@ -1,33 +1,33 @@
-//! The processes of one node, and their supervisor: it judges each crash and exit, and restarts what may be restarted.
+//! The processes of one node, and their supervisor, which starts them and waits until they are ready.
+//!
+//! `judge` says what each crash and exit means, and `stops` carries out the faults of single processes.
+
+mod judge;
+mod stops;
 
 use crate::dependencies;
-use crate::endings::{self, RecentCrash};
+use crate::endings::RecentCrash;
 use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Start};
 use crate::order::LOOK_EVERY;
 use crate::setup::Setup;
+use judge::Judged;
+use serde_json::json;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
-use squall_base::names::intern;
+use squall_base::names::{DISTURBANCE, intern};
 use squall_engine::prelude::Obstacle;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::verdict::Failure;
 use squall_fs::Volume;
-use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
-use squall_hosting::panics::Origin;
-use squall_hosting::{GRACE, RESTART_AFTER, is_recent};
+use squall_hosting::{GRACE, is_recent};
 use squall_linux::{End, JobId};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
 use std::io;
 use std::rc::Rc;
+use stops::Stopping;
 
-/// The pause before a restart doubles this often, for a process that keeps exiting.
-const DOUBLINGS_MAX: u32 = 3;
-/// A supervised process that has run for this long is out of its loop of restarts.
-const STABLE_AFTER: Duration = Duration::from_millis(10_000);
-/// The same for one that exits with 0. That is how a worker is recycled after some jobs.
-const RECYCLED_AFTER: Duration = Duration::from_millis(2_000);
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);
 
@@ -75,18 +75,9 @@ pub(crate) struct Slot {
     has_come_up: bool,
     /// Whether a crash or an exit of it has failed the run.
     pub has_failed_run: bool,
+    stopping: Stopping,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(End, String)>,
-}
-
-/// What has become of a crash.
-#[derive(Clone)]
-enum Judged {
-    Failed,
-    Known(Box<Failure>),
-    AfterDiskError,
-    /// It ends the run like this only if the process ends for it.
-    Deferred(Box<Failure>),
 }
 
 impl Servers {
@@ -109,6 +100,7 @@ impl Servers {
             started_at: None,
             has_come_up: false,
             has_failed_run: false,
+            stopping: Stopping::default(),
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
@@ -135,7 +127,10 @@ impl Servers {
     }
 
     fn list_unready(&self) -> impl Iterator<Item = &Slot> {
-        self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job))
+        // A process that is shutting down has been ready, but is about to go.
+        self.slots
+            .iter()
+            .filter(|slot| !self.machine.is_ready(slot.job) || slot.stopping.is_in_force())
     }
 
     /// Returns the processes that a boot waits for. What becomes of one that has come up is a matter for the run.
@@ -179,6 +174,8 @@ impl Servers {
                 return None;
             } else if slot.is_waiting() && self.may_start(slot) {
                 "has not been started"
+            } else if slot.stopping.is_in_force() {
+                "has not been started again"
             } else if slot.stable_at.is_some() && !slot.was_stable {
                 "keeps exiting"
             } else if slot.awaited_until.is_some() || slot.restarts_at.is_some() && !slot.was_stable {
@@ -219,16 +216,23 @@ impl Servers {
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
         let own = self.slots.iter().filter_map(|slot| {
-            [slot.looks_at, slot.restarts_at, slot.awaited_until, slot.stable_at]
-                .into_iter()
-                .flatten()
-                .min()
+            [
+                slot.looks_at,
+                slot.restarts_at,
+                slot.awaited_until,
+                slot.stable_at,
+                slot.stopping.find_deadline(),
+            ]
+            .into_iter()
+            .flatten()
+            .min()
         });
         self.machine.find_deadline(own.min())
     }
 
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
         let now = self.machine.now(context);
+        self.carry_out_orders(now, context);
         for slot in &mut self.slots {
             if slot.looks_at.is_some_and(|at| at <= now) {
                 slot.looks_at = Some(LocalTime(now.0 + LOOK_EVERY.0));
@@ -238,14 +242,7 @@ impl Servers {
                 }
             }
             if slot.restarts_at.take_if(|at| *at <= now).is_some() {
-                context.tell(
-                    "process-restarts",
-                    &format!("restarts its process {}", slot.process.name),
-                );
-                self.machine.setup.record().incidents.restart(&slot.process.name);
-                slot.restarted_at = Some(now);
-                slot.start(&mut self.machine);
-                slot.await_ready(now, &self.machine);
+                slot.restart(&mut self.machine, context);
             }
             let started_at = *slot.started_at.get_or_insert(now);
             slot.has_come_up |=
@@ -286,104 +283,6 @@ impl Servers {
             slot.publish_readiness(self.node, &self.machine);
         }
     }
-
-    fn judge_crash(&mut self, job: JobId, crash: &Crash, follows_disk_error: bool, now: LocalTime) {
-        let slot = find_slot(&mut self.slots, job);
-        let name = &slot.process.name;
-        if slot
-            .last_crash
-            .as_ref()
-            .is_some_and(|(last, _)| last.is_repeated_by(crash, now))
-        {
-            return;
-        }
-        // An entry script waits for another server like this, and so does a program that relies on its supervisor.
-        let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
-        let of_connection =
-            (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
-        let setup = &self.machine.setup;
-        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection) {
-            setup.record().incidents.excuse(name, excuse);
-            if excuse == Excuse::DiskError {
-                slot.last_crash = Some((RecentCrash::new(crash, now), Judged::AfterDiskError));
-            }
-            return;
-        }
-        let gaps = self.machine.kernel.describe_gaps();
-        let failure = endings::describe_crash(crash, name, self.node.into(), &gaps);
-        if endings::may_be_probe(crash) {
-            setup.record().incidents.excuse(name, Excuse::MissingTool);
-            slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
-            return;
-        }
-        let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
-        let is_mistake = is_undefined || matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::Runtime);
-        let is_known = slot.fail(failure.clone(), is_mistake, self.node, &self.machine);
-        setup.record().has_undefined_behaviour |=
-            is_undefined && !is_known && crash.gap.is_none() && !slot.process.is_dependency;
-        let judged = if is_known {
-            Judged::Known(Box::new(failure))
-        } else {
-            Judged::Failed
-        };
-        slot.last_crash = Some((RecentCrash::new(crash, now), judged));
-    }
-
-    fn judge_end(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, context: &mut dyn MachineContext) {
-        let now = self.machine.now(context);
-        let slot = find_slot(&mut self.slots, job);
-        let name = slot.process.name.as_str();
-        let how = describe_exit(&ended.end);
-        context.tell("process-ends", &format!("its process {name} has {how}"));
-        slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
-        let setup = &self.machine.setup;
-        let who = format!("{name} on {}", self.node);
-        let has_just_exited = slot.stable_at.is_some();
-        let failure = match slot.find_cause(ended, now) {
-            Some(Judged::Failed) => return,
-            Some(Judged::Known(failure) | Judged::Deferred(failure)) => Some(Failure::clone(failure)),
-            Some(Judged::AfterDiskError) => None,
-            // A handler at the top of a program catches its mistakes too.
-            None if follows_disk_error && ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime) => {
-                Some(endings::describe_stop(ended, name, self.node.into()))
-            }
-            None if follows_disk_error => {
-                setup.record().incidents.excuse(name, Excuse::DiskError);
-                None
-            }
-            None if slot.process.is_supervised => slot.supervise(ended, &self.machine, context),
-            None => {
-                let of_other = endings::find_other_party(ended, &who, "stopped");
-                Some(of_other.unwrap_or_else(|| endings::describe_stop(ended, name, self.node.into())))
-            }
-        };
-        if let Some(failure) = failure {
-            let is_mistake = ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime);
-            if !slot.fail(failure.clone(), is_mistake, self.node, &self.machine) {
-                return;
-            }
-            slot.has_known_failure = true;
-            let mut record = setup.record();
-            // No client and no test can miss a process that has run without a socket.
-            if record.with_sockets.contains(&job) || !record.was_ready {
-                record.known_outages.insert((self.node, job), failure);
-                record.known_endings += 1;
-            }
-        }
-        let restarts_at = LocalTime(now.0 + slot.find_pause().0);
-        slot.restarts_at = Some(restarts_at);
-        slot.awaited_until = None;
-        slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
-        slot.exits += 1;
-        if slot.process.is_dependency && has_just_exited {
-            let end = slot.describe_unready(self.node, "keeps exiting", &ended.output_tail);
-            setup.record().dependencies.note_overdue(self.node, job, end);
-        }
-    }
-}
-
-fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
-    slots.iter_mut().find(|slot| slot.job == job).expect("each job has one")
 }
 
 impl Slot {
@@ -423,89 +322,45 @@ impl Slot {
         dependencies::describe_unready(&self.process.name, node, what, output_tail)
     }
 
-    /// Returns whether a failure of this process is none of the application, and notes what it then means for the run.
-    /// If it `is_mistake` of the program, such as an invalid address, no missing dependency explains it.
-    fn blame_dependency(&self, failure: &mut Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
-        let setup = &machine.setup;
-        let mut record = setup.record();
-        if failure.kind == FailureKind::Inconclusive || failure.is_known(&setup.scenario) {
-            false
-        } else if !self.process.is_dependency {
-            !is_mistake && record.with_sockets.contains(&self.job) && record.dependencies.take_blame().is_some()
-        } else if setup.is_booting() {
-            // A boot ends at once. Before the process has come up, it is a failed boot as for any other.
-            if self.has_come_up || machine.is_ready(self.job) {
-                *failure = dependencies::describe_failure(&self.process.name, node, failure);
-            }
-            false
-        } else {
-            let end = dependencies::describe_failure(&self.process.name, node, failure);
-            record.dependencies.lose(end);
-            true
+    fn restart(&mut self, machine: &mut Machine, context: &mut dyn MachineContext) {
+        let name = &self.process.name;
+        let version = match self.find_upgrade(machine) {
+            Some(_) => ", with the command of its `upgrade`",
+            None => "",
+        };
+        context.trace(
+            "process-restarts",
+            &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job }),
+        );
+        let now = machine.now(context);
+        if !self.stopping.is_in_force() {
+            machine.setup.record().incidents.restart(name);
         }
+        self.restarted_at = Some(now);
+        self.start(machine);
+        self.await_ready(now, machine);
     }
 
-    /// As [`Setup::fail`], for a crash or an exit of this process.
-    fn fail(&mut self, mut failure: Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
-        let setup = &machine.setup;
-        let is_known = !self.blame_dependency(&mut failure, is_mistake, node, machine) && setup.fail(failure);
-        let mut record = setup.record();
-        record.has_process_failed = true;
-        self.has_failed_run |= !is_known && record.has_failed();
-        is_known
+    /// Returns its second command, if the latest upgrade of its node was no rollback.
+    fn find_upgrade(&self, machine: &Machine) -> Option<&'static Command> {
+        self.process.upgrade.as_ref().filter(|_| machine.version % 2 == 1)
     }
 
     fn start(&mut self, machine: &mut Machine) {
         let has_input = false;
         let command = self
-            .process
-            .command
+            .find_upgrade(machine)
+            .unwrap_or(&self.process.command)
             .fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
         self.was_ready = false;
         self.started_at = None;
         self.last_crash = None;
-    }
-
-    /// Returns what has become of the crash for which the process has ended, if it has for one.
-    fn find_cause(&self, ended: &JobEnd, now: LocalTime) -> Option<&Judged> {
-        let (crash, judged) = self.last_crash.as_ref()?;
-        let has_done_without = matches!(judged, Judged::Deferred(_)) && !crash.is_last_word_of(ended);
-        (crash.explains(ended, now) && !has_done_without).then_some(judged)
+        self.stopping = Stopping::default();
     }
 
     fn await_ready(&mut self, now: LocalTime, machine: &Machine) {
         let patience = READY_WITHIN.0.min(machine.setup.scenario.time.settle_ns / 4);
         self.awaited_until = Some(LocalTime(now.0 + patience));
-    }
-
-    fn find_pause(&self) -> Duration {
-        Duration(RESTART_AFTER.0 << self.exits.min(DOUBLINGS_MAX))
-    }
-
-    /// Notes an exit that a supervisor deals with. Returns a failure if the process has been in a loop for too long.
-    fn supervise(&mut self, ended: &JobEnd, machine: &Machine, context: &mut dyn MachineContext) -> Option<Failure> {
-        let time = &machine.setup.scenario.time;
-        let now = machine.now(context);
-        let has_worked = self.restarted_at.is_some_and(|at| now.0 >= at.0 + RECYCLED_AFTER.0);
-        if ended.end == End::Exited(0) && has_worked {
-            self.late_exits = 0;
-            self.was_stable = true;
-            return None;
-        }
-        // It may have been recycled during the faults, and be in a loop only now.
-        self.was_stable &= self.late_exits == 0;
-        // The run must have the time to see it stable.
-        let stable_after = STABLE_AFTER.0.min(time.settle_ns / 4);
-        self.stable_at = Some(LocalTime(now.0 + self.find_pause().0 + stable_after));
-        let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
-        self.late_exits += 1;
-        // Until then it may only be waiting for another process, which takes its time to recover.
-        if self.late_exits < 2 || since_faults < time.settle_ns / 2 {
-            return None;
-        }
-        let name = &self.process.name;
-        let of_other = endings::find_other_party(ended, &format!("{name} on {}", machine.me), "stopped");
-        Some(of_other.unwrap_or_else(|| endings::describe_restart_loop(ended, name, machine.me, self.late_exits)))
     }
 }

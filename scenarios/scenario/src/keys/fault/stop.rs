@@ -1,0 +1,159 @@
+//! The keys of the fault `stop`. `FaultKind` cannot get a variant, so a stop is a crash with [`StopExtras`].
+
+use crate::keys::fault::shared::{declare_for, is_role, parse_nodes};
+use crate::keys::pass::{Keys, Pass};
+use crate::spec::extensions::StopExtras;
+use crate::spec::fault::FaultKind;
+use crate::spec::group::{NodeGroup, is_group};
+use crate::spec::limits::MAX_NODES;
+use crate::spec::processes::{HostedProcess, find_processes};
+use crate::spec::scenario::Scenario;
+use crate::spec::target::Target;
+use crate::syntax::error::{ReadError, Result, SourceMark};
+use crate::syntax::value::unknown_word;
+use simulator::NodeId;
+use simulator::supervisor::StopSignal;
+
+const SIGNALS: [(&str, StopSignal); 2] = [("TERM", StopSignal::Term), ("KILL", StopSignal::Kill)];
+
+const CHILD_OF: &str = "child of ";
+const ON: &str = " on ";
+
+/// What the `target` of a stop says.
+struct Victim<'a> {
+    stop: &'a mut StopExtras,
+    target: &'a mut Target,
+    group: &'a mut NodeGroup,
+}
+
+pub(super) fn declare_stop(
+    keys: &mut Keys<'_>,
+    kind: &mut FaultKind,
+    stop: &mut StopExtras,
+    group: &mut NodeGroup,
+    scenario: &Scenario,
+) -> Result<()> {
+    let FaultKind::Crash {
+        target,
+        lasts,
+        max_down,
+    } = kind
+    else {
+        unreachable!("extras are found by the kind of their fault");
+    };
+    let processes = find_processes(scenario);
+    if let (Some(section), None) = (keys.reading(), processes) {
+        return Err(ReadError::unfit(
+            section.mark_of(&["kind"]),
+            format!(
+                "`{}` is \"stop\", which needs the processes of a system file",
+                section.path("kind")
+            ),
+            "write kind = \"crash\", which stops a whole node, or give `--system FILE`",
+        ));
+    }
+    let mut victim = Victim { stop, target, group };
+    let key = keys
+        .key(
+            "target",
+            "what to stop: any process, the name of one, or all of a node (leader, n2); \"db on n2\" says both, and \
+             \"child of db\" hits one of its children instead",
+        )
+        .default_in_words("any");
+    let path = key.path();
+    let is_reading = key.pass() == Pass::Read;
+    match key.text(Some(&victim.to_text()), "\"any\", or the name of a process")? {
+        Some((text, mark)) => victim.read(text, mark, &path, processes.unwrap_or_default(), scenario)?,
+        None if is_reading => *victim.target = Target::Any,
+        None => {}
+    }
+    // Nothing asks a child to shut down when memory is short.
+    let usual = if stop.is_of_child {
+        StopSignal::Kill
+    } else {
+        StopSignal::Term
+    };
+    keys.key(
+        "signal",
+        "the first signal, KILL by default for a child; whatever is left 10 s after TERM is killed",
+    )
+    .word(&mut stop.signal, usual, &SIGNALS)?;
+    declare_for(keys, lasts)?;
+    keys.key(
+        "max_down",
+        "skips a stop while this many nodes are down or have a stopped process",
+    )
+    .default_in_words("no limit")
+    .optional_count(max_down, 1, 1..=MAX_NODES)
+}
+
+impl Victim<'_> {
+    fn to_text(&self) -> String {
+        let nodes = if self.group.is_empty() {
+            self.target.to_string()
+        } else {
+            self.group.to_string()
+        };
+        let prefix = if self.stop.is_of_child { CHILD_OF } else { "" };
+        match self.stop.process {
+            Some(name) if *self.target == Target::Any => format!("{prefix}{name}"),
+            Some(name) => format!("{prefix}{name}{ON}{nodes}"),
+            None => format!("{prefix}{nodes}"),
+        }
+    }
+
+    fn read(
+        &mut self,
+        text: &str,
+        mark: SourceMark,
+        path: &str,
+        processes: &[HostedProcess],
+        scenario: &Scenario,
+    ) -> Result<()> {
+        let of_child = text.strip_prefix(CHILD_OF);
+        self.stop.is_of_child = of_child.is_some();
+        let text = of_child.unwrap_or(text);
+        let (name, nodes) = text
+            .split_once(ON)
+            .map_or((text, None), |(name, nodes)| (name, Some(nodes)));
+        // The built-in scenarios say "any", whatever the processes are called.
+        let process = processes.iter().find(|it| it.name == name && name != "any");
+        let nodes = match (process, nodes) {
+            (Some(_), nodes) => nodes.unwrap_or("any"),
+            (None, None) if is_role(text) || is_group(text) && text.starts_with('n') || is_node(text) => text,
+            (None, _) => {
+                let mut known: Vec<&str> = processes.iter().map(|it| it.name).collect();
+                if nodes.is_none() {
+                    known.extend(["any", "leader", "backup", "observed", "n0"]);
+                }
+                return Err(unknown_word(mark, path, name, &known));
+            }
+        };
+        (*self.target, *self.group) = parse_nodes(mark, path, nodes, &scenario.cluster)?;
+        self.stop.process = process.map(|it| it.name);
+        process.map_or(Ok(()), |process| self.check_nodes(process, mark, path))
+    }
+
+    /// Refuses a node on which the process does not run.
+    fn check_nodes(&self, process: &HostedProcess, mark: SourceMark, path: &str) -> Result<()> {
+        let last = match *self.target {
+            Target::Node(node) => Some(NodeId(node as u16)),
+            _ => None,
+        };
+        let mut named = self.group.nodes().chain(last);
+        let Some(node) = named.find(|node| !process.nodes.contains(node)) else {
+            return Ok(());
+        };
+        let own: Vec<String> = process.nodes.iter().map(ToString::to_string).collect();
+        Err(ReadError::unfit(
+            mark,
+            format!("`{path}` names {node}, where {} does not run", process.name),
+            format!("name one of its nodes: {}", own.join(", ")),
+        ))
+    }
+}
+
+fn is_node(word: &str) -> bool {
+    word.strip_prefix('n')
+        .is_some_and(|digits| digits.parse::<u32>().is_ok())
+}

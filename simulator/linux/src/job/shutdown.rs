@@ -1,0 +1,105 @@
+//! How a host ends a job, or one child of it, while the kernel goes on.
+//!
+//! `SIGTERM` goes to the first process alone, as Docker sends it. Many commands are a shell or a package manager that
+//! dies of it without telling the server below. So the children of such a process get the signal in their turn, and the
+//! job lasts until its last process has ended.
+
+use super::JobId;
+use crate::abi::Siginfo;
+use crate::exit::Exit;
+use crate::host::{End, Host};
+use crate::kernel::Kernel;
+use crate::process::Pid;
+use simulator::supervisor::StopSignal;
+
+/// A job that its host has told to end.
+#[derive(Clone, Default)]
+pub(super) struct Shutdown {
+    /// How its first process has ended, once it has.
+    end: Option<End>,
+    /// Whether all its processes are killed in the next event.
+    is_killed: bool,
+}
+
+impl Kernel {
+    /// Sends `SIGTERM` to a running job.
+    pub fn terminate_job(&mut self, id: JobId) {
+        let job = self.jobs.running.get_mut(&id).expect("the job runs");
+        // Before it has asked for its command, the process still has the host's own handlers.
+        let is_killed = job.command.is_some();
+        job.shutdown.get_or_insert_default().is_killed |= is_killed;
+        let leader = job.leader;
+        self.signal_from_init(leader, libc::SIGTERM);
+    }
+
+    /// Has the next event kill all processes of a running job. Unlike with [`Self::kill_job`], the host is told.
+    pub fn doom_job(&mut self, id: JobId) {
+        let job = self.jobs.running.get_mut(&id).expect("the job runs");
+        job.shutdown.get_or_insert_default().is_killed = true;
+    }
+
+    /// Returns the ID and the name of each process of a job but its first.
+    pub fn list_children(&self, id: JobId) -> Vec<(i32, String)> {
+        let leader = self.jobs.running.get(&id).map(|job| job.leader);
+        let children = self
+            .list_processes_of(id)
+            .into_iter()
+            .filter(|pid| Some(*pid) != leader);
+        children.map(|pid| (pid.0, self.processes[pid].name())).collect()
+    }
+
+    /// Sends a signal to one of [those](Self::list_children).
+    pub fn signal_child(&mut self, id: i32, signal: StopSignal) {
+        let number = match signal {
+            StopSignal::Term => libc::SIGTERM,
+            StopSignal::Kill => libc::SIGKILL,
+        };
+        self.signal_from_init(Pid(id), number);
+    }
+
+    fn signal_from_init(&mut self, pid: Pid, signal: i32) {
+        self.signal_process(pid, Siginfo::new(signal, libc::SI_USER, Pid::INIT));
+    }
+
+    /// Returns whether the job of a process has been told to end.
+    pub(crate) fn is_shutting_down(&self, pid: Pid) -> bool {
+        let job = self.processes[pid].job;
+        job.is_some_and(|job| self.jobs[&job].shutdown.is_some())
+    }
+
+    /// Ends a process of a job that is shutting down, and with the last one the job.
+    pub(crate) fn exit_in_shutdown(&mut self, pid: Pid, exit: Exit, end: End, host: &mut dyn Host) {
+        let id = self.processes[pid].job.expect("only a job shuts down");
+        let is_last = self.list_processes_of(id) == [pid];
+        let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
+        let shutdown = job.shutdown.as_mut().expect("it is shutting down");
+        let is_first = job.leader == pid;
+        let leaves_children = is_first || end == End::Killed(libc::SIGTERM);
+        if is_first {
+            shutdown.end = Some(end);
+        }
+        if is_last {
+            let end = shutdown.end.take().expect("the first process has ended");
+            host.end_job(id, self.describe_process(pid), end);
+            return self.kill_job(id, host);
+        }
+        // A process that a double fork has left to init would otherwise never hear of the shutdown.
+        let is_orphaned = |parent: Pid| leaves_children && parent == pid || is_first && parent == Pid::INIT;
+        let mut orphans = self.list_processes_of(id);
+        orphans.retain(|other| *other != pid && is_orphaned(self.processes[*other].family.parent));
+        self.remove_process(pid, exit, host);
+        for orphan in orphans {
+            self.signal_from_init(orphan, libc::SIGTERM);
+        }
+    }
+
+    /// Kills the jobs that are [doomed](Self::doom_job).
+    pub(crate) fn kill_doomed_jobs(&mut self, host: &mut dyn Host) {
+        let is_doomed = |job: &super::Job| job.shutdown.as_ref().is_some_and(|it| it.is_killed);
+        while let Some((&id, _)) = self.jobs.running.iter().find(|(_, job)| is_doomed(job)) {
+            let any = self.list_processes_of(id)[0];
+            host.end_job(id, self.describe_process(any), End::Killed(libc::SIGKILL));
+            self.kill_job(id, host);
+        }
+    }
+}

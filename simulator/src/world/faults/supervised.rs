@@ -1,0 +1,112 @@
+//! Faults that a node's [supervisor](crate::supervisor) carries out, while its machine stays up.
+
+use super::describe;
+use crate::client::ClientOf;
+use crate::disk::FaultAim;
+use crate::exposure::FaultClass;
+use crate::fault::{FaultAction, Target};
+use crate::id::NodeId;
+use crate::process::Process;
+use crate::step::{SkipReason, Step, StepKind};
+use crate::supervisor::{Order, Stop, Supervisor};
+use crate::world::World;
+
+/// Returns what an action would ask of a supervisor, if it ends processes.
+pub(super) fn to_order(action: &FaultAction) -> Option<Order> {
+    match *action {
+        FaultAction::Upgrade {
+            version, restart_after, ..
+        } => Some(Order::Upgrade { version, restart_after }),
+        _ => Stop::of(action).map(Order::Stop),
+    }
+}
+
+impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// Returns the supervisor of a node that is up, if it has one.
+    pub(in crate::world) fn supervisor(&self, node: NodeId) -> Option<&dyn Supervisor> {
+        self.process(node)?.supervisor()
+    }
+
+    pub(in crate::world) fn has_stopped_process(&self, node: NodeId) -> bool {
+        self.supervisor(node).is_some_and(Supervisor::has_stopped_process)
+    }
+
+    /// Returns whether an order would hit a process of this node. A paused machine carries out nothing.
+    pub(super) fn has_victim(&self, node: NodeId, order: &Order) -> bool {
+        let is_paused = self.kernel.nodes[node.index()].paused;
+        !is_paused
+            && self
+                .supervisor(node)
+                .is_some_and(|it| !it.list_victims(order).is_empty())
+    }
+
+    /// Returns whether the aim of a stop or an upgrade allows one more node to be out of service.
+    pub(super) fn has_room(&self, aim: FaultAim) -> bool {
+        let is_out = |node: &NodeId| !self.is_up(*node) || self.has_stopped_process(*node);
+        aim.max_stopped
+            .is_none_or(|most| self.nodes().filter(is_out).count() < most.into())
+    }
+
+    /// Returns the reason to skip an order, if any.
+    pub(super) fn find_reason_to_skip(&self, node: NodeId, order: &Order, aim: FaultAim) -> Option<SkipReason> {
+        if !self.has_room(aim) {
+            Some(SkipReason::TooManyDown)
+        } else if self.has_victim(node, order) {
+            None
+        } else if self.is_paused(node) || !self.is_up(node) || self.has_stopped_process(node) {
+            Some(SkipReason::AlreadySo)
+        } else {
+            Some(SkipReason::NoTarget)
+        }
+    }
+
+    /// Has a supervisor stop or upgrade processes.
+    pub(super) fn stop_processes(&mut self, node: NodeId, order: Order) -> Step {
+        let victims = self.supervisor(node).map(|it| it.list_victims(&order));
+        let state = &mut self.kernel.nodes[node.index()];
+        let (action, is_restarted) = match order {
+            Order::Upgrade { version, restart_after } => {
+                state.version = version;
+                state.booted_version = version;
+                self.kernel.exposure.add(FaultClass::Upgrade);
+                let target = Target::Node(node);
+                let upgrade = FaultAction::Upgrade {
+                    target,
+                    version,
+                    restart_after,
+                };
+                (upgrade, true)
+            }
+            Order::Stop(stop) => (stop.to_action().aimed(node), !stop.is_of_child),
+            _ => unreachable!("world: {order:?} stops nothing"),
+        };
+        self.kernel.exposure.add(FaultClass::Crash);
+        if is_restarted {
+            self.kernel.exposure.add(FaultClass::Restart);
+        }
+        // The node is still up, so to the harness this is no crash.
+        let step = self.record(Some(node), "squall:stop", StepKind::Reconfigured, || {
+            let mut fields = describe(&action);
+            fields["processes"] = victims.into();
+            fields
+        });
+        self.give_order(node, order);
+        step
+    }
+
+    /// Ends the stops of a node.
+    pub(super) fn restart_processes(&mut self, node: NodeId) -> Step {
+        let step = self.record(Some(node), "squall:stops-end", StepKind::Reconfigured, || {
+            serde_json::Value::Null
+        });
+        self.give_order(node, Order::Restart);
+        step
+    }
+
+    pub(super) fn give_order(&mut self, node: NodeId, order: Order) {
+        let supervisor = self.supervisor(node);
+        supervisor.expect("world: only a supervisor gets orders").take(order);
+        let now = self.kernel.local_now(node);
+        self.kernel.set_timer(node, Some(now));
+    }
+}

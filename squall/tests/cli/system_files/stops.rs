@@ -1,0 +1,302 @@
+//! The fault `stop`, upgrades, and the scenarios `kills` and `deploys`.
+
+use super::processes::TEST;
+use super::{CLIENT, Lab, SERVER, assert_ends};
+use crate::{Called, command};
+
+/// Returns a process that runs `script`, and is ready when it says `up`.
+fn process(name: &str, script: &str) -> String {
+    format!(
+        "[[process]]\nname = '{name}'\nready = 'up'\ncommand = './{name}'\nfiles.{name} = '''#!/bin/sh\n{script}\n'''\n"
+    )
+}
+
+/// Returns a process that runs `handler` at `SIGTERM`.
+fn with_handler(handler: &str) -> String {
+    process(
+        "app",
+        &format!("trap '{handler}' TERM; echo up; while :; do sleep 999 & wait; done"),
+    )
+}
+
+fn stop(keys: &str) -> String {
+    format!("[[fault]]\nkind = 'stop'\nat = '1s'\nfor = '2s'\n{keys}\n")
+}
+
+/// Runs a scenario with these faults, and prints the lines of all processes.
+fn run(lab: &Lab, faults: &str) -> Called {
+    let head = "schema = 'squall-scenario/1'\nname = 'faults'\ntime.chaos = '30s'\n";
+    lab.write("faults.toml", &format!("{head}{faults}"));
+    let mut squall = command();
+    squall.env("SQUALL_PRINT", "all");
+    lab.call_with(
+        squall,
+        "run faults.toml --seed 0 --system system.toml --trace trace.jsonl",
+    )
+}
+
+/// Returns what was printed after the boot, as in `n0 3 app: up`, with the time in whole seconds.
+fn list_lines(called: &Called) -> Vec<String> {
+    let read = |line: &str| {
+        let (node, rest) = line.split_once(" t=")?;
+        let (time, text) = rest.split_once(' ')?;
+        let seconds = time.strip_suffix('s')?.parse::<f64>().unwrap_or(0.0);
+        Some(format!("{node} {} {text}", seconds.floor()))
+    };
+    called.err.lines().filter_map(read).collect()
+}
+
+#[test]
+fn a_process_shuts_down_and_is_started_again_after_the_outage() {
+    let other = process("other", "echo up; sleep 2.5; echo lives; sleep 999");
+    let lab = Lab::new(&format!(
+        "{}{other}{TEST}",
+        with_handler("sleep 3; echo drained; exit 7")
+    ));
+    let called = run(&lab, &stop("target = 'app'"));
+    assert_ends(&called, 0, &["PASS", "sigterm 1"]);
+    assert_eq!(
+        list_lines(&called),
+        ["n0 2 other: lives", "n0 4 app: drained", "n0 6 app: up"]
+    );
+    // A node stands for all its processes.
+    let called = run(&lab, &stop("target = 'n0'\nsignal = 'KILL'"));
+    assert_ends(&called, 0, &["PASS", "sigkill 2"]);
+    let mut lines = list_lines(&called);
+    lines.sort();
+    assert_eq!(lines, ["n0 3 app: up", "n0 3 other: up", "n0 5 other: lives"]);
+}
+
+#[test]
+fn what_is_left_after_the_grace_period_is_killed() {
+    let lab = Lab::new(&format!("{}{TEST}", with_handler("echo never")));
+    let called = run(&lab, &stop(""));
+    assert_ends(&called, 0, &["PASS", "app did not end after SIGTERM, and was killed"]);
+    assert_eq!(list_lines(&called), ["n0 1 app: never", "n0 13 app: up"]);
+}
+
+#[test]
+fn the_end_of_the_faults_waits_for_a_shutdown() {
+    let test = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = 'echo begins'\n";
+    let lab = Lab::new(&format!("{}{test}", with_handler("sleep 8; exit")));
+    let called = run(&lab, "[[fault]]\nkind = 'stop'\nat = '29s'\nfor = '1h'\n");
+    assert_eq!(list_lines(&called), ["n0 37 app: up", "c0 37 last: begins"]);
+}
+
+#[test]
+fn a_server_under_a_wrapper_gets_the_signal_too() {
+    let wrapper = process("app", "./inner; echo unreached");
+    let inner = "files.inner = '''#!/bin/sh\ntrap 'sleep 1; echo drained; exit' TERM; echo up; sleep 999 & wait'''\n";
+    let lab = Lab::new(&format!("{wrapper}{inner}{TEST}"));
+    assert_eq!(list_lines(&run(&lab, &stop(""))), ["n0 2 app: drained", "n0 4 app: up"]);
+}
+
+#[test]
+fn a_crash_in_the_shutdown_fails_the_run() {
+    let lab = Lab::new(&format!("{}{TEST}", with_handler("kill -SEGV $$")));
+    assert_ends(&run(&lab, &stop("")), 100, &["keeps-running/dies/app"]);
+    lab.describe(&format!("{}{TEST}", with_handler("kill -ABRT $$")));
+    assert_ends(&run(&lab, &stop("")), 100, &["keeps-running/dies/app"]);
+    // That is how a handler passes the signal on.
+    lab.describe(&format!("{}{TEST}", with_handler("trap - TERM; kill $$")));
+    assert_ends(&run(&lab, &stop("")), 0, &["PASS"]);
+}
+
+#[test]
+fn a_server_may_stop_or_go_on_without_a_killed_child_but_not_crash() {
+    let child = stop("target = 'child of app'");
+    let describe = |then: &str| {
+        format!(
+            "{}{TEST}",
+            process("app", &format!("echo up; sleep 999; echo got $?; {then}"))
+        )
+    };
+    let lab = Lab::new(&describe("exec sleep 999"));
+    let called = run(&lab, &child);
+    assert_ends(&called, 0, &["PASS", "child-killed 1"]);
+    assert_eq!(list_lines(&called).last().unwrap(), "n0 1 app: got 137");
+
+    lab.describe(&describe("sleep 5; exit 1"));
+    let called = run(&lab, &child);
+    assert_ends(
+        &called,
+        0,
+        &["PASS", "app stopped or panicked after a fault killed its child"],
+    );
+    assert_eq!(list_lines(&called).last().unwrap(), "n0 8 app: up");
+
+    lab.describe(&describe("kill -SEGV $$"));
+    assert_ends(&run(&lab, &child), 100, &["keeps-running/dies/app"]);
+    lab.describe(&describe("sleep 5; kill -ABRT $$"));
+    assert_ends(&run(&lab, &child), 100, &["keeps-running/dies/app"]);
+}
+
+#[test]
+fn a_situation_begins_a_stop_and_another_ends_it() {
+    let app = process(
+        "app",
+        "echo up; mkdir ran || exec sleep 999; sleep 2; echo busy; sleep 999",
+    );
+    let other = process("other", "echo up; sleep 5; echo missed; sleep 999");
+    let lab = Lab::new(&format!(
+        "cluster.nodes = 2\n{app}nodes = ['n1']\nsituations.busy = 'busy'\n\
+         {other}nodes = ['n0']\nsituations.missed = 'missed'\n{TEST}"
+    ));
+    let called = run(
+        &lab,
+        "[[fault]]\nkind = 'stop'\ntarget = 'app on observed'\nwhen = 'busy'\nuntil = 'missed'\n",
+    );
+    assert_eq!(
+        list_lines(&called)[..3],
+        ["n1 1 app: busy", "n0 4 other: missed", "n1 4 app: up"]
+    );
+}
+
+#[test]
+fn a_rolling_restart_is_gentle_and_waits_for_each_shutdown() {
+    let lab = Lab::new(&format!(
+        "cluster.nodes = 2\n{}{TEST}",
+        with_handler("echo asked; sleep 4; exit")
+    ));
+    let called = run(
+        &lab,
+        "[[fault]]\nkind = 'rolling-restart'\nat = '1s'\nfor = '1s'\ngap = '100ms'\n",
+    );
+    assert_eq!(
+        list_lines(&called),
+        ["n0 1 app: asked", "n0 6 app: up", "n1 6 app: asked", "n1 11 app: up"]
+    );
+}
+
+const UPGRADE: &str = "[[fault]]\nkind = 'upgrade'\nevery = '10s'\nfor = '1s'\ngap = '1s'\n";
+
+#[test]
+fn an_upgrade_runs_the_second_command_on_the_same_data_and_the_next_rolls_back() {
+    let app = process(
+        "app",
+        "echo up ${1:-old} after $(cat last 2>/dev/null); echo ${1:-old} >last; sync; sleep 999",
+    );
+    let db = process("db", "echo up; sleep 999");
+    let lab = Lab::new(&format!("cluster.nodes = 2\n{app}upgrade = './app new'\n{db}{TEST}"));
+    let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n0'\nat = '15s'\nfor = '1s'\n";
+    let called = run(&lab, &format!("{UPGRADE}{crash}"));
+    assert_ends(&called, 0, &["PASS", "upgrade 4"]);
+    let mut lines = list_lines(&called);
+    // Only the crash has restarted the process that has no second command.
+    assert_eq!(lines.extract_if(.., |line| line.contains("db:")).count(), 1);
+    let expected = [
+        "n0 11 app: up new after old",
+        "n1 13 app: up new after old",
+        "n0 16 app: up new after new",
+        "n0 21 app: up old after new",
+        "n1 23 app: up old after new",
+    ];
+    assert_eq!(lines, expected);
+}
+
+#[test]
+fn without_a_second_command_no_upgrade_is_claimed() {
+    let lab = Lab::new(&format!("{}{TEST}", with_handler("exit")));
+    let called = run(&lab, UPGRADE);
+    assert_ends(&called, 0, &["does nothing", "has the key `upgrade`", "faults none"]);
+}
+
+#[test]
+fn deploys_find_a_version_that_cannot_be_rolled_back() {
+    let app = process(
+        "app",
+        "[ -e v2 -a -z \"$1\" ] && echo unknown format && exit 1; touch ${1:-v1}; echo up; sleep 999",
+    );
+    let lab = Lab::new(&format!("{app}upgrade = './app v2'\n{TEST}"));
+    assert_ends(
+        &lab.squall("run deploys --seed 0"),
+        100,
+        &["keeps-running/stops/app/unknown-format"],
+    );
+}
+
+#[test]
+fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
+    let handler = "test -e half-done && exit 1; trap 'touch half-done; exit' TERM; echo up; sleep 999 & wait";
+    let lab = Lab::new(&format!("{}{TEST}", process("app", handler)));
+    let found = ["deploys", "keeps-running/stops/app", "1 of 3 runs failed"];
+    assert_ends(&lab.squall("sweep -j1"), 100, &found);
+
+    let folder = "out/failures/keeps-running--stops--app--no-output";
+    let capsule: serde_json::Value = serde_json::from_str(&lab.read(&format!("{folder}/capsule.json"))).unwrap();
+    let [fault] = &capsule["course"]["faults"].as_array().unwrap()[..] else {
+        panic!("{capsule}")
+    };
+    assert_eq!(fault["action"]["kind"], "stop");
+    assert_eq!(fault["action"]["signal"], "TERM");
+    assert_ends(
+        &lab.squall(&format!("replay {folder}/capsule.json --expect pass")),
+        100,
+        &["keeps-running/stops/app"],
+    );
+    let story = lab.read(&format!("{folder}/explained.txt"));
+    assert!(
+        story.contains("its process app gets SIGTERM") && story.contains("restarts its process app"),
+        "{story}"
+    );
+    assert!(lab.read(&format!("{folder}/view.html")).contains("n0 app stopped"));
+}
+
+#[test]
+fn the_first_seeds_have_short_long_and_very_long_outages_of_each_process() {
+    let idle = "echo up; exec sleep 999";
+    let lab = Lab::new(&format!(
+        "{}{}dependency = true\n{TEST}",
+        process("app", idle),
+        process("db", idle)
+    ));
+    let list_starts = |scenario: &str, seed: u64| {
+        let mut squall = command();
+        squall.env("SQUALL_PRINT", "all");
+        list_lines(&lab.call_with(squall, &format!("run {scenario} --seed {seed} --system system.toml")))
+    };
+    assert!(list_starts("kills", 0).len() >= 4);
+    assert_eq!(list_starts("deploys", 0), ["n0 75 db: up"]);
+    assert_eq!(list_starts("kills", 1), ["n0 15 app: up"]);
+    assert_eq!(list_starts("kills", 2), ["n0 15 db: up"]);
+    assert_eq!(list_starts("kills", 3), ["n0 75 app: up"]);
+}
+
+#[test]
+fn a_server_that_promises_to_keep_nothing_may_forget_in_a_deploy() {
+    let forgetful = process("app", "rm -f log; echo up; exec \"{here}/store\" serve sync");
+    let lab = Lab::new(&format!("{forgetful}{CLIENT}"));
+    assert_ends(&lab.squall("run deploys --seed 1"), 100, &["g-set/lost"]);
+    lab.describe(&format!("{forgetful}{}", CLIENT.replace("true", "false")));
+    assert_ends(&lab.squall("run deploys --seed 1"), 0, &["PASS", "sigterm"]);
+}
+
+#[test]
+fn a_crash_that_keeps_the_page_cache_kills_only_the_processes() {
+    let lab = Lab::new(&format!(
+        "{}{TEST}",
+        process("app", "mkdir /dev/shm/lock || exit 1; echo up; sleep 999")
+    ));
+    let crash = "[[fault]]\nkind = 'crash'\nat = '1s'\nfor = '1s'\n";
+    assert_ends(&run(&lab, crash), 0, &["PASS"]);
+    assert_ends(
+        &run(&lab, &format!("disk.kill = '100%'\n{crash}")),
+        100,
+        &["File exists"],
+    );
+}
+
+#[test]
+fn a_wrong_stop_is_refused_with_its_place() {
+    let lab = Lab::new(&format!("cluster.nodes = 2\n{SERVER}nodes = ['n0']\n{TEST}"));
+    let refused = |keys: &str, parts: &[&str]| assert_ends(&run(&lab, &stop(keys)), 3, parts);
+    refused("target = 'stor'", &["faults.toml:8", "\"store\""]);
+    refused("target = 'child of stor'", &["faults.toml:8", "\"store\""]);
+    refused("target = 'store on n1'", &["faults.toml:8", "where store does not run"]);
+    refused("signal = 'HUP'", &["faults.toml:8", "TERM", "KILL"]);
+    assert_ends(
+        &lab.call("run faults.toml --seed 0"),
+        3,
+        &["faults.toml:5", "needs the processes of a system file"],
+    );
+}

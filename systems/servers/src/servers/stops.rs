@@ -1,0 +1,203 @@
+//! The orders that faults give to a node's supervisor: stops, upgrades and pauses of threads.
+//!
+//! An order arrives between two events, so it is only noted. The node's next event, at the same instant, carries it out.
+
+use super::{Servers, Slot};
+use crate::machine::Machine;
+use simulator::supervisor::{Order, StopSignal};
+use simulator::{Duration, LocalTime, Topic};
+use squall_hosting::hosted::MachineContext;
+use squall_hosting::incidents::Excuse;
+use squall_hosting::is_recent;
+
+/// How long a process may take to shut down. Docker gives it as long.
+const GRACE_PERIOD: Duration = Duration::from_millis(10_000);
+
+/// How long a stopped process stays down. With `None`, that is until the faults end.
+type Downtime = Option<Duration>;
+
+/// What faults are doing to one process.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Stopping {
+    phase: Phase,
+    downtime: Downtime,
+    /// The signal that one of its children is about to get.
+    for_child: Option<StopSignal>,
+    /// When a fault has last killed a child, since its start.
+    lost_child_at: Option<LocalTime>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    Running,
+    Ordered(StopSignal),
+    /// It has had `SIGTERM`, and is killed at this time.
+    ShuttingDown(LocalTime),
+    Killed,
+    Down,
+    /// It is down, and is started in the next event.
+    Recalled,
+}
+
+impl Stopping {
+    /// Returns whether a fault has stopped the process, which has not been started again.
+    pub(super) fn is_in_force(&self) -> bool {
+        self.phase != Phase::Running
+    }
+
+    /// Returns whether the death of a child explains an exit. A server may take any time to notice that death.
+    pub(super) fn has_lost_child(&self) -> bool {
+        self.lost_child_at.is_some()
+    }
+
+    /// Returns whether it also explains a panic, as that of a script which has waited for the child.
+    pub(super) fn has_just_lost_child(&self, now: LocalTime) -> bool {
+        is_recent(self.lost_child_at, now)
+    }
+
+    pub(super) fn find_deadline(&self) -> Option<LocalTime> {
+        match self.phase {
+            Phase::ShuttingDown(killed_at) => Some(killed_at),
+            _ => None,
+        }
+    }
+
+    /// Notes that the process has ended for a fault. Returns when it is to be started again.
+    pub(super) fn note_end(&mut self, now: LocalTime) -> Option<LocalTime> {
+        self.phase = Phase::Down;
+        self.downtime.map(|downtime| LocalTime(now.0 + downtime.0))
+    }
+}
+
+impl Servers {
+    /// See [`Supervisor::list_victims`](simulator::supervisor::Supervisor::list_victims).
+    pub(crate) fn list_victims(&self, order: &Order) -> Vec<&'static str> {
+        let victims = self.slots.iter().filter(|slot| slot.is_hit_by(order, &self.machine));
+        victims.map(|slot| slot.process.name.as_str()).collect()
+    }
+
+    pub(crate) fn has_stopped_process(&self) -> bool {
+        self.slots.iter().any(|slot| slot.stopping.is_in_force())
+    }
+
+    pub(crate) fn take_order(&mut self, order: Order) {
+        let is_hit = |slot: &&mut Slot| slot.is_hit_by(&order, &self.machine);
+        match order {
+            Order::Stop(stop) if stop.is_of_child => {
+                for slot in self.slots.iter_mut().filter(is_hit) {
+                    slot.stopping.for_child = Some(stop.signal);
+                    slot.stopping.downtime = stop.restart_after;
+                }
+            }
+            Order::Stop(stop) => {
+                for slot in self.slots.iter_mut().filter(is_hit) {
+                    slot.stopping.phase = Phase::Ordered(stop.signal);
+                    slot.stopping.downtime = stop.restart_after;
+                }
+            }
+            Order::Upgrade { version, restart_after } => {
+                for slot in self.slots.iter_mut().filter(is_hit) {
+                    slot.stopping.phase = Phase::Ordered(StopSignal::Term);
+                    slot.stopping.downtime = Some(restart_after);
+                }
+                self.machine.version = version;
+            }
+            Order::Restart => {
+                for stopping in self.slots.iter_mut().map(|slot| &mut slot.stopping) {
+                    stopping.downtime = Some(Duration::ZERO);
+                    if stopping.phase == Phase::Down {
+                        stopping.phase = Phase::Recalled;
+                    }
+                }
+            }
+            Order::Suspend => self.machine.kernel.suspend(true),
+            Order::Resume => self.machine.kernel.suspend(false),
+        }
+    }
+
+    /// Sends the signals that are due.
+    pub(super) fn carry_out_orders(&mut self, now: LocalTime, context: &mut dyn MachineContext) {
+        self.signal_one_child(now, context);
+        let machine = &mut self.machine;
+        for slot in &mut self.slots {
+            let name = &slot.process.name;
+            let mut record = machine.setup.record();
+            record.has_stopped_process |= slot.stopping.is_in_force();
+            slot.stopping.phase = match slot.stopping.phase {
+                Phase::Ordered(StopSignal::Term) => {
+                    record.incidents.inject("sigterm");
+                    machine.kernel.terminate_job(slot.job);
+                    Phase::ShuttingDown(LocalTime(now.0 + GRACE_PERIOD.0))
+                }
+                Phase::Ordered(StopSignal::Kill) => {
+                    record.incidents.inject("sigkill");
+                    machine.kernel.doom_job(slot.job);
+                    Phase::Killed
+                }
+                // It has crashed in its shutdown, and the run goes on although that is not excused.
+                Phase::ShuttingDown(_) if !machine.is_running(slot.job) => Phase::Down,
+                Phase::ShuttingDown(killed_at) if killed_at <= now => {
+                    record.incidents.excuse(name, Excuse::SlowShutdown);
+                    let words = format!("kills its process {name}, which has not ended {GRACE_PERIOD} after SIGTERM");
+                    context.tell("process-killed", &words);
+                    machine.kernel.doom_job(slot.job);
+                    Phase::Killed
+                }
+                Phase::Recalled => {
+                    slot.restarts_at = Some(now);
+                    Phase::Down
+                }
+                phase => phase,
+            };
+        }
+    }
+
+    /// Draws one among the children of all processes that an order has named.
+    fn signal_one_child(&mut self, now: LocalTime, context: &mut dyn MachineContext) {
+        let mut children = Vec::new();
+        for (place, slot) in self.slots.iter_mut().enumerate() {
+            if let Some(signal) = slot.stopping.for_child.take() {
+                let own = self.machine.kernel.list_children(slot.job).into_iter();
+                children.extend(own.map(|(id, name)| (place, signal, id, name)));
+            }
+        }
+        if children.is_empty() {
+            return;
+        }
+        let count = children.len() as u64;
+        let drawn = context.stream().on(Topic::Process, |stream| stream.below(count));
+        let (place, signal, id, child) = &children[drawn as usize];
+        let slot = &mut self.slots[*place];
+        slot.stopping.lost_child_at = Some(now);
+        let name = match signal {
+            StopSignal::Term => "SIGTERM",
+            StopSignal::Kill => "SIGKILL",
+        };
+        self.machine.kernel.signal_child(*id, *signal);
+        self.machine.setup.record().incidents.inject("child-killed");
+        let parent = &slot.process.name;
+        context.tell(
+            "process-killed",
+            &format!("the child \"{child}\" (process {id}) of {parent} gets {name}"),
+        );
+    }
+}
+
+impl Slot {
+    fn is_hit_by(&self, order: &Order, machine: &Machine) -> bool {
+        if !machine.is_running(self.job) || self.stopping.is_in_force() {
+            return false;
+        }
+        match order {
+            Order::Stop(stop) if stop.process.is_some_and(|process| process != self.job) => false,
+            // Before a server is ready, its children are the steps of an entry script, which nobody takes twice.
+            Order::Stop(stop) if stop.is_of_child => {
+                machine.is_ready(self.job) && !machine.kernel.list_children(self.job).is_empty()
+            }
+            Order::Stop(_) => true,
+            Order::Upgrade { .. } => self.process.upgrade.is_some(),
+            Order::Restart | Order::Suspend | Order::Resume => false,
+        }
+    }
+}
