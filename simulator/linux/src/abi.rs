@@ -61,6 +61,7 @@ structures! {
     /// The local end comes first, and then the peer. Ports are in the network's byte order.
     struct InetDiagSockid { ports: [[u8; 2]; 2], addresses: [[u8; 16]; 2], interface: u32, cookie: [u32; 2] }
     struct InetDiagReq { family: u8, protocol: u8, extensions: u8, padding: u8, states: u32, id: InetDiagSockid }
+    struct OldInetDiagReq { family: u8, lengths: [u8; 2], extensions: u8, id: InetDiagSockid, states: u32, tables: u32 }
     struct InetDiagMsg {
         family: u8, state: u8, timer: u8, retransmits: u8, id: InetDiagSockid, expires: u32, waiting: u32, unsent: u32,
         user: u32, inode: u32,

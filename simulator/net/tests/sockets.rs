@@ -1,13 +1,14 @@
 //! Two machines, between which the test carries the packets by hand, and so can lose, repeat and reorder them.
 
 use serde_json::Value;
-use simulator::{Endpoint, NodeId, Ratio, Stream};
+use simulator::{Endpoint, NodeId, Payload, Ratio, Stream};
 use squall_net::Environment;
 use squall_net::addresses::{Directory, to_ip};
 use squall_net::connection::KeepAlive;
 use squall_net::packet::Packet;
 use squall_net::readiness::Readiness;
 use squall_net::sockets::{Key, Sockets, Wiring};
+use squall_net::state::StreamOptions;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -186,6 +187,52 @@ fn a_close_ends_the_stream_but_resets_it_if_bytes_were_unread() {
         server.send_all(&mut client);
         assert_eq!(client.read(near), expected);
     }
+}
+
+/// A connection whose client has written "abcdef", of which the server has had room for four bytes.
+fn fill_window() -> (Machine, Key, Machine, Key) {
+    let (mut client, near, mut server, far) = connect();
+    let options = StreamOptions {
+        send_bytes: 4,
+        receive_bytes: 4,
+        ..StreamOptions::default()
+    };
+    client.sockets.get(near).set_options(options);
+    server.sockets.get(far).set_options(options);
+    assert_eq!(client.write(near, b"abcdef").unwrap(), 6);
+    client.send_all(&mut server);
+    (client, near, server, far)
+}
+
+#[test]
+fn the_send_buffer_of_a_closed_socket_drains_although_the_notice_of_room_is_lost() {
+    let (mut client, near, mut server, far) = fill_window();
+    client.sockets.close(near, false);
+    client.send_all(&mut server);
+    // `read` sends no notice.
+    assert_eq!(server.read(far).unwrap(), b"abcd");
+    client.fire_timer();
+    client.send_all(&mut server);
+    assert_eq!(server.read(far).unwrap(), b"ef");
+    assert_eq!(server.read(far).unwrap(), b"");
+}
+
+#[test]
+fn a_probe_of_a_full_window_finds_a_peer_that_has_restarted() {
+    let (mut client, near, _, _) = fill_window();
+    let mut restarted = Machine::new(1);
+    for _ in 0..2 {
+        client.fire_timer();
+        client.send_all(&mut restarted);
+    }
+    restarted.send_all(&mut client);
+    assert_eq!(client.read(near), Err(ErrorKind::ConnectionReset));
+}
+
+#[test]
+fn a_crash_resets_a_stream_whose_last_bytes_were_in_the_send_buffer() {
+    let (client, ..) = fill_window();
+    assert_eq!(client.sockets.list_orphans()[0].after_crash().kind(), "reset");
 }
 
 #[test]

@@ -263,11 +263,14 @@ pub(super) fn put(
                 udp.send(socket.family, bytes, to, &socket.options, network, host)
             }
             Protocol::Unix(unix) => unix.send(bytes, rights, receiver, caller.pid),
-            Protocol::Netlink(netlink) => match netlink.protocol {
-                libc::NETLINK_SOCK_DIAG => netlink.ask_for_sockets(bytes, &caller.list_sockets()),
-                _ => netlink.ask_for_interfaces(bytes, caller.network().own_ip()),
+            Protocol::Netlink(netlink) => {
+                match netlink.protocol {
+                    libc::NETLINK_SOCK_DIAG => netlink.ask_for_sockets(bytes, &caller.list_sockets()),
+                    _ => netlink.ask_for_interfaces(bytes, caller.network().own_ip())?,
+                }
+                open.changes.note();
+                Ok(bytes.len())
             }
-            .inspect(|_| open.changes.note()),
         },
         _ => fail(Errno::INVAL),
     };

@@ -5,7 +5,7 @@ use simulator::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
 use squall_fs::{Controller, Device, Volume, VolumeCopy};
-use squall_linux::{Boot, Destination, End, Host, Identity, Kernel, Launcher, ProcessInfo, Reading, Suspicion};
+use squall_linux::{Boot, Destination, End, Host, Identity, Kernel, Launcher, ProcessInfo, Reading, Rules, Suspicion};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
@@ -48,6 +48,7 @@ pub struct Run {
     pub traces_calls: bool,
     /// Whether each kernel gives way to a copy of it after each of its first events, where that is possible.
     pub is_copied: bool,
+    pub rules: Rules,
     pub memory_bytes: u64,
     pub declared: Vec<String>,
     pub faults: Vec<PlannedFault>,
@@ -81,6 +82,7 @@ impl Run {
             has_delays: false,
             traces_calls: false,
             is_copied: false,
+            rules: Rules::default(),
             memory_bytes: squall_linux::MEMORY_BYTES,
             declared: Vec::new(),
             faults: Vec::new(),
@@ -183,7 +185,7 @@ impl Process for Node {
             },
             volume: shared.volumes[node.index()].clone(),
             declared: [&run.declared[..], &[run.program.display().to_string()]].concat(),
-            rules: squall_linux::Rules::default(),
+            rules: run.rules,
             has_program: true,
         };
         ctx.set_timer(Some(ctx.now()));

@@ -69,8 +69,53 @@ static void other_family(void) {
     SHOW(connect_to(make_socket(AF_INET6, SOCK_STREAM), listening));
 }
 
+static int shared_listener(const char *host, in_port_t port, int is_only_six) {
+    struct address address = address_of(host, port);
+    int fd = make_socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK);
+    MUST(set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1));
+    if (is_only_six) MUST(set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1));
+    MUST(bind_to(fd, address));
+    MUST(listen(fd, 16));
+    return fd;
+}
+
+static void show_share(const char *host, int listener) {
+    struct address to = address_of(host, port_of(listener));
+    int accepted = 0;
+    for (int i = 0; i < 8; i++) MUST(connect_to(make_socket(to.any.sa_family, SOCK_STREAM), to));
+    nap();
+    while (accept(listener, NULL, NULL) != -1) accepted++;
+    show(host, accepted);
+}
+
+/* At a shared port, the wildcard of IPv4 wins over that of both families, and ::1 over the wildcard of IPv6. */
+static void shared_port(void) {
+    int four = shared_listener("0.0.0.0", 0, 0);
+    int both = shared_listener("::", port_of(four), 0);
+    show_share("127.0.0.1", four);
+    show_share("::1", both);
+    int specific = shared_listener("::1", 0, 0);
+    shared_listener("::", port_of(specific), 1);
+    show_share("::1", specific);
+}
+
+/* A connection over IPv4 of a listener for both families keeps its port from sockets of IPv4 too. */
+static void lingering_of_both(void) {
+    int listener = make_socket(AF_INET6, SOCK_STREAM), client = make_socket(AF_INET, SOCK_STREAM);
+    MUST(set_option(listener, IPPROTO_IPV6, IPV6_V6ONLY, 0));
+    MUST(listen(listener, 1));
+    in_port_t port = port_of(listener);
+    MUST(connect_to(client, address_of("127.0.0.1", port)));
+    close(MUST(accept(listener, NULL, NULL)));
+    close(listener);
+    SHOW(bind_to(make_socket(AF_INET, SOCK_STREAM), address_of("0.0.0.0", port)));
+    SHOW(bind_to(make_socket(AF_INET6, SOCK_STREAM), address_of("::", port)));
+    SHOW(bind_to(make_socket(AF_INET6, SOCK_STREAM), address_of("::1", port)));
+}
+
 static const struct test_case cases[] = {
     CASE(loopback), CASE(dual_stack), CASE(mapped_addresses), CASE(udp_connect_again), CASE(other_family),
+    CASE(shared_port), CASE(lingering_of_both),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

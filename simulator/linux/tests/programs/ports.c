@@ -20,7 +20,7 @@ static void show_restart(const char *label, in_port_t port) {
     printf("%s:", label);
     for (size_t i = 0; i < COUNT(options); i++) {
         int fd = socket_with(SOCK_STREAM, options[i]);
-        int has_failed = bind_to(fd, address_of("0.0.0.0", port)) == -1 || listen(fd, 1) == -1;
+        int has_failed = bind_to(fd, address_of("127.0.0.1", port)) == -1 || listen(fd, 1) == -1;
         printf(" %s", has_failed ? strerrorname_np(errno) : "ok");
         close(fd);
     }
@@ -98,6 +98,7 @@ static void who_lingers(void) {
 static void port_of_client(void) {
     int client = tcp_pair().client;
     SHOW(bind_to(make_socket(AF_INET, SOCK_STREAM), local_address(client)));
+    SHOW(bind_to(make_socket(AF_INET, SOCK_STREAM), address_of("0.0.0.0", port_of(client))));
     SHOW(bind_to(make_socket(AF_INET, SOCK_STREAM), address_of("127.0.0.9", port_of(client))));
 }
 

@@ -17,13 +17,13 @@ struct replies {
 };
 
 /* Sends a request with an optional filter, and returns the replies, which last until the next call. */
-static const struct replies *ask(int flags, const void *request, size_t length, const void *code, size_t code_length) {
+static const struct replies *ask_as(int kind, int flags, const void *request, size_t length, const void *code,
+                                    size_t code_length) {
     static struct replies replies;
     static _Alignas(struct nlmsghdr) char bytes[8192];
     int fd = MUST(socket(AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG));
     struct rtattr attribute = {RTA_LENGTH(code_length), INET_DIAG_REQ_BYTECODE};
-    struct nlmsghdr header = {NLMSG_LENGTH(length) + (code ? attribute.rta_len : 0), SOCK_DIAG_BY_FAMILY,
-                              NLM_F_REQUEST | flags, 7, 0};
+    struct nlmsghdr header = {NLMSG_LENGTH(length) + (code ? attribute.rta_len : 0), kind, NLM_F_REQUEST | flags, 7, 0};
     struct iovec pieces[] = {{&header, sizeof header}, {(void *)request, length}, {&attribute, sizeof attribute},
                              {(void *)code, code_length}};
     MUST(writev(fd, pieces, code ? 4 : 2));
@@ -31,13 +31,17 @@ static const struct replies *ask(int flags, const void *request, size_t length, 
     for (int is_done = 0; !is_done;) {
         int left = MUST(recv(fd, bytes, sizeof bytes, 0));
         for (struct nlmsghdr *reply = (void *)bytes; NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left)) {
-            is_done = reply->nlmsg_type != SOCK_DIAG_BY_FAMILY || !(reply->nlmsg_flags & NLM_F_MULTI);
-            if (reply->nlmsg_type != SOCK_DIAG_BY_FAMILY) replies.error = -*(int *)NLMSG_DATA(reply);
+            is_done = reply->nlmsg_type != kind || !(reply->nlmsg_flags & NLM_F_MULTI);
+            if (reply->nlmsg_type != kind) replies.error = -*(int *)NLMSG_DATA(reply);
             else if (replies.count < 1024) memcpy(replies.messages[replies.count++], reply, 512);
         }
     }
     close(fd);
     return &replies;
+}
+
+static const struct replies *ask(int flags, const void *request, size_t length, const void *code, size_t code_length) {
+    return ask_as(SOCK_DIAG_BY_FAMILY, flags, request, length, code, code_length);
 }
 
 static const void *body_of(const struct replies *replies, int index) { return NLMSG_DATA(replies->messages[index]); }
@@ -61,7 +65,8 @@ static void show_port(const char *label, int protocol, in_port_t port, int fd) {
             const struct inet_diag_msg *it = body_of(replies, i);
             if (it->id.idiag_src[0] != inet_addr("127.0.0.77")) continue;
             const char *owner = it->idiag_inode == stat_of(fd).st_ino ? "ours" : it->idiag_inode ? "another" : "none";
-            printf("  state %d, to %s, socket %s", it->idiag_state, inet_ntoa(*(struct in_addr *)it->id.idiag_dst), owner);
+            struct in_addr peer = {it->id.idiag_dst[0]};
+            printf("  state %d, to %s, socket %s", it->idiag_state, inet_ntoa(peer), owner);
             if (protocol == IPPROTO_UDP) printf(", has input %d\n", it->idiag_rqueue > 0);
             else if (state == TCP_TIME_WAIT) printf(", timer %d of %d\n", it->idiag_timer, it->idiag_expires > 30000);
             else printf(", queues %u %u\n", it->idiag_rqueue, it->idiag_wqueue);
@@ -167,8 +172,9 @@ static void many(void) {
 /* A request without NLM_F_DUMP names one socket by its addresses. */
 static void single(void) {
     struct pair pair = tcp_pair();
+    in_addr_t host = inet_addr("127.0.0.1");
     struct inet_diag_req_v2 request = {AF_INET, IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 0, ALL_STATES,
-        {port_of(pair.server), port_of(pair.client), {inet_addr("127.0.0.1")}, {inet_addr("127.0.0.1")}, 0, {~0U, ~0U}}};
+                                       {port_of(pair.server), port_of(pair.client), {host}, {host}, 0, {~0U, ~0U}}};
     const struct replies *replies = ask(0, &request, sizeof request, NULL, 0);
     const struct inet_diag_msg *found = body_of(replies, 0);
     SHOW(found->idiag_inode == stat_of(pair.server).st_ino && found->idiag_uid == getuid());
@@ -178,6 +184,18 @@ static void single(void) {
     SHOW_ERROR(ask(NLM_F_DUMP, &request, 8, NULL, 0)->error);
     request.sdiag_protocol = 200;
     SHOW_ERROR(ask(NLM_F_DUMP, &request, sizeof request, NULL, 0)->error);
+}
+
+/* The request from before Linux 3.3 lists TCP too. An unknown request is an error. */
+static void old_request(void) {
+    int fd = make_listener("127.0.0.77");
+    struct inet_diag_req request = {.idiag_states = 1 << TCP_LISTEN, .id.idiag_sport = port_of(fd)};
+    const struct replies *replies = ask_as(TCPDIAG_GETSOCK, NLM_F_DUMP, &request, sizeof request, NULL, 0);
+    for (int i = 0; i < replies->count; i++) {
+        const struct inet_diag_msg *it = body_of(replies, i);
+        if (it->idiag_inode == stat_of(fd).st_ino) SHOW(it->idiag_wqueue);
+    }
+    SHOW_ERROR(ask_as(99, NLM_F_DUMP, &request, sizeof request, NULL, 0)->error);
 }
 
 static void show_unix(const char *label, int flags, int fd, int peer) {
@@ -209,6 +227,7 @@ static void unix_sockets(void) {
 
 static const struct test_case cases[] = {
     CASE(life_of_connection), CASE(datagram_sockets), CASE(filters), CASE(many), CASE(single), CASE(unix_sockets),
+    CASE(old_request),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

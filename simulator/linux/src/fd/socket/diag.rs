@@ -4,19 +4,22 @@ use super::address::to_octets;
 use super::filter::Filter;
 use super::listing::{InetEntry, Listing, UnixEntry};
 use super::netlink::encode_attribute;
-use crate::abi::{InetDiagMsg, InetDiagReq, InetDiagSockid, UnixDiagMsg, UnixDiagReq};
+use crate::abi::{InetDiagMsg, InetDiagReq, InetDiagSockid, OldInetDiagReq, UnixDiagMsg, UnixDiagReq};
 use crate::kernel::USER;
 use bytemuck::Pod;
-use libc::{AF_INET, AF_INET6, AF_UNIX};
+use libc::{AF_INET, AF_INET6, AF_UNIX, AF_UNSPEC};
 use rustix::io::Errno;
 use squall_net::state::State;
 
-/// The kinds of requests.
-pub(super) const SOCK_DIAG_BY_FAMILY: u16 = 20;
-pub(super) const SOCK_DESTROY: u16 = 21;
+/// The kinds of requests. The first is from before Linux 3.3, and `ss` still tries it if another fails.
+const TCPDIAG_GETSOCK: u16 = 18;
+const DCCPDIAG_GETSOCK: u16 = 19;
+const SOCK_DIAG_BY_FAMILY: u16 = 20;
+const SOCK_DESTROY: u16 = 21;
 
-/// The attribute of a request that holds its filter.
+/// The attributes of a request: its filter, and a protocol whose number does not fit into a byte.
 const INET_DIAG_REQ_BYTECODE: u16 = 1;
+const INET_DIAG_REQ_PROTOCOL: u16 = 3;
 /// The attributes of replies.
 const INET_DIAG_INFO: u16 = 2;
 const INET_DIAG_SKV6ONLY: u16 = 11;
@@ -31,12 +34,32 @@ const UDIAG_SHOW_RQLEN: u32 = 0x10;
 const UDIAG_SHOW_UID: u32 = 0x40;
 
 /// Returns a message for each socket that a request asks for. Unless it `is_dump`, it names exactly one.
-pub(super) fn answer(request: &[u8], is_dump: bool, listing: &Listing) -> Result<Vec<Vec<u8>>, Errno> {
-    let mut messages = match i32::from(*request.first().ok_or(Errno::INVAL)?) {
-        AF_INET | AF_INET6 => answer_inet(request, is_dump, &listing.inet)?,
-        AF_UNIX => answer_unix(request, is_dump, &listing.unix)?,
-        // This is what a kernel without the family's module says. `ss` then reads `/proc/net`.
-        _ => return Err(Errno::NOENT),
+pub(super) fn answer(kind: u16, request: &[u8], is_dump: bool, listing: &Listing) -> Result<Vec<Vec<u8>>, Errno> {
+    let family = i32::from(*request.first().ok_or(Errno::INVAL)?);
+    let mut messages = match (kind, family) {
+        (SOCK_DIAG_BY_FAMILY, AF_INET | AF_INET6) => {
+            let (request, attributes) = split(request)?;
+            answer_inet(request, attributes, is_dump, &listing.inet)?
+        }
+        (SOCK_DIAG_BY_FAMILY, AF_UNIX) => answer_unix(request, is_dump, &listing.unix)?,
+        (TCPDIAG_GETSOCK, _) => {
+            let (old, attributes) = split::<OldInetDiagReq>(request)?;
+            let request = InetDiagReq {
+                // Its dump has both families.
+                family: if is_dump { AF_UNSPEC as u8 } else { old.family },
+                protocol: libc::IPPROTO_TCP as u8,
+                extensions: old.extensions,
+                padding: 0,
+                states: old.states,
+                id: old.id,
+            };
+            answer_inet(request, attributes, is_dump, &listing.inet)?
+        }
+        // This is what a kernel without the right module says. `ss` then reads `/proc/net`.
+        (SOCK_DIAG_BY_FAMILY | DCCPDIAG_GETSOCK, _) => return Err(Errno::NOENT),
+        // Closing a socket that way needs a privilege.
+        (SOCK_DESTROY, _) => return Err(Errno::PERM),
+        _ => return Err(Errno::INVAL),
     };
     if !is_dump {
         return Ok(vec![messages.pop().ok_or(Errno::NOENT)?]);
@@ -65,9 +88,17 @@ fn has_state(states: u32, state: State) -> bool {
     states & 1 << state as u8 != 0
 }
 
-fn answer_inet(request: &[u8], is_dump: bool, entries: &[InetEntry]) -> Result<Vec<Vec<u8>>, Errno> {
-    let (request, attributes) = split::<InetDiagReq>(request)?;
-    let kind = match request.protocol.into() {
+fn answer_inet(
+    request: InetDiagReq,
+    attributes: &[u8],
+    is_dump: bool,
+    entries: &[InetEntry],
+) -> Result<Vec<Vec<u8>>, Errno> {
+    let protocol = match find_attribute(attributes, INET_DIAG_REQ_PROTOCOL) {
+        Some(value) => split::<i32>(value)?.0,
+        None => request.protocol.into(),
+    };
+    let kind = match protocol {
         libc::IPPROTO_TCP => libc::SOCK_STREAM,
         libc::IPPROTO_UDP => libc::SOCK_DGRAM,
         _ => return Err(Errno::NOENT),
@@ -82,7 +113,7 @@ fn answer_inet(request: &[u8], is_dump: bool, entries: &[InetEntry]) -> Result<V
     let mut messages = Vec::new();
     for entry in entries
         .iter()
-        .filter(|it| it.kind == kind && it.family == i32::from(request.family))
+        .filter(|it| it.kind == kind && [AF_UNSPEC, it.family].contains(&request.family.into()))
     {
         let id = identify(entry);
         let is_wanted = if is_dump {

@@ -149,20 +149,14 @@ impl Netlink {
     }
 
     /// Takes requests for sockets, and queues the replies. An error is a reply too.
-    pub(crate) fn ask_for_sockets(&mut self, requests: &[u8], listing: &Listing) -> Outcome<usize> {
+    pub(crate) fn ask_for_sockets(&mut self, requests: &[u8], listing: &Listing) {
         let mut rest = requests;
         while let Some(header) = rest.get(..HEADER_BYTES).map(bytemuck::pod_read_unaligned::<Nlmsghdr>)
             && let Some(body) = rest.get(HEADER_BYTES..header.len as usize)
         {
             let is_dump = i32::from(header.flags) & libc::NLM_F_DUMP != 0;
-            let answer = match header.kind {
-                diag::SOCK_DIAG_BY_FAMILY => diag::answer(body, is_dump, listing),
-                // Closing another's socket needs a privilege.
-                diag::SOCK_DESTROY => Err(Errno::PERM),
-                _ => return unsupported(Errno::OPNOTSUPP, "sock_diag answers only `SOCK_DIAG_BY_FAMILY`"),
-            };
             let request = &rest[..header.len as usize];
-            match answer {
+            match diag::answer(header.kind, body, is_dump, listing) {
                 Ok(bodies) if is_dump => self.queue_list(header.kind, header.sequence, &bodies),
                 Ok(bodies) => {
                     let reply = self.encode_message(header.kind, 0, header.sequence, &bodies.concat());
@@ -175,11 +169,10 @@ impl Netlink {
             }
             rest = rest.get(request.len().next_multiple_of(4)..).unwrap_or_default();
         }
-        Ok(requests.len())
     }
 
     /// Takes a request for interfaces, addresses or routes, and queues the reply.
-    pub(crate) fn ask_for_interfaces(&mut self, request: &[u8], own: IpAddr) -> Outcome<usize> {
+    pub(crate) fn ask_for_interfaces(&mut self, request: &[u8], own: IpAddr) -> Outcome<()> {
         require(request.len() > HEADER_BYTES, Errno::INVAL)?;
         let header: Nlmsghdr = bytemuck::pod_read_unaligned(&request[..HEADER_BYTES]);
         let wants = |family: i32| [libc::AF_UNSPEC, family].contains(&request[HEADER_BYTES].into());
@@ -207,7 +200,7 @@ impl Netlink {
             _ => return unsupported(Errno::OPNOTSUPP, "netlink only lists interfaces, addresses and routes"),
         };
         self.queue_list(kind, header.sequence, &bodies);
-        Ok(request.len())
+        Ok(())
     }
 
     fn queue_list(&mut self, kind: u16, sequence: u32, bodies: &[Vec<u8>]) {

@@ -52,6 +52,10 @@ pub(super) const FILES: Table = &[
     ("if_inet6", Fixed("")),
     ("ipv6_route", Fixed("")),
     ("netstat", Made(|_| format_counters(&NETSTAT))),
+    (
+        "packet",
+        Fixed("sk       RefCnt Type Proto  Iface R Rmem   User   Inode\n"),
+    ),
     ("raw", Fixed(SOCKETS_HEAD)),
     ("raw6", Fixed(SOCKETS_HEAD_OF_IPV6)),
     ("route", Fixed(ROUTES)),
@@ -146,9 +150,10 @@ fn format_counts(kernel: &mut Kernel) -> String {
     let all = listing.count;
     let tcp = count_in_use(&listing, AF_INET, SOCK_STREAM);
     let udp = count_in_use(&listing, AF_INET, SOCK_DGRAM);
+    let allocated = tcp + count_in_use(&listing, AF_INET6, SOCK_STREAM);
     let lingering = listing.inet.iter().filter(|it| it.time_left.is_some()).count();
     format!(
-        "sockets: used {all}\nTCP: inuse {tcp} orphan 0 tw {lingering} alloc {tcp} mem 0\nUDP: inuse {udp} mem 0\n\
+        "sockets: used {all}\nTCP: inuse {tcp} orphan 0 tw {lingering} alloc {allocated} mem 0\nUDP: inuse {udp} mem 0\n\
          UDPLITE: inuse 0\nRAW: inuse 0\nFRAG: inuse 0 memory 0\n"
     )
 }
