@@ -1,46 +1,11 @@
 //! The devices in `/dev`, and a node's own output.
 
 use super::{Vfs, sdk_file};
-use crate::clock::KernelTime;
 use crate::host::{Destination, End, Limit};
 use crate::job::{Channel, JobId};
 use crate::outcome::{Effect, Outcome, require};
 use rustix::io::Errno;
 use squall_tracer::Tracee;
-use std::time::Duration;
-
-/// The most that the jobs of a node may print in one period. Printing takes no simulated time, so a loop that prints
-/// would otherwise keep a run busy for hours.
-const PRINTED_LINES_MAX: usize = 500_000;
-const PRINTED_BYTES_MAX: usize = 256 << 20;
-const PRINTING_PERIOD: Duration = Duration::from_secs(10);
-
-/// What the jobs of a node have printed in the current period.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Printed {
-    period_ends: Option<KernelTime>,
-    lines: usize,
-    bytes: usize,
-}
-
-impl Printed {
-    /// Counts one write. Returns the limit that it exceeds, in words.
-    fn add(&mut self, bytes: &[u8], now: KernelTime) -> Option<String> {
-        if self.period_ends.is_none_or(|end| end <= now) {
-            *self = Self {
-                period_ends: Some(now + PRINTING_PERIOD),
-                ..Self::default()
-            };
-        }
-        // A write costs as much as a line, even if it has only a dot of a progress bar.
-        self.lines += bytes.split_inclusive(|byte| *byte == b'\n').count();
-        self.bytes += bytes.len();
-        if self.lines > PRINTED_LINES_MAX {
-            return Some(format!("{},000 lines", PRINTED_LINES_MAX / 1_000));
-        }
-        (self.bytes > PRINTED_BYTES_MAX).then(|| format!("{} MiB", PRINTED_BYTES_MAX >> 20))
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Device {
@@ -146,11 +111,10 @@ impl Vfs<'_> {
             }
             Device::OfJob(job, channel) => {
                 if let Some(limit) = self.kernel.files.printed.add(bytes, self.kernel.clock.now()) {
+                    let name = self.kernel.processes[writer].name();
                     let why = format!(
-                        "its processes have printed more than {limit} within {} simulated seconds, and the last was \
-                         \"{}\". Look for a loop, or have them log less",
-                        PRINTING_PERIOD.as_secs(),
-                        self.kernel.processes[writer].name()
+                        "its processes have printed more than {limit}, and the last was \"{name}\". Look for a loop, \
+                         or have them log less"
                     );
                     return Err(End::Exceeded(Limit::Output, why).into());
                 }

@@ -10,6 +10,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
 use crate::process::Pid;
 use rustix::io::Errno;
+use squall_fs::{Directory, Entry, Listed};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -92,6 +93,8 @@ pub(crate) struct MemoryFiles {
     pub named: BTreeMap<String, Rc<MemoryFile>>,
     /// By their IDs.
     pub segments: BTreeMap<i32, Segment>,
+    /// Whether a file in a folder of `/dev/shm` has been opened for writing. Those lie on the simulated disk.
+    pub(super) has_files_on_disk: bool,
 }
 
 impl MemoryFiles {
@@ -123,13 +126,15 @@ impl Kernel {
     /// Ends the run if the files in memory hold too much. Linux would fail a write with `ENOSPC`, but only much later.
     pub(crate) fn check_shared_memory(&self) -> Result<(), End> {
         let all = &self.files.memory.all;
+        let on_disk = self.measure_shared_folders();
+        let fits = |bytes: u64| bytes.saturating_add(on_disk) <= HELD_BYTES_MAX;
         let count_held = |file: &Rc<MemoryFile>| file.backing.count_held();
         // This follows each event, so the cheaper bounds come first.
         let lengths = all.iter().fold(0, |sum: u64, file| sum.saturating_add(file.len.get()));
-        if lengths <= HELD_BYTES_MAX || all.iter().map(count_held).sum::<u64>() <= HELD_BYTES_MAX {
+        if fits(lengths) || fits(all.iter().map(count_held).sum()) {
             return Ok(());
         }
-        if self.list_used_memory_files().into_iter().map(count_held).sum::<u64>() <= HELD_BYTES_MAX {
+        if fits(self.list_used_memory_files().into_iter().map(count_held).sum()) {
             return Ok(());
         }
         let why = format!(
@@ -138,6 +143,27 @@ impl Kernel {
             HELD_BYTES_MAX >> 20
         );
         Err(End::Exceeded(Limit::Memory, why))
+    }
+
+    /// Returns what the files in the folders of `/dev/shm` hold.
+    fn measure_shared_folders(&self) -> u64 {
+        if !self.files.memory.has_files_on_disk {
+            return 0;
+        }
+        let files = self.view_files();
+        let mut bytes = 0;
+        let mut folders = Vec::from_iter(files.find(Directory::ROOT, FOLDER, false));
+        while let Some(entry) = folders.pop() {
+            let Entry::Directory(folder) = entry else { continue };
+            for Listed { name, status, .. } in files.list(folder, 0, usize::MAX) {
+                if status.is_directory() {
+                    folders.extend(files.find(folder, &name, false));
+                } else {
+                    bytes += status.allocated;
+                }
+            }
+        }
+        bytes
     }
 
     /// Leaves out the files that only wait to be freed.

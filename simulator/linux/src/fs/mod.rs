@@ -8,6 +8,7 @@
 //! | `disk` | carrying operations to the simulated disk, and waiting for its syncs |
 //! | `real`, `proc`, `device`, `memory` | the other places at which a file may be |
 //! | `regular`, `directory`, `status` | the content of a file, a listing, and the facts of `stat`, wherever they are |
+//! | `printed` | the limits on what jobs print |
 //! | `sdk_file` | keeping assertions out of a program's buffers |
 //! | `aio` | the contexts of kernel AIO |
 //! | `locks` | `flock` and the locks of `fcntl` |
@@ -25,6 +26,7 @@ pub(crate) mod mappings;
 pub(crate) mod memory;
 pub(crate) mod open;
 pub(crate) mod path;
+mod printed;
 mod proc;
 pub(crate) mod real;
 pub(crate) mod regular;
@@ -41,11 +43,12 @@ use crate::kernel::Kernel;
 use crate::outcome::{Effect, Outcome, fail};
 use crate::thread::ThreadId;
 use backing::{Backing, Backings};
-use device::{Device, Printed};
+use device::Device;
 use disk::PendingSync;
 use locks::Locks;
 use mappings::Mappings;
 use memory::MemoryFiles;
+use printed::Printed;
 use real::RealFiles;
 use regular::Content;
 use rustix::io::Errno;

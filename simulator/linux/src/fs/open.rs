@@ -1,7 +1,7 @@
 //! Finds or creates a file that is to be written, and opens the content of any regular file.
 
-use super::memory::MemoryFiles;
-use super::path::Place;
+use super::memory::{FOLDER, MemoryFiles};
+use super::path::{Place, strip_folder};
 use super::real::Visibility;
 use super::regular::Content;
 use super::{Found, Node, Vfs};
@@ -83,6 +83,8 @@ impl Vfs<'_> {
 
     fn note_opening(&mut self, entry: Entry, place: &Place, is_new: bool) -> (Found, bool) {
         self.effect.raise_to(Effect::SeenByOthers);
+        self.kernel.files.memory.has_files_on_disk |=
+            strip_folder(place.parent(), FOLDER).is_some_and(|it| !it.is_empty());
         if is_new {
             self.kernel.files.watchers.announce_creation(&place.absolute, 0);
         }

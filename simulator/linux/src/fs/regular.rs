@@ -1,7 +1,8 @@
 //! Reads, writes and resizes a regular file, wherever its content is.
 
 use super::Vfs;
-use super::memory::MemoryFile;
+use super::memory::{self, MemoryFile};
+use super::path::strip_folder;
 use super::real::RealFile;
 use crate::abi::Siginfo;
 use crate::copy::Copier;
@@ -32,7 +33,7 @@ pub(crate) struct Regular {
 impl Regular {
     /// Follows the renaming of this file, or of a directory above it.
     pub(crate) fn follow_rename(&mut self, from: &str, to: &str) {
-        if let Some(rest) = super::path::strip_folder(&self.path, from) {
+        if let Some(rest) = strip_folder(&self.path, from) {
             self.path = format!("{to}{rest}");
         }
     }
@@ -95,11 +96,18 @@ impl Vfs<'_> {
             }
             Content::Memory(file) => {
                 file.write(start, &bytes)?;
-                self.kernel.check_shared_memory()?;
                 Ok(bytes.len() as u64)
             }
             Content::Real(_) | Content::Text(_) => fail(Errno::BADF),
         }
+    }
+
+    /// Ends the run if a write to this file has taken the node's shared memory beyond its limit.
+    pub(crate) fn check_growth(&self, regular: &Regular) -> Outcome<()> {
+        if matches!(regular.content, Content::Memory(_)) || strip_folder(&regular.path, memory::FOLDER).is_some() {
+            self.kernel.check_shared_memory()?;
+        }
+        Ok(())
     }
 
     /// Fails unless the process may make a file this long, and otherwise returns its limit.

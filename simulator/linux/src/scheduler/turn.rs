@@ -350,8 +350,12 @@ impl Kernel {
 fn has_moved_data(call: Call, result: i64) -> bool {
     match call.number {
         libc::SYS_read | libc::SYS_write => result > 8,
-        libc::SYS_pread64 | libc::SYS_pwrite64 | libc::SYS_writev | libc::SYS_sendto | libc::SYS_recvfrom => result > 0,
-        libc::SYS_io_submit => result > 0,
+        libc::SYS_pread64
+        | libc::SYS_pwrite64
+        | libc::SYS_writev
+        | libc::SYS_sendto
+        | libc::SYS_recvfrom
+        | libc::SYS_io_submit => result > 0,
         _ => false,
     }
 }

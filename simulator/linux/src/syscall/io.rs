@@ -299,6 +299,7 @@ pub(super) fn write_regular(
     };
 
     let len = caller.vfs().write_content(&regular.content, start, bytes)?;
+    caller.vfs().check_growth(regular)?;
     if len > 0 {
         caller.files().watchers.announce(&regular.path, libc::IN_MODIFY);
     }

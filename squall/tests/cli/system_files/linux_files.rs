@@ -55,6 +55,7 @@ static void private_page(void) {
     if (write(fd, "a", 1) != 1) abort();
     char *bytes = mmap(0, 1, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
     bytes[0] = 'b';
+    puts("up");
     sleep(1);
     if (bytes[0] != 'b' || ftruncate(fd, 0)) abort();
 }
@@ -146,7 +147,7 @@ fn a_file_that_is_written_once_rots_and_the_story_names_it() {
         let called = run_scripted(&lab, rot, " --trace rot.jsonl");
         assert_ends(&called, 0, &["snapshot differ"]);
         assert_eq!(called.err.matches("settings are fine").count(), 3, "{}", called.err);
-        assert_ends(&lab.call("explain rot.jsonl"), 0, &["has corrupt data", "/snapshot"]);
+        assert_ends(&lab.call("explain rot.jsonl"), 0, &["has corrupt data in snapshot"]);
     }
 }
 
@@ -156,6 +157,12 @@ fn shared_memory_has_a_limit_that_no_cap_decides() {
     let flood = "sh -c 'sleep 1; cat /dev/zero >/dev/shm/flood'";
     for (command, limit) in [
         (flood, "512 MiB"),
+        (
+            &flood
+                .replace("cat", "mkdir /dev/shm/app; cat")
+                .replace("/flood", "/app/flood"),
+            "512 MiB",
+        ),
         ("{here}/app anonymous", "512 MiB"),
         ("{here}/app system-v", "512 MiB"),
         ("{here}/app reserve", "8192 MiB"),
@@ -177,6 +184,17 @@ fn a_flood_of_output_meets_a_limit() {
     assert_ends(&run_capped(&lab, ""), 98, &lines);
     lab.describe(&format!("{}{PASSES}", process("sh -c 'sleep 1; cat /dev/zero'")));
     assert_ends(&run_capped(&lab, ""), 98, &["unsupported/output", "256 MiB"]);
+    lab.describe(&format!(
+        "{}{PASSES}",
+        process("sh -c 'sleep 1; while :; do printf .; done'")
+    ));
+    assert_ends(&run_capped(&lab, ""), 98, &["unsupported/output", "100,000 times"]);
+    lab.describe(&(process("yes").replace("ready = ''", "ready = 'up'") + PASSES));
+    assert_ends(
+        &run_capped(&lab, ""),
+        3,
+        &["500,000 lines", "a limit of every simulated machine"],
+    );
 }
 
 #[test]
@@ -200,8 +218,15 @@ fn a_program_resolves_its_own_path_in_a_folder_that_is_hidden() {
 #[test]
 fn a_run_that_truncates_a_private_mapping_spoils_no_later_run() {
     let lab = build();
-    lab.describe(&format!("{}{PASSES}", process("{here}/app private")));
-    let swept = lab.squall_unsaved("sweep calm --seeds 0..6 --jobs 1");
-    assert_ends(&swept, 0, &["PASS"]);
-    assert!(!swept.err.contains("warning"), "{}", swept.err);
+    lab.describe(&(process("{here}/app private").replace("ready = ''", "ready = 'up'") + PASSES));
+    let swept = lab.squall_unsaved("sweep calm --seeds 0..12 --jobs 1");
+    // The test never connects to the server, so the sweep is no pass.
+    assert_ends(&swept, 98, &["12 runs, none failed"]);
+    // A failure in a snapshot is repeated without one, and would show only as a warning.
+    assert!(
+        !(swept.out.clone() + &swept.err).contains("warning"),
+        "{}{}",
+        swept.out,
+        swept.err
+    );
 }

@@ -28,6 +28,7 @@ const NAME_THE_FOLDER: &str =
     "a program in the folder of this file is {here}/NAME. To start a command there, set directory = \"{here}\"";
 const OUR_GAP: &str =
     "that is a gap of Squall, and no bug of the server. Turn the feature off, if the server has an option";
+const USE_LESS: &str = "that is a limit of every simulated machine. Have the server stay below it";
 const REAL_LIMIT: &str = "that is a limit of this machine, and no bug of the server";
 
 /// Why a process is not ready. A failure is the one that a run would have ended with.
@@ -45,6 +46,8 @@ enum Unready {
     MissingTool(Failure),
     /// It needs something that Squall does not simulate.
     Gap(Failure),
+    /// It has used more memory, or printed more, than a simulated machine may.
+    Excess(Failure),
     /// It has met a limit of the real machine, or that machine starts no traced process at all.
     Limit(Failure),
 }
@@ -54,6 +57,8 @@ impl Unready {
     fn of_failure(failure: Failure) -> Self {
         if failure.is_unsupported() && ["limit", "ptrace"].contains(&failure.rule()) {
             Self::Limit(failure)
+        } else if failure.is_unsupported() && ["memory", "output"].contains(&failure.rule()) {
+            Self::Excess(failure)
         } else if failure.is_unsupported() {
             Self::Gap(failure)
         } else if failure.property == NOT_EXERCISED {
@@ -72,6 +77,7 @@ impl Unready {
             Self::Silent(_) => ("ready", FLUSH_OUTPUT),
             Self::MissingTool(_) => ("command", NAME_THE_FOLDER),
             Self::Gap(_) => ("command", OUR_GAP),
+            Self::Excess(_) => ("command", USE_LESS),
             Self::Limit(_) => ("command", REAL_LIMIT),
         }
     }
@@ -249,9 +255,11 @@ impl FailedBoot {
                 let what = format!("{unready}: it listened on no TCP port within {waited}");
                 (format!("no-port/{name}"), what, None)
             }
-            Unready::Crashed(it) | Unready::MissingTool(it) | Unready::Gap(it) | Unready::Limit(it) => {
-                (it.signature, it.message, Some(it.details))
-            }
+            Unready::Crashed(it)
+            | Unready::MissingTool(it)
+            | Unready::Gap(it)
+            | Unready::Excess(it)
+            | Unready::Limit(it) => (it.signature, it.message, Some(it.details)),
         };
         let mut details = String::new();
         if let Some(culprit) = self.culprit {
