@@ -350,10 +350,11 @@ pub(super) fn receive(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], flags: 
 /// Makes the thread wait until a TCP socket has more than it has `peeked` at. Linux's Unix sockets do not wait.
 fn wait_to_peek_more(caller: &mut Caller<'_>, fd: Fd, open: &Rc<OpenFile>, peeked: usize) -> Outcome<()> {
     let socket = &mut *borrow_socket(open);
+    let timeout = socket.options.receive_timeout();
     if let Protocol::Tcp(tcp) = &mut socket.protocol
         && tcp.expect_more(peeked, &mut caller.network().sockets)
         // After a timeout or a signal, the call returns the bytes that are there.
-        && let blocked @ Err(SyscallError::Blocked(_)) = caller.block_on(fd, open, MORE_INPUT, socket.options.receive_timeout())
+        && let blocked @ Err(SyscallError::Blocked(_)) = caller.block_on(fd, open, MORE_INPUT, timeout)
     {
         return blocked;
     }

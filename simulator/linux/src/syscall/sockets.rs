@@ -35,7 +35,7 @@ pub(super) fn find_socket(caller: &mut Caller<'_>, fd: Fd) -> Outcome<Rc<OpenFil
 /// lead to this very file.
 pub(super) fn borrow_socket(open: &OpenFile) -> RefMut<'_, Socket> {
     RefMut::map(open.file.borrow_mut(), |file| match file {
-        File::Socket(socket) => socket,
+        File::Socket(socket) => &mut **socket,
         _ => unreachable!("it was found as a socket"),
     })
 }
@@ -105,7 +105,7 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
         caller.announce_socket();
     }
     let socket = Socket::new(family, kind, protocol);
-    caller.install(File::Socket(socket), flags & OPEN_FLAGS | libc::O_RDWR)
+    caller.install(File::Socket(Box::new(socket)), flags & OPEN_FLAGS | libc::O_RDWR)
 }
 
 pub(super) fn socketpair(
@@ -123,7 +123,7 @@ pub(super) fn socketpair(
     )?;
     let ends = Unix::pair(kind, caller.pid).map(|end| {
         let socket = Socket::new(family, kind, Protocol::Unix(end));
-        (File::Socket(socket), flags & OPEN_FLAGS | libc::O_RDWR)
+        (File::Socket(Box::new(socket)), flags & OPEN_FLAGS | libc::O_RDWR)
     });
     caller.install_pair(ends, fds)
 }
@@ -266,7 +266,7 @@ pub(super) fn accept4(
     if let Protocol::Tcp(_) = socket.protocol {
         socket.apply_options(caller.network());
     }
-    let accepted = caller.open(File::Socket(socket), flags.0 | libc::O_RDWR);
+    let accepted = caller.open(File::Socket(Box::new(socket)), flags.0 | libc::O_RDWR);
     store_address(caller, &open, Some(&peer), address, len)?;
     caller.install_from(0, accepted, flags.has(libc::SOCK_CLOEXEC))
 }

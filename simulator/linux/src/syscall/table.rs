@@ -245,7 +245,7 @@ table! {
         SYS_listxattr | SYS_llistxattr | SYS_flistxattr => simulated(status::getxattr, NO_ATTRIBUTES),
     }
     "Sockets" {
-        SYS_socket => simulated(sockets::socket, "there are TCP, UDP, Unix sockets, and netlink to list interfaces and sockets"),
+        SYS_socket => simulated(sockets::socket, "it has TCP, UDP and Unix. Netlink lists interfaces and sockets"),
         SYS_socketpair => simulated(sockets::socketpair),
         SYS_bind => simulated(sockets::bind),
         SYS_listen => simulated(sockets::listen),

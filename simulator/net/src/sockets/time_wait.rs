@@ -1,7 +1,7 @@
 //! The connections that occupy a port, among them those that linger after their socket was closed.
 //!
-//! The end that closes first stays in `FIN_WAIT2` until its peer closes too, and then in `TIME_WAIT`, for up to a minute
-//! each. Neither state sends anything when it ends, so they have no timers, and cost a run no events.
+//! The end that closes first stays in `FIN_WAIT2` until its peer closes too, and then in `TIME_WAIT`, for up to a
+//! minute each. Neither state sends anything when it ends, so they have no timers, and cost a run no events.
 
 use super::{Key, Sockets};
 use crate::connection::Connection;

@@ -153,8 +153,8 @@ fn format_counts(kernel: &mut Kernel) -> String {
     let allocated = tcp + count_in_use(&listing, AF_INET6, SOCK_STREAM);
     let lingering = listing.inet.iter().filter(|it| it.time_left.is_some()).count();
     format!(
-        "sockets: used {all}\nTCP: inuse {tcp} orphan 0 tw {lingering} alloc {allocated} mem 0\nUDP: inuse {udp} mem 0\n\
-         UDPLITE: inuse 0\nRAW: inuse 0\nFRAG: inuse 0 memory 0\n"
+        "sockets: used {all}\nTCP: inuse {tcp} orphan 0 tw {lingering} alloc {allocated} mem 0\n\
+         UDP: inuse {udp} mem 0\nUDPLITE: inuse 0\nRAW: inuse 0\nFRAG: inuse 0 memory 0\n"
     )
 }
 
