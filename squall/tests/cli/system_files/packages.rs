@@ -108,6 +108,38 @@ fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
 }
 
 #[test]
+#[ignore = "needs what payments/system.toml names"]
+fn the_default_sweep_of_the_payments_finds_their_mistake_and_the_mended_job_passes() {
+    let cheaply = ["-j1", "--verify-determinism", "off", "--shrink", "off"];
+    let found = sweep_example("payments/system", &cheaply);
+    assert_ends(&found, 100, &["test/payments/exit", "test_each_payment_is_booked_once"]);
+    let mended = [
+        "kills",
+        "deploys",
+        "--seeds",
+        "0..2",
+        "--set",
+        "system.choices=job=book_once",
+    ];
+    let passed = sweep_example("payments/system", &[&mended[..], &cheaply].concat());
+    assert_ends(&passed, 0, &["test payments 4 of 4"]);
+}
+
+#[test]
+#[ignore = "needs python3-pytest"]
+fn pytest_imports_from_its_directory_and_leaves_no_real_file() {
+    let test = "[[test]]\nname = 'unit'\nphase = 'end'\ndirectory = '{here}'\ncommand = '/usr/bin/python3 -m pytest'\n";
+    let lab = Lab::new(&format!("{}{test}", super::SERVER));
+    lab.write("shop.py", "PRICE = 3\n");
+    lab.write(
+        "test_shop.py",
+        "import shop\ndef test_price():\n    assert shop.PRICE == 3\n",
+    );
+    assert_ends(&lab.run_calm(), 0, &["test unit 1 of 1"]);
+    assert!(!lab.0.join("__pycache__").exists() && !lab.0.join(".pytest_cache").exists());
+}
+
+#[test]
 #[ignore = "needs etcd-server, python3-etcd3 and openssl"]
 fn slowly_a_client_of_grpc_reaches_etcd_by_name_over_tls() {
     let lab = Lab::new(
