@@ -7,6 +7,7 @@ use crate::run::Run;
 use crate::sandbox::OnLastingThread;
 use crate::{binding, dump, scenarios, secrets, settings};
 use simulator::Endpoint;
+use squall_base::names::LINEARIZABLE;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::hooks::{Declaration, Origin, Traits};
@@ -165,7 +166,10 @@ impl HostedSystem for Described {
     fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         self.file.client.as_ref()?;
         let settings = workload::Settings::read(scenario).ok()?;
-        Some(Arc::new(Workload::new(settings, scenario)))
+        let workload = Workload::new(settings, scenario);
+        // The engine leaves out only the check of `lin-kv` by that name, but `kills` and `deploys` mean any history.
+        let is_left_out = !settings::is_durable(scenario) && scenario.unchecked_properties().contains(&LINEARIZABLE);
+        Some(Arc::new(if is_left_out { workload.unjudged() } else { workload }))
     }
 
     fn recovery_time(&self, scenario: &Scenario) -> Duration {

@@ -74,10 +74,12 @@ impl Kernel {
         let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
         let shutdown = job.shutdown.as_mut().expect("it is shutting down");
         let is_first = job.leader == pid;
-        let leaves_children = is_first || end == End::Killed(libc::SIGTERM);
+        let has_died = end == End::Killed(libc::SIGTERM);
         if is_first {
             shutdown.end = Some(end);
         }
+        // While the first process runs, another may leave children behind on purpose.
+        let leaves_children = has_died || shutdown.end.is_some();
         if is_last {
             let end = shutdown.end.take().expect("the first process has ended");
             host.end_job(id, self.describe_process(pid), end);

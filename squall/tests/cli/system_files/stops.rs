@@ -220,7 +220,9 @@ fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
     let handler = "test -e half-done && exit 1; trap 'touch half-done; exit' TERM; echo up; sleep 999 & wait";
     let lab = Lab::new(&format!("{}{TEST}", process("app", handler)));
     let found = ["deploys", "keeps-running/stops/app", "1 of 3 runs failed"];
-    assert_ends(&lab.squall("sweep -j1"), 100, &found);
+    let mut shrinking = command();
+    shrinking.env_remove("SQUALL_SHRINK");
+    assert_ends(&lab.call_with(shrinking, "sweep -j1 --system system.toml"), 100, &found);
 
     let folder = "out/failures/keeps-running--stops--app--no-output";
     let capsule: serde_json::Value = serde_json::from_str(&lab.read(&format!("{folder}/capsule.json"))).unwrap();
@@ -275,7 +277,7 @@ fn a_server_that_promises_to_keep_nothing_may_forget_in_a_deploy() {
 fn a_crash_that_keeps_the_page_cache_kills_only_the_processes() {
     let lab = Lab::new(&format!(
         "{}{TEST}",
-        process("app", "mkdir /dev/shm/lock || exit 1; echo up; sleep 999")
+        process("app", "set -C; true >/dev/shm/lock || exit 1; echo up; sleep 999")
     ));
     let crash = "[[fault]]\nkind = 'crash'\nat = '1s'\nfor = '1s'\n";
     assert_ends(&run(&lab, crash), 0, &["PASS"]);
@@ -288,7 +290,10 @@ fn a_crash_that_keeps_the_page_cache_kills_only_the_processes() {
 
 #[test]
 fn a_wrong_stop_is_refused_with_its_place() {
-    let lab = Lab::new(&format!("cluster.nodes = 2\n{SERVER}nodes = ['n0']\n{TEST}"));
+    let lab = Lab::new(&format!(
+        "cluster.nodes = 2\n{SERVER}nodes = ['n0']\n{}{TEST}",
+        with_handler("")
+    ));
     let refused = |keys: &str, parts: &[&str]| assert_ends(&run(&lab, &stop(keys)), 3, parts);
     refused("target = 'stor'", &["faults.toml:8", "\"store\""]);
     refused("target = 'child of stor'", &["faults.toml:8", "\"store\""]);

@@ -144,7 +144,7 @@ fn sigkill_leaves_the_machine_as_on_linux() {
 
 #[test]
 fn some_pauses_leave_the_kernel_running_as_sigstop_does() {
-    let test = "command = \"sh -c 'sleep 2; exec {here}/survivor caller n0 7000'\"\nenv.IMPATIENT = '1'\n";
+    let test = "command = \"sh -c 'sleep 2; exec \\\"$0\\\" caller n0 7000' {here}/survivor\"\nenv.IMPATIENT = '1'\n";
     let lab = create_lab(test, "[[fault]]\nkind = 'pause'\nat = '1s'\nfor = '3s'\n");
     let (server, port, memory) = start_real_server(&lab);
     std::fs::remove_file(format!("/dev/shm{memory}")).unwrap();

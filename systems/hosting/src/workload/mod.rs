@@ -44,6 +44,7 @@ pub struct Workload {
     settings: Settings,
     /// Whether the nodes speak Maelstrom's protocol themselves. A real server has a client that translates.
     is_for_program: bool,
+    is_judged: bool,
     /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// With `workload.chained`, the share of reads in `lin-kv`. All other requests are then compare-and-sets.
@@ -68,6 +69,7 @@ impl Workload {
         Self {
             settings,
             is_for_program: false,
+            is_judged: true,
             edge_values: Ratio::from_ppm(edge_values_ppm),
             chained_reads: is_chained.then_some(reads),
             acknowledged: Arc::default(),
@@ -80,6 +82,15 @@ impl Workload {
     pub fn for_program(self) -> Self {
         Self {
             is_for_program: true,
+            ..self
+        }
+    }
+
+    /// Returns the workload for servers that may forget what they have confirmed. Any history passes.
+    #[must_use]
+    pub fn unjudged(self) -> Self {
+        Self {
+            is_judged: false,
             ..self
         }
     }
@@ -139,7 +150,7 @@ impl OwnWorkload for Workload {
     }
 
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {
-        judge::judge(self, records, history)
+        self.is_judged.then(|| judge::judge(self, records, history))?
     }
 
     fn explain_refusals(

@@ -175,7 +175,8 @@ fn fit_stops(fitting: &mut Fitting, file: &File, pace: &Pace, is_durable: bool) 
         // The seeds with a long fault phase are there for timers, and not for more operations.
         scenario.workload.operations = Choice::one(2 * OPERATIONS / CLIENTS);
     }
-    if !is_durable && file.client.is_some() {
+    let has_state = file.client.is_some() && file.find_default("system.workload") != Some(&"echo".into());
+    if has_state && !is_durable {
         // Servers that have promised to keep nothing must still come back, but may have forgotten everything.
         scenario.about += " The file does not say `durable`, so the history is not checked.";
         fitting.skip_property(LINEARIZABLE);

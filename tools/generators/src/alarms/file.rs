@@ -159,7 +159,8 @@ impl Writer<'_> {
     fn write_fault(&mut self) -> Part {
         let of_faults = self.generator.keys.iter().filter_map(SchemaKey::of_fault);
         let kinds: Vec<&str> = of_faults
-            .filter(|(_, key)| *key == "kind")
+            // Only a system file has processes to stop.
+            .filter(|(kind, key)| *key == "kind" && *kind != "stop")
             .map(|(kind, _)| kind)
             .collect();
         let kind = self.pick(&kinds);

@@ -249,6 +249,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.replay-old.messages", 60, Count(1, 200)),
     ("fault.*.stream", 15, Count(0, 8)),
     ("fault.*.max_down", 40, Count(1, 7)),
+    ("fault.stop.signal", 50, OfSchema),
     ("fault.crash-at-disk.within", 60, Count(1, 30)),
     ("fault.crash-at-disk.middle", 50, Word(&["0%", "50%", "100%"])),
     ("fault.crash-loop.up", 60, Span(0, 300 * MS)),
