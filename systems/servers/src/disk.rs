@@ -99,6 +99,26 @@ impl IdealDisk {
         })
     }
 
+    /// Removes all that lies in a folder, if that exists.
+    pub(crate) fn empty_folder(&mut self, path: &str) -> Result<(), FileError> {
+        let files = Files::new(&self.volume);
+        let follows_links = false;
+        let Ok(Entry::Directory(folder)) = files.find(Directory::ROOT, path, follows_links) else {
+            return Ok(());
+        };
+        let is_spared = false;
+        for listed in files.list(folder, 0, usize::MAX) {
+            let name = &listed.name;
+            if listed.status.is_directory() {
+                self.empty_folder(&format!("{path}/{name}"))?;
+                self.carry_out(is_spared, async |files| files.remove_directory(folder, name).await)?;
+            } else {
+                self.carry_out(is_spared, async |files| files.remove_file(folder, name).await)?;
+            }
+        }
+        Ok(())
+    }
+
     fn carry_out<T>(&mut self, is_spared: bool, work: impl AsyncFnOnce(&Files) -> T) -> T {
         let files = Files::new(&self.volume).spared(is_spared);
         let mut future = pin!(work(&files));

@@ -241,7 +241,12 @@ fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
         story.contains("its process app gets SIGTERM") && story.contains("restarts its process app"),
         "{story}"
     );
-    assert!(lab.read(&format!("{folder}/view.html")).contains("n0 app stopped"));
+    // The page has the same bands of faults.
+    assert_ends(
+        &lab.squall(&format!("export {folder} --to perfetto")),
+        0,
+        &["n0 app stopped"],
+    );
 }
 
 #[test]
@@ -289,14 +294,29 @@ fn a_crash_that_keeps_the_page_cache_kills_only_the_processes() {
 }
 
 #[test]
+fn only_a_crash_of_the_machine_empties_the_folders_of_shared_memory() {
+    let app = process(
+        "app",
+        "mkdir /dev/shm/a /dev/shm/a/b || exit 1; touch /dev/shm/a/b/c; sync; echo up; sleep 999",
+    );
+    let lab = Lab::new(&format!("{app}{TEST}"));
+    assert_ends(
+        &run(&lab, "[[fault]]\nkind = 'crash'\nevery = '5s'\nfor = '1s'\n"),
+        0,
+        &["PASS"],
+    );
+    assert_ends(&run(&lab, &stop("")), 100, &["File exists"]);
+}
+
+#[test]
 fn a_wrong_stop_is_refused_with_its_place() {
     let lab = Lab::new(&format!(
         "cluster.nodes = 2\n{SERVER}nodes = ['n0']\n{}{TEST}",
         with_handler("")
     ));
     let refused = |keys: &str, parts: &[&str]| assert_ends(&run(&lab, &stop(keys)), 3, parts);
-    refused("target = 'stor'", &["faults.toml:8", "\"store\""]);
-    refused("target = 'child of stor'", &["faults.toml:8", "\"store\""]);
+    refused("target = 'stor'", &["faults.toml:8", "did you mean `store`"]);
+    refused("target = 'child of stor'", &["faults.toml:8", "did you mean `store`"]);
     refused("target = 'store on n1'", &["faults.toml:8", "where store does not run"]);
     refused("signal = 'HUP'", &["faults.toml:8", "TERM", "KILL"]);
     assert_ends(

@@ -246,7 +246,10 @@ pub fn describe_exit(end: &End) -> String {
     match end {
         End::Exited(code) => format!("exited with code {code}"),
         End::Killed(SIGABRT) => "aborted".to_owned(),
-        End::Killed(SIGSEGV | SIGBUS) => "used an invalid address".to_owned(),
+        End::Killed(SIGSEGV) => "used an invalid address".to_owned(),
+        End::Killed(SIGBUS) => {
+            "used an invalid address, such as one of a mapping beyond the end of its file".to_owned()
+        }
         End::Killed(SIGILL) => "run an illegal instruction".to_owned(),
         End::Killed(SIGFPE) => "divided by zero".to_owned(),
         End::Killed(signal) => format!("died of signal {signal}"),

@@ -96,6 +96,9 @@ impl Machine {
             setup.scenario.disk_model(),
             Stream::new(start.seed, "server-disk", index),
         );
+        // The kernel keeps the folders of `/dev/shm` on the disk, but a real one starts empty. If a crash has damaged
+        // them so that some cannot be removed, the program meets what is left.
+        _ = disk.empty_folder("/dev/shm");
         if start.is_new {
             // A wipe has left the files of a dependency, which may have changed them.
             let new = commands.iter().filter(|command| boots == 1 || !command.is_spared);
