@@ -21,7 +21,8 @@ fn a_process_and_a_client_start_in_a_real_folder_and_leave_it_as_it_is() {
 #[test]
 fn a_command_sees_real_files_beside_its_own_and_changes_none() {
     let script = r#"[ "$(pwd -P)" = "$PLACE" ]; [ "$(cat real given)" = realgiven ]
-        echo new >real; grep new real; mkdir made; echo new >made/file; ! echo more >>other; ! rm other; ls made given"#;
+        echo new >real; grep new real; mkdir made; echo new >made/file; ! echo more >>other; ! rm other
+        ls made given"#;
     let keys = "directory = '{here}'\nenv.PLACE = '{here}'\nfiles.given = 'given'";
     let lab = Lab::new(&format!("{SERVER}{}", test(script, keys)));
     lab.write("real", "real");

@@ -19,9 +19,9 @@ use squall_linux::End;
 const STAY_IN_FOREGROUND: &str = "it must stay in the foreground, so turn off any option like `daemonize`";
 const READ_ITS_OUTPUT: &str = "read what it has printed, and check its options. Without `directory` it starts in an \
     empty folder, so write {here}/NAME for a file beside this one";
-const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it waits \
-                         for other nodes, check their addresses, and that it does not listen on 127.0.0.1 alone. If it \
-                         is only slow, raise `time.settle`";
+const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it \
+    waits for other nodes, check their addresses, and that it does not listen on 127.0.0.1 alone. If it is only \
+    slow, raise `time.settle`";
 const FLUSH_OUTPUT: &str = "have it log to its standard output and flush that, as `python3 -u` does. Without `ready`, \
                             Squall waits for its port. If it is only slow, raise `time.settle`";
 const NAME_THE_FOLDER: &str =
