@@ -15,6 +15,9 @@ pub trait Supervisor {
     /// Returns whether a fault has stopped a process that has not been started again.
     fn has_stopped_process(&self) -> bool;
 
+    /// Returns whether a process has been started again, and may yet get ready.
+    fn has_starting_process(&self) -> bool;
+
     /// Takes an order, which is carried out in the node's next event.
     fn take(&self, order: Order);
 }

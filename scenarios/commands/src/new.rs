@@ -12,7 +12,9 @@ use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::{Args, Subcommand};
 use squall_base::file_error::FileError;
-use squall_base::{atomic_file, exit, program};
+use squall_base::{atomic_file, exit, program, shell};
+use squall_engine::system::binding;
+use squall_engine::system::hooks::Declaration;
 use squall_search::store::draft::Draft;
 use std::fmt::Write as _;
 use std::io::ErrorKind;
@@ -20,6 +22,8 @@ use std::path::PathBuf;
 
 /// The template for a new scenario.
 pub(crate) const TEMPLATE: &str = include_str!("template.toml");
+/// The same for a system file, which sets the size of its cluster itself.
+const TEMPLATE_FOR_SERVERS: &str = include_str!("template-for-servers.toml");
 
 /// Arguments of `squall new`.
 #[derive(Args, Debug)]
@@ -47,9 +51,17 @@ enum NewCommand {
     Tokio(tokio::TokioArgs),
 }
 
+fn find_declaration(global: &Global) -> Option<&'static Declaration> {
+    binding::traits_of(global.system().name).declaration.as_ref()
+}
+
 /// Returns the template, followed by a comment that describes every kind of fault.
 fn template(global: &Global) -> String {
-    let mut text = format!("{}\n# All kinds of fault:\n", program::named(TEMPLATE));
+    let template = match find_declaration(global) {
+        Some(_) => TEMPLATE_FOR_SERVERS,
+        None => TEMPLATE,
+    };
+    let mut text = format!("{}\n# All kinds of fault:\n", program::named(template));
     for key in squall_engine::scenario::keys(&global.system().known) {
         if let Some((kind, "kind")) = key.of_fault() {
             let _ = writeln!(text, "#   {kind:<16} {}", key.about);
@@ -95,9 +107,11 @@ fn write_scenario(name: Option<&str>, global: &Global) -> Done {
         global,
         &format_args!("wrote {schema}, from which editors complete and explain the keys"),
     );
+    let system = find_declaration(global).map(|file| format!(" --system {}", shell::quote_argument(&file.path)));
+    let system = system.unwrap_or_default();
     output::notice(
         global,
-        &format_args!("wrote {0}; try: {1} run {0}", path.display(), program::name()),
+        &format_args!("wrote {0}; try: {1} run {0}{system}", path.display(), program::name()),
     );
     Ok(exit::PASSED)
 }

@@ -38,7 +38,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         FaultClass::Corrupt => "network.corrupt (ratio, 0%)",
         FaultClass::Crash => {
             "kind: crash [for, target = \"any\", max_down = half of the nodes]; kind: rolling-restart [for, gap = \
-             \"200ms..1s\"]; kind: power-loss [for]"
+             \"200ms..1s\"]; kind: power-loss [for]; kind: stop [for, target = \"any\", signal = \"TERM\"]"
         }
         FaultClass::Restart => "as crash: `for` is the time until the restart",
         FaultClass::Pause => "kind: pause [for, target = \"any\"]",

@@ -25,6 +25,8 @@ pub enum Excuse {
     EndedByParent,
     /// A server has not said that it is ready since its last start.
     NotReadyAgain,
+    /// The second command of a process has not said so in time.
+    UpgradeNotReady,
     /// A driven client has exited.
     ClientExit,
     /// A driven client has not answered, and was killed.
@@ -45,6 +47,7 @@ impl Excuse {
             Self::MissingTool => "had a child that missed a module or a program",
             Self::EndedByParent => "aborted a child",
             Self::NotReadyAgain => "was not ready again at the end",
+            Self::UpgradeNotReady => "did not get ready with the command of its `upgrade`",
             Self::ClientExit => "exited",
             Self::ClientSilent => "was silent, and was restarted",
             Self::KnownOutage => "failed while a known failure kept a server down",

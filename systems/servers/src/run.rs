@@ -214,6 +214,11 @@ impl HostedCluster for Run {
         servers.as_ref().is_some_and(Servers::has_stopped_process)
     }
 
+    fn has_starting_process(&self, node: NodeId) -> bool {
+        let servers = self.nodes[node.index()].borrow();
+        servers.as_ref().is_some_and(Servers::has_starting_process)
+    }
+
     fn take_order(&self, node: NodeId, order: Order) {
         if let Some(servers) = &mut *self.nodes[node.index()].borrow_mut() {
             servers.take_order(order);

@@ -147,6 +147,9 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
         );
     }
     let Some(servers) = servers else { return };
+    if is_stalled || failure.property == TEST {
+        add_unready(node, servers, &mut failure.details);
+    }
     if is_stalled {
         add_last_lines(node, servers, &mut failure.details);
     }
@@ -156,12 +159,20 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
     }
 }
 
-fn add_last_lines(node: NodeId, servers: &Servers, details: &mut String) {
-    if let Some(slot) = servers.find_unready() {
+fn add_unready(node: NodeId, servers: &Servers, details: &mut String) {
+    // A process that waits for its `after` has never been started.
+    if let Some(slot) = servers.find_unready().filter(|slot| !slot.is_waiting()) {
         let name = &slot.process.name;
-        let unready = format!("{name} on {node} has not got ready since it was last started.");
-        *details = format!("{details}\n{unready}").trim().to_owned();
+        let how = match slot.find_upgrade(&servers.machine) {
+            _ if slot.is_stopped() => "has been stopped by a fault",
+            Some(_) => "has not got ready since it was started with the command of its `upgrade`",
+            None => "has not got ready since it was last started",
+        };
+        *details = format!("{details}\n{name} on {node} {how}.").trim().to_owned();
     }
+}
+
+fn add_last_lines(node: NodeId, servers: &Servers, details: &mut String) {
     for (name, tail) in servers.list_output_tails() {
         let lines: Vec<String> = tail.lines().map(|line| plain::line(line).into()).collect();
         let last = &lines[lines.len().saturating_sub(LAST_LINES)..];

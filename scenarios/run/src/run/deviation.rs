@@ -10,7 +10,7 @@ use simulator::NodeId;
 use simulator::{Duration, SkipReason};
 use squall_scenario::harness::order_path;
 use squall_scenario::harness::{find_processes, name_fault};
-use squall_scenario::scenario::{DiskKind, FaultKind, Order, When};
+use squall_scenario::scenario::{DiskKind, FaultKind, Fires, Order, When};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
@@ -71,9 +71,14 @@ impl<S: System> Run<'_, S> {
         let (count, reason) = of_plan.or_else(|| self.fault_effects.as_ref()?.skips_of(index))?;
         let fault = &self.scenario.faults[index];
         let kind = name_fault(self.scenario, index);
+        let planned = self.origins.iter().flatten().filter(|origin| origin.fault == index);
+        let is_never_met =
+            self.scenario.extras(index).stop.is_some() && fault.fires != Fires::Off && count == planned.count();
         let event = match (fault.when, fault.kind, reason) {
             (When::At { ns }, ..) => format!("{kind} at {}", Duration(ns)),
             (_, FaultKind::Pause { .. }, SkipReason::AlreadySo) => kind.to_owned(),
+            // That is most likely a wrong `target`, as the child of a process that has none.
+            (When::Every(_), _, SkipReason::NoTarget) if is_never_met => kind.to_owned(),
             // Any other fault that repeats is meant to fire only where it can.
             _ => return None,
         };

@@ -22,7 +22,7 @@ pub struct Builtin {
 #[error(
     "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in .toml \
      names a file",
-    nearest.map_or_else(String::new, |nearest| format!(" (did you mean \"{nearest}\"?)")),
+    suggest(name, *nearest),
     program = squall_base::program::name()
 )]
 pub struct UnknownScenario {
@@ -30,6 +30,14 @@ pub struct UnknownScenario {
     pub name: String,
     /// The name that was probably meant.
     pub nearest: Option<&'static str>,
+}
+
+fn suggest(name: &str, nearest: Option<&str>) -> String {
+    match nearest {
+        _ if ["kills", "deploys"].contains(&name) => " (only a system file has it: give `--system FILE`)".to_owned(),
+        Some(nearest) => format!(" (did you mean \"{nearest}\"?)"),
+        None => String::new(),
+    }
 }
 
 macro_rules! files {

@@ -79,7 +79,7 @@ impl<'a> Fold<'a> {
             schedule,
             tallies,
             reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
-            is_over: has_reached_max_fail(groups.len(), sweep.max_fail),
+            is_over: has_reached_max_fail(&groups, sweep.max_fail),
             groups,
             failed_seeds,
             next,
@@ -268,7 +268,7 @@ impl<'a> Fold<'a> {
         // If the very first boot fails, the system file is most likely wrong, and each further run would only say so.
         let cannot_boot = index == 0 && group.failure.is_failed_boot();
         self.add_group(group, observer);
-        self.is_over = cannot_boot || has_reached_max_fail(self.groups.len(), self.sweep.max_fail);
+        self.is_over = cannot_boot || has_reached_max_fail(&self.groups, self.sweep.max_fail);
     }
 
     /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.

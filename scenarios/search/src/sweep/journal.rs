@@ -398,7 +398,7 @@ impl SweepState {
 
     /// Returns whether the failure limit has been reached.
     pub fn is_over(&self, max_fail: usize) -> bool {
-        has_reached_max_fail(self.groups.len(), max_fail)
+        has_reached_max_fail(&self.groups, max_fail)
     }
 }
 

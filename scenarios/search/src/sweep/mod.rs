@@ -19,6 +19,7 @@ use schedule::Schedule;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
+use squall_base::signatures::covers;
 use squall_engine::account::Omission;
 pub use squall_engine::divergence;
 use squall_engine::expectation::{self, MissedGoal};
@@ -388,9 +389,16 @@ pub fn resume_with_seeds(
     (report, failed_seeds)
 }
 
+/// How the signature begins of a run in which a dependency of a system file has not come back.
+const LOST_DEPENDENCY: &str = "not-exercised/dependency";
+
 /// Returns whether the failure limit has been reached.
-fn has_reached_max_fail(signatures: usize, max_fail: usize) -> bool {
-    max_fail > 0 && signatures >= max_fail
+fn has_reached_max_fail(groups: &[Group], max_fail: usize) -> bool {
+    // The user cannot mend a dependency, and it must not keep the sweep from the bugs that they can.
+    let counted = groups
+        .iter()
+        .filter(|group| !covers(LOST_DEPENDENCY, &group.failure.signature));
+    max_fail > 0 && counted.count() >= max_fail
 }
 
 /// Builds the final report from the failures found, the expectations that no run met, and what no run exercised.

@@ -7,10 +7,15 @@
 use super::JobId;
 use crate::abi::Siginfo;
 use crate::exit::Exit;
+use crate::fd::File;
+use crate::fd::pipe::Pipe;
+use crate::fd::table::Fd;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::process::Pid;
 use simulator::supervisor::StopSignal;
+use std::cell::RefCell;
+use std::rc::Rc;
 
 /// A job that its host has told to end.
 #[derive(Clone, Default)]
@@ -76,12 +81,14 @@ impl Kernel {
         let is_first = job.leader == pid;
         let has_died = end == End::Killed(libc::SIGTERM);
         if is_first {
-            shutdown.end = Some(end);
+            shutdown.end = Some(end.clone());
         }
         // While the first process runs, another may leave children behind on purpose.
         let leaves_children = has_died || shutdown.end.is_some();
         if is_last {
-            let end = shutdown.end.take().expect("the first process has ended");
+            // A wrapper that has merely died of the signal says less than the server below it.
+            let of_first = shutdown.end.take().filter(|end| *end != End::Killed(libc::SIGTERM));
+            let end = of_first.unwrap_or(end);
             host.end_job(id, self.describe_process(pid), end);
             return self.kill_job(id, host);
         }
@@ -90,8 +97,28 @@ impl Kernel {
         let mut orphans = self.list_processes_of(id);
         orphans.retain(|other| *other != pid && is_orphaned(self.processes[*other].family.parent));
         self.remove_process(pid, exit, host);
-        for orphan in orphans {
-            self.signal_from_init(orphan, libc::SIGTERM);
+        for &orphan in &orphans {
+            // In `server | tee`, the server still needs its reader, which ends by itself afterwards.
+            if !orphans.iter().any(|writer| self.is_piped(*writer, orphan)) {
+                self.signal_from_init(orphan, libc::SIGTERM);
+            }
+        }
+    }
+
+    /// Returns whether the standard output or error of one process is the standard input of another.
+    fn is_piped(&self, writer: Pid, reader: Pid) -> bool {
+        let Some(input) = self.find_pipe(reader, Fd(0)) else {
+            return false;
+        };
+        let mut outputs = [Fd(1), Fd(2)].into_iter().filter_map(|fd| self.find_pipe(writer, fd));
+        writer != reader && outputs.any(|output| Rc::ptr_eq(&output, &input))
+    }
+
+    fn find_pipe(&self, pid: Pid, fd: Fd) -> Option<Rc<RefCell<Pipe>>> {
+        let (_, open) = self.processes[pid].descriptors.list().find(|(other, _)| *other == fd)?;
+        match &*open.file.borrow() {
+            File::Pipe(end) => Some(Rc::clone(&end.pipe)),
+            _ => None,
         }
     }
 

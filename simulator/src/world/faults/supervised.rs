@@ -42,7 +42,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Returns whether the aim of a stop or an upgrade allows one more node to be out of service.
     pub(super) fn has_room(&self, aim: FaultAim) -> bool {
-        let is_out = |node: &NodeId| !self.is_up(*node) || self.has_stopped_process(*node);
+        // A rollout also waits until the last node serves. Other stops are meant to hit a recovery too.
+        let is_awaited =
+            |node| aim.waits_for_room && self.supervisor(node).is_some_and(Supervisor::has_starting_process);
+        let is_out = |node: &NodeId| !self.is_up(*node) || self.has_stopped_process(*node) || is_awaited(*node);
         aim.max_stopped
             .is_none_or(|most| self.nodes().filter(is_out).count() < most.into())
     }

@@ -92,6 +92,117 @@ fn a_server_under_a_wrapper_gets_the_signal_too() {
 }
 
 #[test]
+fn the_reader_of_a_pipeline_outlives_the_shutdown_of_its_writer() {
+    let inner = "files.inner = '''#!/bin/sh\ntrap 'sleep 1; echo drained; exit' TERM; echo up; sleep 999 & wait'''\n";
+    let lab = Lab::new(&format!("{}{inner}{TEST}", process("app", "./inner 2>&1 | cat")));
+    assert_eq!(list_lines(&run(&lab, &stop(""))), ["n0 2 app: drained", "n0 4 app: up"]);
+}
+
+#[test]
+fn a_step_of_the_clock_shortens_neither_the_grace_period_nor_the_outage() {
+    let lab = Lab::new(&format!("{}{TEST}", with_handler("sleep 3; echo drained; exit")));
+    let step = |at: &str| format!("[[fault]]\nkind = 'clock-step'\nat = '{at}'\nby = '30s'\n");
+    let called = run(&lab, &format!("{}{}{}", stop(""), step("2s"), step("5s")));
+    // The lines have the node's own time.
+    assert_eq!(list_lines(&called), ["n0 34 app: drained", "n0 66 app: up"]);
+}
+
+#[test]
+fn a_short_time_to_settle_cuts_the_last_grace_period_short() {
+    let lab = Lab::new(&format!("time.settle = '8s'\n{}{TEST}", with_handler("echo never")));
+    let called = run(&lab, "[[fault]]\nkind = 'stop'\nat = '29500ms'\nfor = '1s'\n");
+    assert_ends(&called, 0, &["PASS"]);
+    assert_eq!(list_lines(&called), ["n0 29 app: never", "n0 32 app: up"]);
+}
+
+/// Returns commands that print a traceback as Python does.
+fn print_traceback(before: &str, exception: &str) -> String {
+    format!(
+        "printf \"{before}Traceback (most recent call last):\\n  File \\\"a.py\\\", line 3, in <module>\\n    f()\\n\
+         {exception}\\n\" >&2"
+    )
+}
+
+#[test]
+fn python_may_leave_a_task_by_an_exit_but_not_by_a_mistake() {
+    let describe = |exception: &str| {
+        let traceback = print_traceback("Task exception was never retrieved\\n", exception);
+        format!("{}{TEST}", with_handler(&format!("{traceback}; exit")))
+    };
+    let lab = Lab::new(&describe("SystemExit: 0"));
+    assert_ends(&run(&lab, &stop("")), 0, &["PASS"]);
+    lab.describe(&describe("KeyError: 0"));
+    assert_ends(&run(&lab, &stop("")), 101, &["panic/a.py:3"]);
+}
+
+#[test]
+fn after_the_death_of_a_child_only_an_exception_about_it_is_excused_late() {
+    let describe = |wait: &str, exception: &str| {
+        let script = format!(
+            "echo up; sleep 999; sleep {wait}; {}; exit 1",
+            print_traceback("", exception)
+        );
+        format!("{}{TEST}", process("app", &script))
+    };
+    let child = stop("target = 'child of app'");
+    let lab = Lab::new(&describe("3", "concurrent.futures.process.BrokenProcessPool: gone"));
+    assert_ends(&run(&lab, &child), 0, &["PASS"]);
+    lab.describe(&describe("3", "OSError: other"));
+    assert_ends(&run(&lab, &child), 101, &["panic/a.py:3"]);
+    lab.describe(&describe("0", "RuntimeError: dictionary changed size during iteration"));
+    assert_ends(&run(&lab, &child), 101, &["panic/a.py:3"]);
+}
+
+#[test]
+fn the_child_of_a_dependency_is_killed_only_by_name() {
+    let lab = Lab::new(&format!("{}dependency = true\n{TEST}", with_handler("")));
+    assert_ends(&run(&lab, &stop("target = 'child of app'")), 0, &["child-killed 1"]);
+    let repeated = "[[fault]]\nkind = 'stop'\ntarget = 'child of any'\nevery = '5s'\nfor = '1s'\n";
+    assert_ends(&run(&lab, repeated), 0, &["faults none", "was skipped 5 times"]);
+}
+
+#[test]
+fn a_sweep_goes_on_after_a_dependency_is_lost() {
+    let db = process(
+        "db",
+        "trap 'touch broken; exit' TERM; test -e broken && exit 1; echo up; sleep 999 & wait",
+    );
+    let app = process(
+        "app",
+        "test -e lock && exit 1; touch lock; trap 'rm lock; exit' TERM; echo up; sleep 999 & wait",
+    );
+    let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
+    let parts = ["not-exercised/dependency/db", "keeps-running/stops/app"];
+    assert_ends(&lab.squall_unsaved("sweep deploys kills --seeds 0..2 -j1"), 100, &parts);
+}
+
+#[test]
+fn a_rollout_waits_for_a_version_that_never_gets_ready_and_says_so() {
+    let app = process("app", "echo up; exec sleep 999");
+    let test = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = 'false'\n";
+    let lab = Lab::new(&format!("cluster.nodes = 2\n{app}upgrade = 'sleep 999'\n{test}"));
+    let called = run(&lab, "[[fault]]\nkind = 'upgrade'\nat = '20s'\nfor = '1s'\n");
+    let cause = "app on n0 has not got ready since it was started with the command of its `upgrade`";
+    assert_ends(
+        &called,
+        100,
+        &[cause, "upgrade 1", "app did not get ready with the command"],
+    );
+}
+
+#[test]
+fn a_new_scenario_fits_its_system_file() {
+    let lab = Lab::new(&format!("{}{TEST}", with_handler("exit")));
+    assert_ends(
+        &lab.squall("new scenario mine"),
+        0,
+        &["run mine.toml --system system.toml"],
+    );
+    assert_ends(&lab.squall("run mine.toml --seed 0"), 0, &["PASS", "sigterm"]);
+    assert_ends(&lab.call("run kills --seed 0"), 3, &["give `--system FILE`"]);
+}
+
+#[test]
 fn a_crash_in_the_shutdown_fails_the_run() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("kill -SEGV $$")));
     assert_ends(&run(&lab, &stop("")), 100, &["keeps-running/dies/app"]);

@@ -127,6 +127,9 @@ pub trait HostedCluster: 'static {
     /// Returns whether a fault has stopped a process of a node, which has not been started again.
     fn has_stopped_process(&self, node: NodeId) -> bool;
 
+    /// Returns whether a process of a node has been started again, and may yet get ready.
+    fn has_starting_process(&self, node: NodeId) -> bool;
+
     /// Gives a node the order of a fault. It [runs](Self::run_node) at the same instant.
     fn take_order(&self, node: NodeId, order: Order);
 

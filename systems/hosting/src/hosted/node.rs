@@ -119,6 +119,10 @@ impl<C: HostedCluster> Supervisor for Node<C> {
         self.cluster.has_stopped_process(self.id)
     }
 
+    fn has_starting_process(&self) -> bool {
+        self.cluster.has_starting_process(self.id)
+    }
+
     fn take(&self, order: Order) {
         self.cluster.take_order(self.id, order);
     }

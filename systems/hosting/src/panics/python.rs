@@ -66,7 +66,7 @@ pub(super) fn read_of_thread(lines: &[&str]) -> Option<Panic> {
     if is_of_connection(&panic) {
         panic.origin = Origin::BrokenConnection;
     }
-    Some(panic)
+    (!is_request_to_exit(&panic)).then_some(panic)
 }
 
 /// Reads a traceback that has reached the top of the main thread. The program may have caught it there, and printed it.
@@ -94,8 +94,15 @@ fn read_of_process(lines: &[&str]) -> Option<Panic> {
     } else if panic.origin == Origin::Program && OF_NETWORK.iter().any(|words| message.contains(words)) {
         panic.origin = Origin::FailedConnection;
     }
-    // That is how SIGINT ends a script, and the signal is judged in its place.
-    (panic.message != "KeyboardInterrupt").then_some(panic)
+    (!is_request_to_exit(&panic)).then_some(panic)
+}
+
+/// Returns whether an exception only ends the program, as at a signal. That end is judged in its place.
+fn is_request_to_exit(panic: &Panic) -> bool {
+    matches!(
+        panic.message.split(':').next(),
+        Some("KeyboardInterrupt" | "SystemExit")
+    )
 }
 
 /// Finds the traceback with which a process has ended, whoever has printed it.
@@ -176,7 +183,9 @@ fn read_group(lines: &[&str]) -> Option<(Panic, usize)> {
 
 fn is_of_runtime(message: &str) -> bool {
     let class = message.split(':').next().unwrap_or(message);
-    RUNTIME_ERRORS.contains(&class) || class == "ValueError" && message.contains(" values to unpack")
+    RUNTIME_ERRORS.contains(&class)
+        || class == "ValueError" && message.contains(" values to unpack")
+        || class == "RuntimeError" && message.ends_with(" during iteration")
 }
 
 fn is_of_connection(panic: &Panic) -> bool {

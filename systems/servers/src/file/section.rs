@@ -11,6 +11,17 @@ const SHOWN_MAX: usize = 80;
 /// The most memory that a compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
+/// The keys of Compose, systemd and their kin, each with ours.
+const SYNONYMS: [(&str, &str); 7] = [
+    ("cwd", "directory"),
+    ("depends_on", "after"),
+    ("environment", "env"),
+    ("requires", "after"),
+    ("restart", "supervised"),
+    ("workdir", "directory"),
+    ("working_dir", "directory"),
+];
+
 /// What is wrong with the key at a dotted path.
 pub(super) struct Mistake {
     pub path: String,
@@ -189,7 +200,10 @@ impl Section<'_> {
         let Some(key) = self.table.keys().find(|key| !known.contains(&key.as_str())) else {
             return Ok(());
         };
-        let remedy = match nearest(key, &known) {
+        let synonym = SYNONYMS
+            .iter()
+            .find(|(other, ours)| other == key && known.contains(ours));
+        let remedy = match synonym.map(|(_, ours)| *ours).or_else(|| nearest(key, &known)) {
             Some(meant) => format!("did you mean `{meant}`?"),
             None => format!("its keys are {}", known.join(", ")),
         };
@@ -231,6 +245,12 @@ impl Section<'_> {
                 "a text".to_owned()
             }
 
+            // Following the usual advice would take the process out of the test.
+            (Form::Flag, _, Value::Array(_) | Value::String(_)) if name == "dependency" => {
+                let remedy = "to wait for other processes, list them in `after`; `dependency = true` means that this \
+                              one is not under test";
+                return self.refuse(name, "`dependency` must be true or false".to_owned(), remedy);
+            }
             (Form::Flag, ..) => "true or false".to_owned(),
 
             (Form::Count(most), _, Value::Integer(count)) if (1..=most.into()).contains(count) => return Ok(()),

@@ -10,7 +10,7 @@ use squall_hosting::RESTART_AFTER;
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
-use squall_hosting::panics::Origin;
+use squall_hosting::panics::{Origin, Panic};
 use squall_linux::{End, JobId};
 
 /// The pause before a restart doubles this often, for a process that keeps exiting.
@@ -47,9 +47,8 @@ impl Servers {
         let of_connection =
             (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
         let setup = &self.machine.setup;
-        let of_child =
-            (slot.stopping.has_just_lost_child(now) && crash.cause.is_deliberate()).then_some(Excuse::LostChild);
-        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection).or(of_child) {
+        let of_stop = slot.stopping.find_excuse(crash, now);
+        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection).or(of_stop) {
             setup.record().incidents.excuse(name, excuse);
             if matches!(excuse, Excuse::DiskError | Excuse::LostChild) {
                 slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Excused));
@@ -93,14 +92,13 @@ impl Servers {
         let who = format!("{name} on {}", self.node);
         let has_just_exited = slot.stable_at.is_some();
         let is_for_fault = slot.stopping.is_in_force() || slot.stopping.has_lost_child();
+        let is_new_mistake = |it: &Panic| it.origin == Origin::Runtime && !slot.stopping.had_printed(&it.message);
         let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
             Some(Judged::Known(failure) | Judged::Deferred(failure)) => Some(Failure::clone(failure)),
             Some(Judged::Excused) => None,
             // A handler at the top of a program catches its mistakes too.
-            None if (follows_disk_error || is_for_fault)
-                && ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime) =>
-            {
+            None if (follows_disk_error || is_for_fault) && ended.logged.as_ref().is_some_and(is_new_mistake) => {
                 Some(endings::describe_stop(ended, name, self.node.into()))
             }
             None if slot.stopping.is_in_force() => None,

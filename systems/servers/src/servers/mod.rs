@@ -41,6 +41,8 @@ pub(crate) struct Servers {
     pub machine: Machine,
     node: NodeId,
     slots: Vec<Slot>,
+    /// The nanoseconds by which steps had moved its clock at the last event.
+    stepped: i64,
 }
 
 /// One `[[process]]` on this node.
@@ -105,11 +107,17 @@ impl Servers {
         });
         let mut slots: Vec<Slot> = slots.collect();
         let commands: Vec<&Command> = slots.iter().flat_map(|slot| slot.process.list_commands()).collect();
+        let stepped = start.reading.stepped;
         let mut machine = Machine::boot(setup, start, &commands)?;
         for slot in &mut slots {
             slot.start_in_order(node, &mut machine);
         }
-        Ok(Self { machine, node, slots })
+        Ok(Self {
+            machine,
+            node,
+            slots,
+            stepped,
+        })
     }
 
     /// See [`Machine::copy`].
@@ -118,6 +126,7 @@ impl Servers {
             machine: self.machine.copy(setup, volume, links)?,
             node: self.node,
             slots: self.slots.clone(),
+            stepped: self.stepped,
         })
     }
 
@@ -230,8 +239,30 @@ impl Servers {
         self.machine.find_deadline(own.min())
     }
 
+    /// Moves all times along with a step of the clock. A supervisor measures on the monotonic clock, which has none.
+    fn follow_clock_steps(&mut self, stepped: i64) {
+        let step = stepped - std::mem::replace(&mut self.stepped, stepped);
+        if step == 0 {
+            return;
+        }
+        for slot in &mut self.slots {
+            let own = [
+                &mut slot.looks_at,
+                &mut slot.restarts_at,
+                &mut slot.restarted_at,
+                &mut slot.awaited_until,
+                &mut slot.stable_at,
+                &mut slot.started_at,
+            ];
+            for time in own.into_iter().flatten().chain(slot.stopping.list_times()) {
+                time.0 = time.0.saturating_add_signed(step);
+            }
+        }
+    }
+
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
         let now = self.machine.now(context);
+        self.follow_clock_steps(context.read_clock().stepped);
         self.carry_out_orders(now, context);
         for slot in &mut self.slots {
             if slot.looks_at.is_some_and(|at| at <= now) {
@@ -248,6 +279,11 @@ impl Servers {
             slot.has_come_up |=
                 self.machine.is_ready(slot.job) && slot.was_ready && now.0 >= started_at.0 + STARTING_FOR.0;
             let is_overdue = slot.awaited_until.take_if(|at| *at <= now).is_some() && !slot.is_waiting();
+            if is_overdue && slot.find_upgrade(&self.machine).is_some() {
+                // A rollback may come before the end of the run, which would then see nothing amiss.
+                let mut record = self.machine.setup.record();
+                record.incidents.excuse(&slot.process.name, Excuse::UpgradeNotReady);
+            }
             if is_overdue && slot.process.is_dependency {
                 let end = slot.describe_unready(self.node, NOT_READY_AGAIN, &self.machine.kernel.job_tail(slot.job));
                 let mut record = self.machine.setup.record();
@@ -342,7 +378,7 @@ impl Slot {
     }
 
     /// Returns its second command, if the latest upgrade of its node was no rollback.
-    fn find_upgrade(&self, machine: &Machine) -> Option<&'static Command> {
+    pub(crate) fn find_upgrade(&self, machine: &Machine) -> Option<&'static Command> {
         self.process.upgrade.as_ref().filter(|_| machine.version % 2 == 1)
     }
 

@@ -6,6 +6,7 @@ use super::{Servers, Slot};
 use crate::machine::Machine;
 use simulator::supervisor::{Order, StopSignal};
 use simulator::{Duration, LocalTime, Topic};
+use squall_hosting::endings::{Cause, Crash};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::is_recent;
@@ -13,11 +14,14 @@ use squall_hosting::is_recent;
 /// How long a process may take to shut down. Docker gives it as long.
 const GRACE_PERIOD: Duration = Duration::from_millis(10_000);
 
+/// The exceptions with which Python reports the death of a child. A pool raises its own only at its next use.
+const OF_LOST_CHILD: [&str; 3] = ["BrokenProcessPool", "CalledProcessError", "WorkerLostError"];
+
 /// How long a stopped process stays down. With `None`, that is until the faults end.
 type Downtime = Option<Duration>;
 
 /// What faults are doing to one process.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Stopping {
     phase: Phase,
     downtime: Downtime,
@@ -25,6 +29,8 @@ pub(super) struct Stopping {
     for_child: Option<StopSignal>,
     /// When a fault has last killed a child, since its start.
     lost_child_at: Option<LocalTime>,
+    /// What it had last printed when a fault last hit it.
+    earlier_tail: String,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -51,9 +57,37 @@ impl Stopping {
         self.lost_child_at.is_some()
     }
 
-    /// Returns whether it also explains a panic, as that of a script which has waited for the child.
-    pub(super) fn has_just_lost_child(&self, now: LocalTime) -> bool {
-        is_recent(self.lost_child_at, now)
+    /// Returns why a crash is no failure, if it only follows from a fault of this process.
+    pub(super) fn find_excuse(&self, crash: &Crash, now: LocalTime) -> Option<Excuse> {
+        let panic = match &crash.cause {
+            Cause::Panic(panic) => Some(panic),
+            _ => None,
+        };
+        let class = panic
+            .and_then(|panic| panic.message.split(':').next())
+            .unwrap_or_default();
+        // A worker reads from its parent, which has ended first. In a container both would have died together.
+        if self.is_in_force() && crash.child.is_some() && class == "EOFError" {
+            return Some(Excuse::BrokenConnection);
+        }
+        // A server that has only lost a thread neither stops nor restarts.
+        let is_stop = crash.cause.is_deliberate() && panic.is_none_or(|panic| !panic.is_of_thread);
+        let names_child = self.has_lost_child() && OF_LOST_CHILD.iter().any(|name| class.ends_with(name));
+        (is_stop && (names_child || is_recent(self.lost_child_at, now))).then_some(Excuse::LostChild)
+    }
+
+    /// Returns whether the process had printed this before the fault, and so does not end for it.
+    pub(super) fn had_printed(&self, message: &str) -> bool {
+        self.earlier_tail.contains(message)
+    }
+
+    /// Iterates over the times that it keeps.
+    pub(super) fn list_times(&mut self) -> impl Iterator<Item = &mut LocalTime> {
+        let killed_at = match &mut self.phase {
+            Phase::ShuttingDown(killed_at) => Some(killed_at),
+            _ => None,
+        };
+        killed_at.into_iter().chain(&mut self.lost_child_at)
     }
 
     pub(super) fn find_deadline(&self) -> Option<LocalTime> {
@@ -79,6 +113,10 @@ impl Servers {
 
     pub(crate) fn has_stopped_process(&self) -> bool {
         self.slots.iter().any(|slot| slot.stopping.is_in_force())
+    }
+
+    pub(crate) fn has_starting_process(&self) -> bool {
+        self.slots.iter().any(|slot| slot.awaited_until.is_some())
     }
 
     pub(crate) fn take_order(&mut self, order: Order) {
@@ -128,7 +166,8 @@ impl Servers {
                 Phase::Ordered(StopSignal::Term) => {
                     record.incidents.inject("sigterm");
                     machine.kernel.terminate_job(slot.job);
-                    Phase::ShuttingDown(LocalTime(now.0 + GRACE_PERIOD.0))
+                    slot.stopping.earlier_tail = machine.kernel.job_tail(slot.job);
+                    Phase::ShuttingDown(LocalTime(now.0 + find_grace_period(machine, context).0))
                 }
                 Phase::Ordered(StopSignal::Kill) => {
                     record.incidents.inject("sigkill");
@@ -139,7 +178,7 @@ impl Servers {
                 Phase::ShuttingDown(_) if !machine.is_running(slot.job) => Phase::Down,
                 Phase::ShuttingDown(killed_at) if killed_at <= now => {
                     record.incidents.excuse(name, Excuse::SlowShutdown);
-                    let words = format!("kills its process {name}, which has not ended {GRACE_PERIOD} after SIGTERM");
+                    let words = format!("kills its process {name}, which has not ended in time after SIGTERM");
                     context.tell("process-killed", &words);
                     machine.kernel.doom_job(slot.job);
                     Phase::Killed
@@ -170,6 +209,7 @@ impl Servers {
         let (place, signal, id, child) = &children[drawn as usize];
         let slot = &mut self.slots[*place];
         slot.stopping.lost_child_at = Some(now);
+        slot.stopping.earlier_tail = self.machine.kernel.job_tail(slot.job);
         let name = match signal {
             StopSignal::Term => "SIGTERM",
             StopSignal::Kill => "SIGKILL",
@@ -179,18 +219,32 @@ impl Servers {
         let parent = &slot.process.name;
         context.tell(
             "process-killed",
-            &format!("the child \"{child}\" (process {id}) of {parent} gets {name}"),
+            &format!("the child \"{child}\" of {parent} gets {name}"),
         );
     }
 }
 
+/// Returns how long a process may take to shut down from now on. A short `time.settle` must still leave the time for
+/// its recovery.
+fn find_grace_period(machine: &Machine, context: &dyn MachineContext) -> Duration {
+    let time = &machine.setup.scenario.time;
+    let now = context.true_time().expect("a boot has no faults");
+    GRACE_PERIOD.min(Duration(time.chaos_ns.saturating_sub(now.0) + time.settle_ns / 4))
+}
+
 impl Slot {
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.stopping.is_in_force()
+    }
+
     fn is_hit_by(&self, order: &Order, machine: &Machine) -> bool {
         if !machine.is_running(self.job) || self.stopping.is_in_force() {
             return false;
         }
         match order {
             Order::Stop(stop) if stop.process.is_some_and(|process| process != self.job) => false,
+            // Nothing tells whether a dependency has got over that, and its application would be blamed.
+            Order::Stop(stop) if stop.is_of_child && stop.process.is_none() && self.process.is_dependency => false,
             // Before a server is ready, its children are the steps of an entry script, which nobody takes twice.
             Order::Stop(stop) if stop.is_of_child => {
                 machine.is_ready(self.job) && !machine.kernel.list_children(self.job).is_empty()

@@ -154,7 +154,7 @@ pub(crate) const KINDS: &[Kind] = &[
         },
     ),
     kind(
-        "crashes and restarts each node in turn",
+        "crashes and restarts each node in turn; the processes of a system file get SIGTERM instead",
         FaultKind::RollingRestart {
             lasts: NO_TIME,
             gap: NO_TIME,
@@ -190,7 +190,7 @@ pub(crate) const KINDS: &[Kind] = &[
         },
     ),
     kind(
-        "restarts each node in turn with some settings flipped; the next upgrade flips them back",
+        "restarts each node in turn with some settings flipped, or with a process's `upgrade`; the next one rolls back",
         FaultKind::Upgrade {
             lasts: NO_TIME,
             gap: NO_TIME,

@@ -114,6 +114,9 @@ fn declare_kind(
     };
     *kind = KINDS[index].blank;
     *extras = KINDS[index].blank_extras();
+    if extras.stop.is_some() {
+        stop::require_processes(keys, scenario)?;
+    }
     let checked = keys.section.only_and(key_names(index, scenario), &UNLISTED);
     checked.map_err(|unknown| find_foreign_key(&keys.section, index, scenario).unwrap_or(unknown))
 }

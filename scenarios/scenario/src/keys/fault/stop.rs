@@ -26,6 +26,21 @@ struct Victim<'a> {
     group: &'a mut NodeGroup,
 }
 
+/// Refuses a stop for a system without processes. That comes before all else, since any other error would mislead.
+pub(super) fn require_processes(keys: &Keys<'_>, scenario: &Scenario) -> Result<()> {
+    let (Some(section), None) = (keys.reading(), find_processes(scenario)) else {
+        return Ok(());
+    };
+    Err(ReadError::unfit(
+        section.mark_of(&["kind"]),
+        format!(
+            "`{}` is \"stop\", which needs the processes of a system file",
+            section.path("kind")
+        ),
+        "give `--system FILE`, or write kind = \"crash\", which stops a whole node",
+    ))
+}
+
 pub(super) fn declare_stop(
     keys: &mut Keys<'_>,
     kind: &mut FaultKind,
@@ -41,17 +56,7 @@ pub(super) fn declare_stop(
     else {
         unreachable!("extras are found by the kind of their fault");
     };
-    let processes = find_processes(scenario);
-    if let (Some(section), None) = (keys.reading(), processes) {
-        return Err(ReadError::unfit(
-            section.mark_of(&["kind"]),
-            format!(
-                "`{}` is \"stop\", which needs the processes of a system file",
-                section.path("kind")
-            ),
-            "write kind = \"crash\", which stops a whole node, or give `--system FILE`",
-        ));
-    }
+    let processes = find_processes(scenario).unwrap_or_default();
     let mut victim = Victim { stop, target, group };
     let key = keys
         .key(
@@ -63,7 +68,7 @@ pub(super) fn declare_stop(
     let path = key.path();
     let is_reading = key.pass() == Pass::Read;
     match key.text(Some(&victim.to_text()), "\"any\", or the name of a process")? {
-        Some((text, mark)) => victim.read(text, mark, &path, processes.unwrap_or_default(), scenario)?,
+        Some((text, mark)) => victim.read(text, mark, &path, processes, scenario)?,
         None if is_reading => *victim.target = Target::Any,
         None => {}
     }
@@ -124,7 +129,15 @@ impl Victim<'_> {
             (None, _) => {
                 let mut known: Vec<&str> = processes.iter().map(|it| it.name).collect();
                 if nodes.is_none() {
-                    known.extend(["any", "leader", "backup", "observed", "n0"]);
+                    known.extend([
+                        "any",
+                        "leader",
+                        "backup",
+                        "observed",
+                        "n0",
+                        "NAME on n0",
+                        "child of NAME",
+                    ]);
                 }
                 return Err(unknown_word(mark, path, name, &known));
             }
