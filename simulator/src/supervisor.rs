@@ -55,8 +55,8 @@ pub enum StopSignal {
 
 /// The fault `stop`.
 ///
-/// [`FaultAction`] is released and cannot get a variant. So a plan holds a stop as a [`FaultAction::CrashAtDisk`] with a
-/// `part` that no release has accepted. Its target and its length are in the usual fields, where the shrinker edits
+/// [`FaultAction`] is released and cannot get a variant. So a plan holds a stop as a [`FaultAction::CrashAtDisk`] with
+/// a `part` that no release has accepted. Its target and its length are in the usual fields, where the shrinker edits
 /// them. In JSON it has the kind `stop`, and the fields below.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -24,7 +24,7 @@ pub struct FaultAim {
     /// It is skipped unless [`WorldConfig::max_down`](crate::WorldConfig::max_down) leaves room for the whole group.
     #[doc(hidden)]
     pub group: u64,
-    /// For a fault that a supervisor carries out: it is skipped while this many nodes are down or have a stopped process.
+    /// For a fault that a supervisor carries out: it is skipped while this many nodes are out of service.
     #[doc(hidden)]
     pub max_stopped: Option<u16>,
     /// For a planned fault with that limit: it waits for room instead, as the next step of a rolling deploy does.

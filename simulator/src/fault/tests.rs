@@ -177,3 +177,27 @@ fn actions_that_do_not_fit_the_world_are_refused() {
         .is_err()
     );
 }
+
+#[test]
+fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
+    use crate::supervisor::{Stop, StopSignal};
+    let json = r#"{"kind":"stop","target":"n1","process":2,"child":true,"signal":"KILL","restart_after":5}"#;
+    let action: FaultAction = serde_json::from_str(json).unwrap();
+    let stop = Stop::of(&action).unwrap();
+    assert_eq!(
+        (stop.process, stop.is_of_child, stop.signal),
+        (Some(2), true, StopSignal::Kill)
+    );
+    assert_eq!(serde_json::to_string(&action).unwrap(), json);
+    assert_eq!((action.kind(), action.check(2, 0)), ("stop", Ok(())));
+
+    let of_all: FaultAction = serde_json::from_str(r#"{"target":"n0","kind":"stop"}"#).unwrap();
+    assert_eq!(
+        Stop::of(&of_all),
+        Some(Stop::of_all(Target::Node(NodeId(0)), StopSignal::Term, None))
+    );
+    for wrong in [r#""skip":1"#, r#""signal":"HUP""#, r#""target":"n1""#] {
+        let json = format!(r#"{{"kind":"stop","target":"n0",{wrong}}}"#);
+        assert!(serde_json::from_str::<FaultAction>(&json).is_err(), "{json}");
+    }
+}

@@ -20,6 +20,8 @@ pub(crate) struct ClientMachine {
     pub machine: Machine,
     pub driven: Option<Driven>,
     pub tests: Tests,
+    /// When it has an empty event, for the sake of the engine.
+    wakes_at: Option<Time>,
 }
 
 /// A client's clock shows the true time.
@@ -54,6 +56,7 @@ impl ClientMachine {
         let commands: Vec<&Command> = file.list_commands_of_clients().collect();
         Ok(Self {
             machine: Machine::boot(setup, start, &commands)?,
+            wakes_at: None,
             driven: file.client.as_ref().map(Driven::new),
             tests: Tests::new(if id.0 == 0 { &file.tests } else { &[] }, driven::JOB + 1),
         })
@@ -65,13 +68,14 @@ impl ClientMachine {
             machine: self.machine.copy(setup, &Volume::default(), links)?,
             driven: self.driven.clone(),
             tests: self.tests.clone(),
+            wakes_at: None,
         })
     }
 
     pub(crate) fn find_deadline(&self) -> Option<Time> {
         let of_machine = self.machine.find_deadline(None).map(|local| Time(local.0));
         let of_driven = self.driven.as_ref().and_then(|it| it.find_deadline(&self.machine));
-        [of_machine, of_driven, self.tests.find_deadline()]
+        [of_machine, of_driven, self.tests.find_deadline(), self.wakes_at]
             .into_iter()
             .flatten()
             .min()
@@ -87,6 +91,8 @@ impl ClientMachine {
         if packet.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
             self.note_contact();
         }
+        self.wakes_at = None;
+        let was_testing = self.tests.find_unfinished().is_some();
         self.start_due(stage, context);
         loop {
             let sent_before = self.machine.sent;
@@ -112,8 +118,13 @@ impl ClientMachine {
                 }
             }
             if self.machine.setup.record().halt.is_some() || !self.start_due(stage, context) {
-                return;
+                break;
             }
+        }
+        // The engine looks for the end of a run after a client's timer, but not after its packets. So a last test that
+        // ends at an answer would leave the servers idle until the deadline.
+        if was_testing && self.tests.find_unfinished().is_none() {
+            self.wakes_at = context.true_time();
         }
     }
 

@@ -60,11 +60,14 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     secrets::learn(text);
     let defaults = scenarios::list_defaults(file).into_iter();
     let defaults: Vec<_> = defaults.map(|(path, value)| (path, value.to_string())).collect();
-    let traits = describe_traits(Declaration {
-        path: path.to_owned(),
-        defaults: defaults.clone(),
-        stray_names: file.list_stray_names(),
-    });
+    let traits = describe_traits(
+        file,
+        Declaration {
+            path: path.to_owned(),
+            defaults: defaults.clone(),
+            stray_names: file.list_stray_names(),
+        },
+    );
     register_processes(&file.name, list_processes(file).leak());
     let catalogue = scenarios::fit(file);
     let described = Described {
@@ -92,10 +95,14 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     }
 }
 
-fn describe_traits(declaration: Declaration) -> Traits {
+fn describe_traits(file: &File, declaration: Declaration) -> Traits {
     let mut traits = Traits::USUAL;
     traits.declaration = Some(declaration);
     traits.default_runs = Some(RUNS);
+    if file.processes.iter().any(|process| process.is_dependency) {
+        // It is an application. One seed of each scenario takes minutes, and these are the faults that it meets most.
+        traits.early_scenarios = &["kills", "deploys"];
+    }
     // The file states its election timeout, and each probe of real servers would take many seconds.
     traits.is_pace_probed = false;
     traits.is_in_rust = false;

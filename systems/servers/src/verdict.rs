@@ -19,8 +19,8 @@ use squall_hosting::incidents::Excuse;
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
 
-const NOT_DURABLE: &str = "A process was restarted in this run. If it keeps its data only in memory, and may lose them, \
-                           the test must allow for that.";
+const NOT_DURABLE: &str = "A process was restarted in this run. If it keeps its data only in memory, and may lose \
+                           them, the test must allow for that.";
 
 /// Returns why a run in which nothing has failed is no pass.
 pub(crate) fn find_doubt(setup: &Setup, are_servers_ready: bool) -> Option<Failure> {

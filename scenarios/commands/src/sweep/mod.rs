@@ -400,6 +400,9 @@ fn header_from_args(
     if is_only_timed && args.time.is_some() && journal.is_none() {
         header.share_by_yield(&subjects);
     }
+    if is_only_timed && journal.is_none() {
+        header.begin_with_early_scenarios(&subjects);
+    }
     // The header is the source of truth. Only the warnings come from the original files, whose locations they cite.
     let mut swept = header.subjects(global.system())?;
     for (subject, read) in swept.iter_mut().zip(subjects) {

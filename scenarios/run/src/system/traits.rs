@@ -14,6 +14,8 @@ pub struct Traits {
     pub declaration: Option<Declaration>,
     /// About how many runs a sweep makes by default, if runs are too costly for the usual number.
     pub default_runs: Option<u64>,
+    /// The scenarios whose first few seeds a default sweep runs before it has been through all others.
+    pub early_scenarios: &'static [&'static str],
     /// Whether a swarm may make extra runs to measure how fast the system elects a leader.
     pub is_pace_probed: bool,
     /// Whether a report may give advice about the Rust interface, such as a method to call.
@@ -41,6 +43,7 @@ impl Traits {
     pub const USUAL: Self = Self {
         declaration: None,
         default_runs: None,
+        early_scenarios: &[],
         is_pace_probed: true,
         is_in_rust: true,
         hashes_all_code: true,

@@ -1,4 +1,4 @@
-//! The processes of a system whose nodes are whole machines. The fault `stop` names them, and only such a system has it.
+//! The processes of a system whose nodes are whole machines. Only such a system has the fault `stop`.
 
 use crate::spec::scenario::Scenario;
 use simulator::NodeId;

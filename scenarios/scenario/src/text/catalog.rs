@@ -20,8 +20,8 @@ pub struct Builtin {
 /// The error returned when no built-in scenario has the requested name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in .toml \
-     names a file",
+    "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in \
+     .toml names a file",
     suggest(name, *nearest),
     program = squall_base::program::name()
 )]

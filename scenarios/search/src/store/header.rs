@@ -13,7 +13,7 @@ use crate::commit;
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};
 use crate::sweep::isolate::Limits;
-use crate::sweep::schedule::look_up_shares;
+use crate::sweep::schedule::{EARLY_SEEDS, look_up_shares};
 use crate::sweep::{Seeds, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
 use squall_engine::capsule::system_text;
 use squall_engine::scenario::{self, Scenario};
-use squall_engine::system::binding::Origin;
+use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -57,6 +57,9 @@ pub struct Header {
     /// Whether a round with shares begins with one run of each scenario. The numbers of the runs depend on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     each_first: bool,
+    /// The positions of the scenarios whose first three seeds run early. The numbers of the runs depend on it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    early: Vec<usize>,
     /// The planted bug's id.
     bug: Option<String>,
     /// One in this many seeds is run twice.
@@ -160,6 +163,7 @@ impl Header {
             whole: None,
             shares: Vec::new(),
             each_first: false,
+            early: Vec::new(),
             bug: subjects
                 .iter()
                 .find_map(|subject| subject.bug)
@@ -178,6 +182,19 @@ impl Header {
         let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
         self.shares = look_up_shares(&scenarios);
         self.each_first = true;
+    }
+
+    /// Lets the scenarios that their system names run their first seeds early, if the sweep has enough seeds.
+    pub fn begin_with_early_scenarios(&mut self, subjects: &[Subject]) {
+        let is_early = |subject: &Subject| {
+            let traits = binding::traits_of(subject.scenario.known.system);
+            traits.early_scenarios.contains(&subject.name.as_str())
+        };
+        if self.seeds.count() >= EARLY_SEEDS {
+            self.early = (0..subjects.len())
+                .filter(|index| is_early(&subjects[*index]))
+                .collect();
+        }
     }
 
     /// Sets the sample: one seed in `every` gets the conformance checks, or no seed if it is 0. `None` chooses the
@@ -236,6 +253,7 @@ impl Header {
     pub fn begin(&self) -> SweepState {
         SweepState::new(self.scenarios.len())
             .with_shares(&self.shares, self.each_first)
+            .with_early(&self.early)
             .with_conformance(
                 self.conformance_every.unwrap_or(1),
                 self.whole.as_ref().unwrap_or(&self.seeds),

@@ -262,6 +262,15 @@ impl SweepState {
         }
     }
 
+    /// Runs the first few seeds of these scenarios early. Call it after [`Self::with_shares`].
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_early(self, scenarios: &[usize]) -> Self {
+        Self {
+            schedule: self.schedule.with_early(scenarios),
+            ..self
+        }
+    }
+
     /// Makes the conformance checks on the first seed of the `whole` sweep and then on one in `every`, or on none if
     /// that is 0.
     #[cfg(any(test, feature = "cli"))]

@@ -8,9 +8,18 @@ use squall_engine::scenario::Scenario;
 use squall_engine::system::{self, SHARE_MAX};
 use std::sync::Arc;
 
-/// The jobs of one round. It is cheap to clone.
+/// How many seeds of an early scenario come first.
+#[cfg(any(test, feature = "cli"))]
+pub(crate) const EARLY_SEEDS: u64 = 3;
+
+/// The order of all jobs. It is cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Schedule(Arc<[Turn]>);
+pub(crate) struct Schedule {
+    /// The jobs of one round.
+    turns: Arc<[Turn]>,
+    /// The jobs of the first rounds, if they have another order.
+    opening: Arc<[Job]>,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Turn {
@@ -56,23 +65,50 @@ impl Schedule {
             const FIXED_POINT: u64 = 1 << 20;
             (turn.before * scenarios as u64 + turn.scenario as u64) * FIXED_POINT / turn.share
         });
-        Self(turns.into())
+        Self {
+            turns: turns.into(),
+            opening: Arc::default(),
+        }
     }
 
     /// Moves each scenario's first turn to the front of the round, so that all have run once before any runs twice.
     #[cfg(any(test, feature = "cli"))]
     pub(crate) fn with_each_first(self) -> Self {
-        let mut turns: Vec<Turn> = self.0.iter().copied().filter(|turn| turn.before == 0).collect();
+        let mut turns: Vec<Turn> = self.turns.iter().copied().filter(|turn| turn.before == 0).collect();
         sort::by_any_key(&mut turns, |turn| turn.scenario);
-        turns.extend(self.0.iter().filter(|turn| turn.before > 0));
-        Self(turns.into())
+        turns.extend(self.turns.iter().filter(|turn| turn.before > 0));
+        Self {
+            turns: turns.into(),
+            ..self
+        }
+    }
+
+    /// Moves the first [`EARLY_SEEDS`] seeds of some scenarios to the front, behind the very first job. The sweep must
+    /// have at least as many seeds.
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_early(self, scenarios: &[usize]) -> Self {
+        if scenarios.is_empty() {
+            return self;
+        }
+        let jobs = (0..EARLY_SEEDS * self.turns.len() as u64).map(|index| self.look_up(index));
+        let mut opening: Vec<Job> = jobs.collect();
+        let is_early = |job: &Job| job.seed_index < EARLY_SEEDS && scenarios.contains(&job.scenario);
+        // The sort is stable.
+        sort::by_any_key(&mut opening[1..], |job| !is_early(job));
+        Self {
+            opening: opening.into(),
+            ..self
+        }
     }
 
     /// Returns what the job with this number runs.
     pub(crate) fn look_up(&self, index: u64) -> Job {
-        let length = self.0.len() as u64;
+        if let Some(job) = usize::try_from(index).ok().and_then(|index| self.opening.get(index)) {
+            return *job;
+        }
+        let length = self.turns.len() as u64;
         let round = index / length;
-        let turn = self.0[(index % length) as usize];
+        let turn = self.turns[(index % length) as usize];
         Job {
             scenario: turn.scenario,
             seed_index: round * turn.share + turn.before,
@@ -101,6 +137,13 @@ mod tests {
     fn each_scenario_can_run_once_before_any_runs_twice() {
         let jobs = list(&Schedule::new(3, &[1, 4, 1]).with_each_first(), 8);
         assert_eq!(jobs, [(0, 0), (1, 0), (2, 0), (1, 1), (1, 2), (1, 3), (0, 1), (1, 4)]);
+    }
+
+    #[test]
+    fn the_first_seeds_of_an_early_scenario_follow_the_first_job() {
+        let jobs = list(&Schedule::new(3, &[]).with_early(&[1]), 11);
+        assert_eq!(jobs[..6], [(0, 0), (1, 0), (1, 1), (1, 2), (2, 0), (0, 1)]);
+        assert_eq!(jobs[6..], [(2, 1), (0, 2), (2, 2), (0, 3), (1, 3)]);
     }
 
     #[test]

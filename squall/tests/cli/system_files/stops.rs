@@ -115,18 +115,16 @@ fn a_short_time_to_settle_cuts_the_last_grace_period_short() {
     assert_eq!(list_lines(&called), ["n0 29 app: never", "n0 32 app: up"]);
 }
 
-/// Returns commands that print a traceback as Python does.
-fn print_traceback(before: &str, exception: &str) -> String {
-    format!(
-        "printf \"{before}Traceback (most recent call last):\\n  File \\\"a.py\\\", line 3, in <module>\\n    f()\\n\
-         {exception}\\n\" >&2"
-    )
-}
-
 #[test]
 fn python_may_leave_a_task_by_an_exit_but_not_by_a_mistake() {
     let describe = |exception: &str| {
-        let traceback = print_traceback("Task exception was never retrieved\\n", exception);
+        let lines = [
+            "Task exception was never retrieved",
+            "Traceback (most recent call last):",
+            "  File \\\"a.py\\\", line 3, in f",
+            exception,
+        ];
+        let traceback = format!("printf \"{}\\n\" >&2", lines.join("\\n"));
         format!("{}{TEST}", with_handler(&format!("{traceback}; exit")))
     };
     let lab = Lab::new(&describe("SystemExit: 0"));
@@ -136,21 +134,32 @@ fn python_may_leave_a_task_by_an_exit_but_not_by_a_mistake() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn after_the_death_of_a_child_only_an_exception_about_it_is_excused_late() {
-    let describe = |wait: &str, exception: &str| {
-        let script = format!(
-            "echo up; sleep 999; sleep {wait}; {}; exit 1",
-            print_traceback("", exception)
-        );
-        format!("{}{TEST}", process("app", &script))
+    let app = "[[process]]\nname = 'app'\nready = 'up'\ncommand = '/usr/bin/python3 -uS {here}/app.py'\n";
+    let lab = Lab::new(&format!("{app}{TEST}"));
+    let run_with = |then: &str| {
+        let start =
+            "import os, time\nclass BrokenProcessPool(Exception): pass\nprint('up')\nos.system('exec sleep 999')";
+        lab.write("app.py", &format!("{start}\n{then}\n"));
+        run(&lab, &stop("target = 'child of app'"))
     };
-    let child = stop("target = 'child of app'");
-    let lab = Lab::new(&describe("3", "concurrent.futures.process.BrokenProcessPool: gone"));
-    assert_ends(&run(&lab, &child), 0, &["PASS"]);
-    lab.describe(&describe("3", "OSError: other"));
-    assert_ends(&run(&lab, &child), 101, &["panic/a.py:3"]);
-    lab.describe(&describe("0", "RuntimeError: dictionary changed size during iteration"));
-    assert_ends(&run(&lab, &child), 101, &["panic/a.py:3"]);
+    assert_ends(&run_with("raise OSError('at once')"), 0, &["PASS"]);
+    assert_ends(
+        &run_with("time.sleep(3); raise BrokenProcessPool('gone')"),
+        0,
+        &["PASS"],
+    );
+    assert_ends(
+        &run_with("time.sleep(3); raise OSError('other')"),
+        101,
+        &["panic/app.py:5"],
+    );
+    assert_ends(
+        &run_with("all = {1: 1}\nfor it in all: all[2] = 2"),
+        101,
+        &["panic/app.py:6"],
+    );
 }
 
 #[test]
@@ -199,7 +208,7 @@ fn a_new_scenario_fits_its_system_file() {
         &["run mine.toml --system system.toml"],
     );
     assert_ends(&lab.squall("run mine.toml --seed 0"), 0, &["PASS", "sigterm"]);
-    assert_ends(&lab.call("run kills --seed 0"), 3, &["give `--system FILE`"]);
+    assert_ends(&lab.call("run kills --seed 0"), 2, &["give `--system FILE`"]);
 }
 
 #[test]
@@ -378,6 +387,15 @@ fn the_first_seeds_have_short_long_and_very_long_outages_of_each_process() {
     assert_eq!(list_starts("kills", 1), ["n0 15 app: up"]);
     assert_eq!(list_starts("kills", 2), ["n0 15 db: up"]);
     assert_eq!(list_starts("kills", 3), ["n0 75 app: up"]);
+}
+
+#[test]
+fn the_sweep_of_an_application_begins_with_several_seeds_of_kills_and_deploys() {
+    // Only the second seed of `deploys` stops the application.
+    let app = process("app", "trap 'kill -SEGV $$' TERM; echo up; sleep 999 & wait");
+    let db = process("db", "echo up; exec sleep 999");
+    let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
+    assert_ends(&lab.squall_unsaved("sweep -j1"), 100, &["1 of 5 runs failed"]);
 }
 
 #[test]

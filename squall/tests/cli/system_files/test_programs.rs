@@ -7,6 +7,13 @@ fn test(name: &str, phase: &str, command: &str) -> String {
 }
 
 #[test]
+fn a_run_ends_with_its_last_test_even_if_that_ends_at_an_answer() {
+    let test = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = '{here}/store add 1'\n";
+    let lab = Lab::new(&format!("time.chaos = '2s'\n{SERVER}supervised = true\n{test}"));
+    assert_ends(&lab.run_calm(), 0, &["3.2 s simulated"]);
+}
+
+#[test]
 fn an_audit_finds_what_a_test_under_faults_has_lost() {
     let tests = test("audit", "end", "{here}/store has 77")
         + &test("fill", "faults", "sh -c '\\\"$0\\\" add 77; sleep 20' {here}/store");

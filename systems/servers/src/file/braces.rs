@@ -3,7 +3,8 @@
 //! Programs have braces of their own, so this is a guess, and leads only to a warning. A name is suspect if it is
 //! nearly a known one, or what other tools call one. It is let pass if its place shows that the program reads it.
 
-use super::command::{NAMES, read_words};
+use super::command::read_words;
+use super::keys::NAMES;
 use super::section::{Mistake, Section, shown};
 use squall_engine::scenario::nearest;
 use std::path::Path;

@@ -1,6 +1,7 @@
-//! The keys `command`, `directory`, `env` and `files`, which a process, the client and a test all have, and the names in them.
+//! The keys `command`, `directory`, `env` and `files`, which a process, the client and a test all have.
 
 use super::directory::{OF_KERNEL, WorkingDirectory};
+use super::keys::NAMES;
 use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
 use squall_engine::scenario::{NamedChoices, nearest};
@@ -9,7 +10,6 @@ use squall_linux::SDK_FOLDER;
 use std::path::Path;
 use toml::Value;
 
-pub(super) const NAMES: [&str; 4] = ["node", "number", "address", "here"];
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
 
 pub(crate) struct Command {

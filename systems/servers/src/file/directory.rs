@@ -1,6 +1,6 @@
 //! The key `directory`: where a command starts, and so what its relative paths mean.
 
-use super::command::NAMES;
+use super::keys::NAMES;
 use super::section::{Result, Section, from_root, shown};
 use squall_engine::scenario::{NamedChoices, nearest};
 use std::path::Path;

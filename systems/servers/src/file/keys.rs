@@ -5,6 +5,9 @@
 
 use squall_engine::scenario::MAX_NODES;
 
+/// The names that are replaced in commands, as in `{node}`.
+pub(super) const NAMES: [&str; 4] = ["node", "number", "address", "here"];
+
 pub(super) const SCHEMA: &str = "squall-system/1";
 pub(super) const NAME_BYTES_MAX: usize = 40;
 /// The most of `[[process]]`, and of `[[test]]`.

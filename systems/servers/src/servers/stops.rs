@@ -1,6 +1,7 @@
 //! The orders that faults give to a node's supervisor: stops, upgrades and pauses of threads.
 //!
-//! An order arrives between two events, so it is only noted. The node's next event, at the same instant, carries it out.
+//! An order arrives between two events, so it is only noted. The node's next event, at the same instant, carries it
+//! out.
 
 use super::{Servers, Slot};
 use crate::machine::Machine;
