@@ -47,7 +47,7 @@ impl Excuse {
             Self::MissingTool => "had a child that missed a module or a program",
             Self::EndedByParent => "aborted a child",
             Self::NotReadyAgain => "was not ready again at the end",
-            Self::UpgradeNotReady => "did not get ready with the command of its `upgrade`",
+            Self::UpgradeNotReady => "did not get ready in time with the command of its `upgrade`",
             Self::ClientExit => "exited",
             Self::ClientSilent => "was silent, and was restarted",
             Self::KnownOutage => "failed while a known failure kept a server down",

@@ -6,7 +6,7 @@ use crate::file::Command;
 use crate::machine::{Machine, Notice, Start};
 use crate::setup::Setup;
 use crate::test_programs::{Stage, Tests};
-use simulator::{ClientId, Endpoint, LocalTime, Time};
+use simulator::{ClientId, Duration, Endpoint, LocalTime, Time};
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
 use squall_hosting::hosted::MachineContext;
@@ -16,12 +16,15 @@ use squall_net::sockets::LinkCopies;
 use std::io;
 use std::rc::Rc;
 
+/// The servers get this long to see the connections of the last test close.
+const AFTER_LAST_TEST: Duration = Duration::from_millis(500);
+
 pub(crate) struct ClientMachine {
     pub machine: Machine,
     pub driven: Option<Driven>,
     pub tests: Tests,
-    /// When it has an empty event, for the sake of the engine.
-    wakes_at: Option<Time>,
+    /// Until when the run goes on after the last test.
+    pub lingers_until: Option<Time>,
 }
 
 /// A client's clock shows the true time.
@@ -56,7 +59,7 @@ impl ClientMachine {
         let commands: Vec<&Command> = file.list_commands_of_clients().collect();
         Ok(Self {
             machine: Machine::boot(setup, start, &commands)?,
-            wakes_at: None,
+            lingers_until: None,
             driven: file.client.as_ref().map(Driven::new),
             tests: Tests::new(if id.0 == 0 { &file.tests } else { &[] }, driven::JOB + 1),
         })
@@ -68,14 +71,14 @@ impl ClientMachine {
             machine: self.machine.copy(setup, &Volume::default(), links)?,
             driven: self.driven.clone(),
             tests: self.tests.clone(),
-            wakes_at: None,
+            lingers_until: None,
         })
     }
 
     pub(crate) fn find_deadline(&self) -> Option<Time> {
         let of_machine = self.machine.find_deadline(None).map(|local| Time(local.0));
         let of_driven = self.driven.as_ref().and_then(|it| it.find_deadline(&self.machine));
-        [of_machine, of_driven, self.tests.find_deadline(), self.wakes_at]
+        [of_machine, of_driven, self.tests.find_deadline(), self.lingers_until]
             .into_iter()
             .flatten()
             .min()
@@ -91,7 +94,7 @@ impl ClientMachine {
         if packet.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
             self.note_contact();
         }
-        self.wakes_at = None;
+        self.lingers_until.take_if(|until| Some(*until) <= context.true_time());
         let was_testing = self.tests.find_unfinished().is_some();
         self.start_due(stage, context);
         loop {
@@ -121,10 +124,11 @@ impl ClientMachine {
                 break;
             }
         }
-        // The engine looks for the end of a run after a client's timer, but not after its packets. So a last test that
-        // ends at an answer would leave the servers idle until the deadline.
-        if was_testing && self.tests.find_unfinished().is_none() {
-            self.wakes_at = context.true_time();
+        if let Stage::Run { now, .. } = stage
+            && was_testing
+            && self.tests.find_unfinished().is_none()
+        {
+            self.lingers_until = Some(now + self.machine.setup.find_time_to_watch(now, AFTER_LAST_TEST));
         }
     }
 

@@ -303,10 +303,17 @@ impl HostedCluster for Run {
                 return Some(obstacle);
             }
         }
-        let test = self.clients[0].borrow().as_ref()?.tests.find_unfinished()?;
+        let client = self.clients[0].borrow();
+        let client = client.as_ref()?;
+        let sentence = match client.tests.find_unfinished() {
+            Some(test) => format!("the test {} has not ended", test.name),
+            None => client
+                .lingers_until
+                .map(|_| "the last test has only just ended".to_owned())?,
+        };
         Some(Obstacle {
             place: "test",
-            sentence: format!("the test {} has not ended", test.name),
+            sentence,
             is_late: true,
         })
     }

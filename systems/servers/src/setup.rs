@@ -3,7 +3,7 @@
 use crate::file::{File, Names};
 use crate::packets;
 use crate::record::Record;
-use simulator::Endpoint;
+use simulator::{Duration, Endpoint, Time};
 use squall_engine::prelude::Cluster;
 use squall_engine::scenario::{NamedChoices, Scenario};
 use squall_engine::setup::Parameters;
@@ -75,6 +75,16 @@ impl Setup {
         if let Some(Ok(launcher)) = self.launcher.get() {
             launcher.release_processor();
         }
+    }
+
+    /// Returns for how long from `now` the run may go on, only to see whether a process still crashes. That is at most
+    /// `longest`. No deadline of the recovery may pass for that.
+    pub(crate) fn find_time_to_watch(&self, now: Time, longest: Duration) -> Duration {
+        let time = &self.scenario.time;
+        if self.scenario.firm_deadlines().iter().any(|key| key != "time.settle") {
+            return Duration::ZERO;
+        }
+        longest.min(Duration((time.chaos_ns + time.settle_ns).saturating_sub(now.0) / 4))
     }
 
     pub(crate) fn is_booting(&self) -> bool {

@@ -58,7 +58,7 @@ impl<S: System> Run<'_, S> {
             let until = self.limit_to_pause(until);
             if let Some(step) = &self.world.step_until(until) {
                 self.check_step(step)?;
-                if may_recover(step) && self.has_recovered() {
+                if (may_recover(step) || S::Process::POLLS_TIMER && self.has_machines()) && self.has_recovered() {
                     return self.finish();
                 }
                 continue;
@@ -90,6 +90,14 @@ impl<S: System> Run<'_, S> {
                 None => recovery::why_not(system, world, lost, scenario, missed),
             }));
         }
+    }
+
+    /// Returns whether the nodes are machines with processes. Those can recover in any step: a test ends at an answer,
+    /// and a process gets ready at a timer.
+    fn has_machines(&self) -> bool {
+        self.world
+            .process(NodeId(0))
+            .is_some_and(|node| node.supervisor().is_some())
     }
 
     /// Makes the checks that need a cluster which has recovered.

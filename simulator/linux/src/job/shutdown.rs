@@ -7,9 +7,9 @@
 use super::JobId;
 use crate::abi::Siginfo;
 use crate::exit::Exit;
-use crate::fd::File;
 use crate::fd::pipe::Pipe;
 use crate::fd::table::Fd;
+use crate::fd::{File, OpenFile};
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::process::Pid;
@@ -24,6 +24,8 @@ pub(super) struct Shutdown {
     end: Option<End>,
     /// Whether all its processes are killed in the next event.
     is_killed: bool,
+    /// The processes that have not had the signal yet, because another one writes to them.
+    readers: Vec<Pid>,
 }
 
 impl Kernel {
@@ -97,29 +99,51 @@ impl Kernel {
         let mut orphans = self.list_processes_of(id);
         orphans.retain(|other| *other != pid && is_orphaned(self.processes[*other].family.parent));
         self.remove_process(pid, exit, host);
-        for &orphan in &orphans {
-            // In `server | tee`, the server still needs its reader, which ends by itself afterwards.
-            if !orphans.iter().any(|writer| self.is_piped(*writer, orphan)) {
-                self.signal_from_init(orphan, libc::SIGTERM);
+        let mut readers = std::mem::take(&mut self.find_shutdown(id).readers);
+        readers.retain(|reader| self.processes.find(*reader).is_some());
+        let others = self.list_processes_of(id);
+        for process in std::mem::take(&mut readers).into_iter().chain(orphans) {
+            if self.is_needed_as_reader(process, &others) {
+                readers.push(process);
+            } else {
+                self.signal_from_init(process, libc::SIGTERM);
             }
         }
+        self.find_shutdown(id).readers = readers;
     }
 
-    /// Returns whether the standard output or error of one process is the standard input of another.
-    fn is_piped(&self, writer: Pid, reader: Pid) -> bool {
-        let Some(input) = self.find_pipe(reader, Fd(0)) else {
-            return false;
-        };
-        let mut outputs = [Fd(1), Fd(2)].into_iter().filter_map(|fd| self.find_pipe(writer, fd));
-        writer != reader && outputs.any(|output| Rc::ptr_eq(&output, &input))
+    fn find_shutdown(&mut self, id: JobId) -> &mut Shutdown {
+        let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
+        job.shutdown.as_mut().expect("it is shutting down")
     }
 
-    fn find_pipe(&self, pid: Pid, fd: Fd) -> Option<Rc<RefCell<Pipe>>> {
-        let (_, open) = self.processes[pid].descriptors.list().find(|(other, _)| *other == fd)?;
-        match &*open.file.borrow() {
-            File::Pipe(end) => Some(Rc::clone(&end.pipe)),
-            _ => None,
+    /// Returns whether a process reads what one of its siblings prints, as in `server | tee`, or has yet to read what
+    /// one has printed. A server that is fed through a pipe gets the signal once its writer has ended.
+    fn is_needed_as_reader(&self, reader: Pid, others: &[Pid]) -> bool {
+        let is_input = |_, open: &OpenFile| open.is_readable();
+        let inputs = self.list_pipes(reader, &is_input);
+        // A server may read the output of its own children.
+        let is_sibling = |other: &&Pid| **other != reader && self.processes[**other].family.parent != reader;
+        let is_output = |fd: Fd, _: &OpenFile| fd == Fd(1) || fd == Fd(2);
+        let mut outputs = others
+            .iter()
+            .filter(is_sibling)
+            .flat_map(|writer| self.list_pipes(*writer, &is_output));
+        let standard_input = self.list_pipes(reader, &|fd, _| fd == Fd(0));
+        outputs.any(|output| inputs.iter().any(|input| Rc::ptr_eq(input, &output)))
+            || standard_input.iter().any(|input| input.borrow().measure_input() > 0)
+    }
+
+    fn list_pipes(&self, pid: Pid, is_wanted: &dyn Fn(Fd, &OpenFile) -> bool) -> Vec<Rc<RefCell<Pipe>>> {
+        let mut pipes = Vec::new();
+        for (fd, open) in self.processes[pid].descriptors.list() {
+            if let File::Pipe(end) = &*open.file.borrow()
+                && is_wanted(fd, open)
+            {
+                pipes.push(Rc::clone(&end.pipe));
+            }
         }
+        pipes
     }
 
     /// Kills the jobs that are [doomed](Self::doom_job).

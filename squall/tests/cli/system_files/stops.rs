@@ -94,8 +94,23 @@ fn a_server_under_a_wrapper_gets_the_signal_too() {
 #[test]
 fn the_reader_of_a_pipeline_outlives_the_shutdown_of_its_writer() {
     let inner = "files.inner = '''#!/bin/sh\ntrap 'sleep 1; echo drained; exit' TERM; echo up; sleep 999 & wait'''\n";
-    let lab = Lab::new(&format!("{}{inner}{TEST}", process("app", "./inner 2>&1 | cat")));
-    assert_eq!(list_lines(&run(&lab, &stop(""))), ["n0 2 app: drained", "n0 4 app: up"]);
+    let lab = Lab::new("");
+    for pipeline in [
+        "./inner 2>&1 | cat",
+        "sleep 999 | ./inner",
+        "mkfifo p 2>/dev/null; cat <p & ./inner >p",
+    ] {
+        lab.describe(&format!("{}{inner}{TEST}", process("app", pipeline)));
+        let lines = list_lines(&run(&lab, &stop("")));
+        assert_eq!(lines, ["n0 2 app: drained", "n0 4 app: up"], "{pipeline}");
+    }
+}
+
+#[test]
+fn a_crash_some_seconds_after_the_last_start_is_seen() {
+    let app = process("app", "echo up; mkdir ran && exec sleep 999; sleep 4; kill -SEGV $$");
+    let lab = Lab::new(&format!("{app}{TEST}"));
+    assert_ends(&lab.squall("run kills --seed 1"), 100, &["keeps-running/dies/app"]);
 }
 
 #[test]
@@ -192,11 +207,7 @@ fn a_rollout_waits_for_a_version_that_never_gets_ready_and_says_so() {
     let lab = Lab::new(&format!("cluster.nodes = 2\n{app}upgrade = 'sleep 999'\n{test}"));
     let called = run(&lab, "[[fault]]\nkind = 'upgrade'\nat = '20s'\nfor = '1s'\n");
     let cause = "app on n0 has not got ready since it was started with the command of its `upgrade`";
-    assert_ends(
-        &called,
-        100,
-        &[cause, "upgrade 1", "app did not get ready with the command"],
-    );
+    assert_ends(&called, 100, &[cause, "upgrade 1", "app did not get ready in time"]);
 }
 
 #[test]

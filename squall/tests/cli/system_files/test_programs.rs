@@ -7,10 +7,10 @@ fn test(name: &str, phase: &str, command: &str) -> String {
 }
 
 #[test]
-fn a_run_ends_with_its_last_test_even_if_that_ends_at_an_answer() {
+fn a_run_ends_half_a_second_after_its_last_test_even_if_that_ends_at_an_answer() {
     let test = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = '{here}/store add 1'\n";
     let lab = Lab::new(&format!("time.chaos = '2s'\n{SERVER}supervised = true\n{test}"));
-    assert_ends(&lab.run_calm(), 0, &["3.2 s simulated"]);
+    assert_ends(&lab.run_calm(), 0, &["3.7 s simulated"]);
 }
 
 #[test]

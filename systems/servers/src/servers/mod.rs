@@ -31,6 +31,10 @@ use stops::Stopping;
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);
 
+/// How long a run goes on after it has started a stopped process. A single long outage ends with the faults, so the
+/// process would otherwise hardly run on what it has found.
+const WATCHED_FOR: Duration = Duration::from_millis(5_000);
+
 /// A process that fails this soon after its start has never come up, even if it has seemed ready. Many bind their port
 /// before they read all their options, and `ready = ""` holds from the first instant.
 pub(crate) const STARTING_FOR: Duration = Duration::from_millis(30);
@@ -61,6 +65,8 @@ pub(crate) struct Slot {
     was_ready: bool,
     /// Until when the run waits for that, after a restart. A server need not print its line twice.
     awaited_until: Option<LocalTime>,
+    /// After a stop, until when the run goes on to see whether it stays up.
+    watched_until: Option<LocalTime>,
     /// After a supervised exit, when it will have run for long enough.
     stable_at: Option<LocalTime>,
     /// Its supervised exits since the faults ended, and since it last ran for that long.
@@ -94,6 +100,7 @@ impl Servers {
             exits: 0,
             was_ready: false,
             awaited_until: None,
+            watched_until: None,
             stable_at: None,
             late_exits: 0,
             was_stable: false,
@@ -189,6 +196,8 @@ impl Servers {
                 "keeps exiting"
             } else if slot.awaited_until.is_some() || slot.restarts_at.is_some() && !slot.was_stable {
                 "is not ready again"
+            } else if slot.watched_until.is_some() {
+                "has only just been started again"
             } else {
                 return None;
             };
@@ -229,6 +238,7 @@ impl Servers {
                 slot.looks_at,
                 slot.restarts_at,
                 slot.awaited_until,
+                slot.watched_until,
                 slot.stable_at,
                 slot.stopping.find_deadline(),
             ]
@@ -251,6 +261,7 @@ impl Servers {
                 &mut slot.restarts_at,
                 &mut slot.restarted_at,
                 &mut slot.awaited_until,
+                &mut slot.watched_until,
                 &mut slot.stable_at,
                 &mut slot.started_at,
             ];
@@ -289,6 +300,7 @@ impl Servers {
                 let mut record = self.machine.setup.record();
                 record.dependencies.note_overdue(self.node, slot.job, end);
             }
+            slot.watched_until.take_if(|at| *at <= now);
             if slot.stable_at.take_if(|at| *at <= now).is_some() {
                 slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
             }
@@ -369,8 +381,12 @@ impl Slot {
             &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job }),
         );
         let now = machine.now(context);
-        if !self.stopping.is_in_force() {
-            machine.setup.record().incidents.restart(name);
+        match context.true_time() {
+            Some(time) if self.stopping.is_in_force() => {
+                let watched = machine.setup.find_time_to_watch(time, WATCHED_FOR);
+                self.watched_until = Some(LocalTime(now.0 + watched.0));
+            }
+            _ => machine.setup.record().incidents.restart(name),
         }
         self.restarted_at = Some(now);
         self.start(machine);
