@@ -299,6 +299,17 @@ fn a_rolling_restart_is_gentle_and_waits_for_each_shutdown() {
     );
 }
 
+#[test]
+fn no_thread_runs_in_a_pause_that_leaves_the_kernel_running() {
+    let lab = Lab::new(&format!(
+        "{}{TEST}",
+        process("app", "echo up; sleep 2.5; echo woke; sleep 999")
+    ));
+    let called = run(&lab, "[[fault]]\nkind = 'pause'\nat = '1s'\nfor = '3s'\n");
+    assert!(lab.read("trace.jsonl").contains("\"only_threads\":true"));
+    assert_eq!(list_lines(&called), ["n0 4 app: woke"]);
+}
+
 const UPGRADE: &str = "[[fault]]\nkind = 'upgrade'\nevery = '10s'\nfor = '1s'\ngap = '1s'\n";
 
 #[test]
