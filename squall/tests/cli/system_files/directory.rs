@@ -36,9 +36,9 @@ fn a_command_sees_real_files_beside_its_own_and_changes_none() {
 fn a_folder_of_the_disk_is_created_and_has_the_relative_files() {
     let process = "[[process]]\nname = 'app'\ncommand = './start'\nready = '^/srv/app x$'\ndirectory = 'srv/app'\n\
                    files.start = \"#!/bin/sh\\necho $(pwd -P) $(cat /top); exec sleep 999\"\nfiles.'/top' = 'x'\n";
-    let copies = "[[test]]\nname = 'copy'\nphase = 'faults'\ncopies = 2\ndirectory = '/work/{number}'\n\
+    let copies = "[[test]]\nname = 'copy'\nphase = 'faults'\ncopies = 2\ndirectory = '/copies/{number}'\n\
                   command = 'sh -c \"printenv PWD >mine\"'\n";
-    let check = test("grep -x /work/1 /work/1/mine; grep -x /work/2 /work/2/mine", "");
+    let check = test("grep -x /copies/1 /copies/1/mine; grep -x /copies/2 /copies/2/mine", "");
     let lab = Lab::new(&format!("{process}{copies}{check}"));
     assert_ends(&lab.run_calm(), 0, &["test check 1 of 1"]);
 }
