@@ -95,7 +95,7 @@ fn no_library_mounts_a_file_from_elsewhere() {
 fn the_simulator_reaches_up_to_no_system() {
     let workspace: toml::Table = include_str!("../../../Cargo.toml").parse().unwrap();
     let shared = &workspace["workspace"]["dependencies"];
-    for folder in ["", "fs", "net", "linux", "linux/tracer", "trace"] {
+    for folder in ["", "fs", "net", "linux", "linux/places", "linux/tracer", "trace"] {
         let path = root().join("simulator").join(folder).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).unwrap();
         for (name, dependency) in shared.as_table().unwrap() {
