@@ -16,7 +16,7 @@ pub use target::{HoldFilter, OneWay, Target, TargetError};
 use crate::disk::DiskFault;
 use crate::id::{Endpoint, NodeId};
 use crate::network::{CutId, Impairment, NetworkConfig};
-use crate::supervisor::Stop;
+use crate::supervisor::{Stop, ThreadHold};
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
@@ -187,7 +187,7 @@ pub enum FaultAction {
         skip: u32,
         /// The fraction of the interrupted operation that takes effect, in parts per million. At zero, none of it does.
         /// Otherwise a write is cut to this fraction, a sync starts, and a completion happens without notifying the
-        /// process. Values above a million are reserved: the fault `stop` of real servers is held in this variant.
+        /// process. Values above a million are reserved for the faults `stop` and `hold-thread` of real servers.
         #[serde(default)]
         part: u32,
         /// The downtime. With `None`, the node stays down until it is explicitly restarted.
@@ -353,6 +353,7 @@ impl FaultAction {
             Self::Isolate { .. } => "isolate",
             Self::Crash { .. } => "crash",
             Self::CrashAtDisk { .. } if Stop::of(self).is_some() => json::STOP,
+            Self::CrashAtDisk { .. } if ThreadHold::of(self).is_some() => json::HOLD_THREAD,
             Self::CrashAtDisk { .. } => "crash-at-disk",
             Self::CrashLoop { .. } => "crash-loop",
             Self::Wipe { .. } => "wipe",

@@ -200,6 +200,13 @@ impl Stream {
         self.decide_on_tape(neutral, draw)
     }
 
+    /// Makes a decision of a `value` that follows from the scenario's faults, which a replay no longer has. It draws
+    /// nothing, and its neutral default is 0. This is no stable interface.
+    #[doc(hidden)]
+    pub fn pin(&mut self, value: u64) -> u64 {
+        self.decide(0, |_| value)
+    }
+
     /// Ends the faults among [proposed](DecisionSource::Proposed) decisions.
     pub(crate) fn heal(&mut self) {
         if let Some(tape) = &mut self.tape {

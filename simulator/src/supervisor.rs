@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// The part of a node that starts and stops its processes.
 pub trait Supervisor {
-    /// Returns the names of the running processes that an order to stop or to upgrade would hit.
+    /// Returns the names of the running processes that an order to stop, to upgrade or to hold would hit.
     fn list_victims(&self, order: &Order) -> Vec<&'static str>;
 
     /// Returns whether a fault has stopped a process that has not been started again.
@@ -36,6 +36,10 @@ pub enum Order {
     },
     /// Start the stopped processes, each as soon as it has ended.
     Restart,
+    /// The faults are over: restart as above, and let all held threads go on.
+    Heal,
+    /// Hold the thread that has last reached a situation. The target has been resolved to this node.
+    HoldThread(ThreadHold),
     /// Let no thread run. The kernel still accepts connections, and acknowledges what they bring.
     Suspend,
     /// Let the threads run again.
@@ -129,5 +133,55 @@ impl Stop {
             part: STOP_MARK | kill | child,
             restart_after: self.restart_after,
         }
+    }
+}
+
+/// The fault `hold-thread`. A plan holds it as it does a [`Stop`], with another `part`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ThreadHold {
+    /// The node.
+    pub target: Target,
+    /// The length of the hold. With `None`, it lasts until the faults end.
+    #[serde(default)]
+    pub resume_after: Option<Duration>,
+}
+
+/// The `part` of a hold of a thread.
+const HOLD_MARK: u32 = 0x4800_0000;
+
+impl ThreadHold {
+    /// Returns the hold that an action stands for, if it is one.
+    pub const fn of(action: &FaultAction) -> Option<Self> {
+        match *action {
+            FaultAction::CrashAtDisk {
+                target,
+                part: HOLD_MARK,
+                restart_after,
+                ..
+            } => Some(Self {
+                target,
+                resume_after: restart_after,
+            }),
+            _ => None,
+        }
+    }
+
+    /// Returns the action that stands for this hold.
+    pub fn to_action(self) -> FaultAction {
+        FaultAction::CrashAtDisk {
+            target: self.target,
+            skip: 0,
+            part: HOLD_MARK,
+            restart_after: self.resume_after,
+        }
+    }
+}
+
+impl Order {
+    /// Returns the order that an action stands for, if it only has the form of a [`FaultAction::CrashAtDisk`].
+    pub fn of(action: &FaultAction) -> Option<Self> {
+        let stop = Stop::of(action).map(Self::Stop);
+        stop.or_else(|| ThreadHold::of(action).map(Self::HoldThread))
     }
 }

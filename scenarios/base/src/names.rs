@@ -51,6 +51,9 @@ pub const UNSUPPORTED: &str = "unsupported";
 /// A field `nanoseconds` may say for how long.
 pub const DISTURBANCE: &str = "disturbance";
 
+/// The event in which a real server enters the function of a situation. Its fields are `process` and `function`.
+pub const FUNCTION_ENTERED: &str = "function-entered";
+
 /// What the breach of a conformance check is called.
 pub const BEHAVIOUR_CHANGED: &str = "behaviour changed";
 

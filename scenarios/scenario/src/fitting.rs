@@ -5,6 +5,7 @@
 //! those that have changed.
 
 use crate::spec::disk_fault::DiskKind;
+use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::known::KnownNames;
 use crate::spec::range::DurationRange;
@@ -64,6 +65,16 @@ impl Fitting {
     /// Lets the key at a dotted path have the value of its field, and no longer a list from which seeds draw.
     pub fn drop_list(&mut self, path: &str) {
         self.scenario.alternatives.retain(|list| list.path != path);
+    }
+
+    /// Adds a `hold-thread`, which is given as a pause of the observed node.
+    pub fn add_thread_hold(&mut self, pause: Fault) {
+        self.scenario.faults.push(pause);
+        let extras = FaultExtras {
+            holds_thread: true,
+            ..FaultExtras::default()
+        };
+        self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
     }
 
     /// Leaves out a property, which the names that the scenario was read with need not have.

@@ -41,7 +41,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
              \"200ms..1s\"]; kind: power-loss [for]; kind: stop [for, target = \"any\", signal = \"TERM\"]"
         }
         FaultClass::Restart => "as crash: `for` is the time until the restart",
-        FaultClass::Pause => "kind: pause [for, target = \"any\"]",
+        FaultClass::Pause => "kind: pause [for, target = \"any\"]; kind: hold-thread [for, when]",
         FaultClass::ReorderedWrite => "with crashes: disk.reorder (ratio of crashes, 0%)",
         FaultClass::DiskStall => "kind: disk-stall [for, target = \"any\"]",
         FaultClass::SyncError => "disk.error (ratio of syncs, 0%); kind: disk-error [for, target = \"any\"]",

@@ -3,7 +3,7 @@
 use super::{FaultAction, Target};
 use crate::clock::DRIFT_LIMIT_PPM;
 use crate::id::Endpoint;
-use crate::supervisor::Stop;
+use crate::supervisor::Order;
 
 /// Why an action cannot be applied to a world of a given size.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -69,7 +69,7 @@ impl FaultAction {
             Self::ClockDrift { ppm, .. } if ppm.unsigned_abs() > DRIFT_LIMIT_PPM => {
                 Err(FaultError::Drift { ppm: *ppm })
             }
-            Self::CrashAtDisk { part, .. } if *part > 1_000_000 && Stop::of(self).is_none() => {
+            Self::CrashAtDisk { part, .. } if *part > 1_000_000 && Order::of(self).is_none() => {
                 Err(FaultError::Part { part: *part })
             }
             Self::Network { config } if !(config.latency.is_valid() && config.client_latency.is_valid()) => {

@@ -1,7 +1,8 @@
-//! The JSON form of an action. It is the derived one, except for a [`Stop`], which has no variant of its own.
+//! The JSON form of an action. It is the derived one, except for a [`Stop`] and a [`ThreadHold`], which have no
+//! variant of their own.
 
 use super::FaultAction;
-use crate::supervisor::Stop;
+use crate::supervisor::{Order, Stop, ThreadHold};
 use serde::de::value::MapDeserializer;
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -10,19 +11,22 @@ use std::fmt;
 
 const KIND: &str = "kind";
 pub(super) const STOP: &str = "stop";
+pub(super) const HOLD_THREAD: &str = "hold-thread";
 
 #[derive(Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 enum Tagged {
     Stop(Stop),
+    HoldThread(ThreadHold),
 }
 
 impl Serialize for FaultAction {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match Stop::of(self) {
-            Some(stop) => Tagged::Stop(stop).serialize(serializer),
+        match Order::of(self) {
+            Some(Order::Stop(stop)) => Tagged::Stop(stop).serialize(serializer),
+            Some(Order::HoldThread(hold)) => Tagged::HoldThread(hold).serialize(serializer),
             // This is the derived function, and not the trait's.
-            None => Self::serialize(self, serializer),
+            _ => Self::serialize(self, serializer),
         }
     }
 }
@@ -53,11 +57,15 @@ impl<'de> Visitor<'de> for ActionVisitor {
 }
 
 fn read(mut fields: Vec<(String, Value)>) -> serde_json::Result<FaultAction> {
-    match fields.iter().position(|(name, value)| name == KIND && value == STOP) {
-        Some(kind) => {
-            fields.remove(kind);
-            Stop::deserialize(MapDeserializer::new(fields.into_iter())).map(Stop::to_action)
-        }
-        None => FaultAction::deserialize(MapDeserializer::new(fields.into_iter())),
+    let is_supervised = |(name, value): &(String, Value)| name == KIND && (value == STOP || value == HOLD_THREAD);
+    let kind = fields
+        .iter()
+        .position(is_supervised)
+        .map(|index| fields.remove(index).1);
+    let fields = MapDeserializer::new(fields.into_iter());
+    match kind {
+        Some(kind) if kind == STOP => Stop::deserialize(fields).map(Stop::to_action),
+        Some(_) => ThreadHold::deserialize(fields).map(ThreadHold::to_action),
+        None => FaultAction::deserialize(fields),
     }
 }

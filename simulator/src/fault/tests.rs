@@ -201,3 +201,15 @@ fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
         assert!(serde_json::from_str::<FaultAction>(&json).is_err(), "{json}");
     }
 }
+
+#[test]
+fn a_hold_of_a_thread_has_a_kind_of_its_own_in_json() {
+    use crate::supervisor::{Stop, ThreadHold};
+    let json = r#"{"kind":"hold-thread","target":"n1","resume_after":5}"#;
+    let action: FaultAction = serde_json::from_str(json).unwrap();
+    assert_eq!(ThreadHold::of(&action).unwrap().resume_after, Some(Duration(5)));
+    assert_eq!(Stop::of(&action), None);
+    assert_eq!((action.kind(), action.check(2, 0)), ("hold-thread", Ok(())));
+    assert_eq!(serde_json::to_string(&action).unwrap(), json);
+    assert!(serde_json::from_str::<FaultAction>(&json.replace("resume", "restart")).is_err());
+}

@@ -22,7 +22,7 @@ use crate::latency::Latency;
 use crate::network::{CutId, CutKind};
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
-use crate::supervisor::{Order, Stop};
+use crate::supervisor::Order;
 use crate::time::{Duration, Time};
 use crate::trace::object;
 use serde_json::Value;
@@ -131,14 +131,14 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         if let Err(error) = action.check(self.kernel.nodes.len() as u16, self.kernel.client_count()) {
             panic!("world: {error}");
         }
-        let stop = Stop::of(action).map(Order::Stop);
-        let node = match action.target().map(|target| self.resolve(target, stop)) {
+        let own_order = Order::of(action);
+        let node = match action.target().map(|target| self.resolve(target, own_order)) {
             Some(None) => return self.skip(action, None, SkipReason::NoTarget),
             Some(Some(node)) => Some(node),
             None => None,
         };
         // Without a supervisor, an upgrade restarts the whole node.
-        let is_supervised = stop.is_some() || node.is_some_and(|node| self.supervisor(node).is_some());
+        let is_supervised = own_order.is_some() || node.is_some_and(|node| self.supervisor(node).is_some());
         let order = node.zip(supervised::to_order(action)).filter(|_| is_supervised);
         let reason_to_skip = match order {
             Some((node, order)) => self.find_reason_to_skip(node, &order, aim),
@@ -154,8 +154,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         let to = node.map_or(NO_ENDPOINT, |node| node.0);
         action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NO_ENDPOINT));
-        if let Some((node, order)) = order {
-            return self.stop_processes(node, order);
+        match order {
+            Some((node, Order::HoldThread(hold))) => return self.hold_thread(node, hold),
+            Some((node, order)) => return self.stop_processes(node, order),
+            None => {}
         }
         match (action, node) {
             (FaultAction::Cut { id, from, to, one_way }, _) => {
@@ -317,8 +319,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    /// Resolves a target to a node. For a `stop`, only the nodes on which it would hit something count.
-    fn resolve(&mut self, target: Target, stop: Option<Order>) -> Option<NodeId> {
+    /// Resolves a target to a node. For an `order`, only the nodes on which it would hit something count.
+    fn resolve(&mut self, target: Target, order: Option<Order>) -> Option<NodeId> {
         if let Target::Node(node) = target {
             return Some(node);
         }
@@ -327,8 +329,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             world.process(node).is_some_and(P::is_primary) || world.kernel.presumed_primary == Some(node)
         };
         let mut all: Vec<NodeId> = self.nodes().filter(|node| live(self, *node)).collect();
-        if let Some(stop) = stop {
-            all.retain(|node| self.has_victim(*node, &stop));
+        if let Some(order) = order {
+            all.retain(|node| self.has_victim(*node, &order));
         }
         let (primaries, backups): (Vec<NodeId>, Vec<NodeId>) = all.iter().partition(|node| primary(self, **node));
         let candidates = match target {
@@ -432,7 +434,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             }
             // A process whose child was killed may stop later, so each supervisor learns that the faults are over.
             if self.supervisor(node).is_some() {
-                self.give_order(node, Order::Restart);
+                self.give_order(node, Order::Heal);
             }
             if !self.is_up(node) && !self.is_retired(node) {
                 let incarnation = self.kernel.nodes[node.index()].incarnation;

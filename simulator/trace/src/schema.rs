@@ -292,6 +292,11 @@ const WORLD: &[WorldEvent] = &[
         ],
     },
     WorldEvent {
+        kinds: &["squall:hold-thread"],
+        about: "A fault holds the thread of a real server that has last reached a situation.",
+        fields: &[ACTION, TARGET, ("resume_after", Number, "The hold in nanoseconds.")],
+    },
+    WorldEvent {
         kinds: &["squall:stops-end"],
         about: "The stopped processes of a node are to be started early.",
         fields: &[],

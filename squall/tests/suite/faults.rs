@@ -172,6 +172,10 @@ fn the_swarm_knows_every_kind_of_fault() {
         kinds.remove("stop"),
         "only a system file has it, in `kills` and `deploys`"
     );
+    assert!(
+        kinds.remove("hold-thread"),
+        "only a system file has it, in `situations`"
+    );
     let never: Vec<_> = kinds.difference(&drawn).collect();
     assert!(never.is_empty(), "no seed of the swarm draws {never:?}");
     assert!(CLASSES.len() > 50, "{}", CLASSES.len());

@@ -100,7 +100,9 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
             "has matched no line",
             CHECK_PATTERN,
         ));
+        doubts.extend(list_never(Basis::Call, counts, "has not been called", CHECK_FUNCTION));
     }
+    doubts.extend(list_unknown_functions(counts));
     doubts.extend(list_seldom(
         Basis::Service,
         counts,
@@ -115,6 +117,7 @@ const MEND_FIRST: &str = "That may hide another bug: run more seeds, or mend the
 const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";
+const CHECK_FUNCTION: &str = "Calls in the boot do not count, nor do those that the compiler has inlined";
 const CHECK_CLIENT: &str = "The servers may be called ready too early, or be too slow for the client. \
                             SQUALL_PRINT=all and `run --trace FILE` show the errors";
 
@@ -122,6 +125,21 @@ fn list_never(basis: Basis, counts: &Exposure, what: &str, remedy: &str) -> Vec<
     let never = basis.list(counts).into_iter().filter(|(_, happened, _)| *happened == 0);
     let describe = |(name, _, runs)| format!("{name} {what} in {}. {remedy}", counted(runs, "run"));
     never.map(describe).collect()
+}
+
+/// Returns a warning for each function that no run has found. A library may be loaded in only some runs.
+fn list_unknown_functions(counts: &Exposure) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let mut done = Vec::new();
+    // A place sorts before the warnings that begin with it.
+    for (name, found, _) in Basis::Function.list(counts) {
+        let place = name.split(": ").next().unwrap_or(name);
+        if found == 0 && !done.contains(&place) {
+            warnings.push(name.to_owned());
+        }
+        done.push(place);
+    }
+    warnings
 }
 
 /// Describes each name for which `basis` has failed to happen in most runs.

@@ -38,6 +38,7 @@ const DOMAINS: [(&str, &[&str]); 4] = [
             "crash",
             "stop",
             "pause",
+            "hold-thread",
             "rolling-restart",
             "power-loss",
             "crash-at-disk",

@@ -5,7 +5,7 @@
 
 use super::change::span_of;
 use crate::capsule::{Capsule, ends_a_fault};
-use simulator::supervisor::Stop;
+use simulator::supervisor::{Order, ThreadHold};
 use simulator::{DiskFault, Duration, Endpoint, FaultAction, NodeId, Target};
 use squall_scenario::harness::{find_processes, name_fault};
 use squall_scenario::scenario::{FaultKind, Scenario};
@@ -76,15 +76,16 @@ fn find_own_length(action: &FaultAction) -> u64 {
         } => lasts.0,
         _ => match span_of(&mut action.clone()) {
             Some(span) => span.0,
-            None if find_end(action).is_some() || takes_down(action) => u64::MAX,
+            None if find_end(action).is_some() || takes_down(action) || ThreadHold::of(action).is_some() => u64::MAX,
             None => 0,
         },
     }
 }
 
 fn takes_down(action: &FaultAction) -> bool {
-    // A stop leaves its node up, and several may be in force on one node. Its scenario's limit is no assumption.
-    Stop::of(action).is_none()
+    // A stop leaves its node up, and several may be in force on one node. Its scenario's limit is no assumption. The
+    // same goes for a hold of a thread.
+    Order::of(action).is_none()
         && matches!(
             action,
             FaultAction::Crash { .. }
@@ -109,6 +110,7 @@ pub(super) fn find_end(onset: &FaultAction) -> Option<FaultAction> {
         FaultAction::Cut { id, .. } | FaultAction::Isolate { id, .. } => FaultAction::Mend { id },
         FaultAction::Hold { id, .. } | FaultAction::HoldAround { id, .. } => FaultAction::Release { id },
         FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. } => FaultAction::Restore { id },
+        _ if ThreadHold::of(onset).is_some() => return None,
         FaultAction::Crash { .. } | FaultAction::CrashAtDisk { .. } => FaultAction::Restart { node: node? },
         FaultAction::Pause { .. } => FaultAction::Resume { node: node? },
         FaultAction::ClockFreeze { leap, .. } => FaultAction::ClockThaw { node: node?, leap },
@@ -131,7 +133,7 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
     match action {
         FaultAction::Cut { from, .. } if from.iter().all(is_client) => "cut-clients",
         FaultAction::HoldAround { chosen, .. } if chosen.count.is_some() => "hold-some",
-        _ if Stop::of(action).is_some() => action.kind(),
+        _ if Order::of(action).is_some() => action.kind(),
         // The shrinker turns one into the other, to make a crash hit the same write after an edit.
         FaultAction::CrashAtDisk { .. } => "crash",
         FaultAction::Disk { fault, .. } => match fault {

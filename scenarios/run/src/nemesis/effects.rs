@@ -5,7 +5,7 @@
 //! which injections were applicable and whether the run counted any effect of their class.
 
 use litemap::LiteMap;
-use simulator::supervisor::Stop;
+use simulator::supervisor::Order;
 use simulator::{ClientOf, CutId, DiskFault, Exposure, FaultAction, FaultClass, Process, SkipReason, World};
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ impl EffectEvidence {
             | FaultAction::Impair { id, .. }
             | FaultAction::ImpairAround { id, .. } => Self::Link(*id),
             FaultAction::Replay { .. } => class(FaultClass::Replay),
-            _ if Stop::of(action).is_some() => Self::AtOnce,
+            _ if Order::of(action).is_some() => Self::AtOnce,
             FaultAction::CrashAtDisk { .. } => Self::Class([FaultClass::DiskCrash, FaultClass::CutWrite]),
             FaultAction::Pause { .. } => class(FaultClass::Pause),
             FaultAction::Wipe { .. } => class(FaultClass::Wipe),

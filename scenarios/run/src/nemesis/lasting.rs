@@ -2,6 +2,7 @@
 //!
 //! Which nodes are healed is decided during the run, in `run/healing`, which ends their faults with actions of its own.
 
+use simulator::supervisor::ThreadHold;
 use simulator::{DiskFault, Duration, FaultAction, Time};
 use squall_scenario::scenario::Scenario;
 
@@ -25,6 +26,11 @@ impl Lasting {
     pub(super) fn keep_on(self, at: Time, action: &mut FaultAction) -> bool {
         if at >= self.from {
             return false;
+        }
+        // No action ends a hold, and its node may be among the healed. So it has to be over by then.
+        if let Some(mut hold) = ThreadHold::of(action) {
+            hold.resume_after = hold.resume_after.map(|lasts| lasts.min(self.from.since(at)));
+            *action = hold.to_action();
         }
         match action {
             FaultAction::Crash {

@@ -1,14 +1,16 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, translate_target};
-use simulator::supervisor::{Stop, StopSignal};
+use simulator::supervisor::{Stop, StopSignal, ThreadHold};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
+use squall_scenario::harness::FaultExtras;
 use squall_scenario::scenario::{DurationRange, FaultKind, Identity};
 
 impl Planner<'_> {
     /// Plans one injection of a process fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn process(&mut self, at: Time, kind: &FaultKind, end: Time) {
-        let stop = self.origin.and_then(|fault| self.extras.get(fault)?.stop);
+        let extras = self.origin.and_then(|fault| self.extras.get(fault));
+        let FaultExtras { stop, holds_thread, .. } = extras.copied().unwrap_or_default();
         match *kind {
             FaultKind::Crash { target, lasts, .. } if let Some(stop) = stop => self.stop(at, stop, target, lasts),
             FaultKind::Crash { target, lasts, .. } => {
@@ -20,6 +22,13 @@ impl Planner<'_> {
                         restart_after,
                     },
                 );
+            }
+            FaultKind::Pause { target, lasts } if holds_thread => {
+                let hold = ThreadHold {
+                    target: translate_target(target),
+                    resume_after: Some(self.draw_duration(lasts)),
+                };
+                self.add(at, hold.to_action());
             }
             FaultKind::Pause { target, lasts } => {
                 let resume_after = Some(self.draw_duration(lasts));

@@ -75,6 +75,11 @@ pub enum Basis {
     Role,
     /// The pattern of a situation has matched a line.
     Situation,
+    /// The function of a situation has been called.
+    Call,
+    /// A file that a process has loaded has the function of a situation. If so, the name is the place of that situation
+    /// in the system file. Otherwise it is a whole warning, which begins with that place and a colon.
+    Function,
     /// In a run without faults, most operations of a kind have succeeded.
     Service,
 }
@@ -89,6 +94,8 @@ impl Basis {
             Self::Verdict => "verdict/",
             Self::Role => "role/",
             Self::Situation => "situation/",
+            Self::Call => "call/",
+            Self::Function => "function/",
             Self::Service => "service/",
         }
     }

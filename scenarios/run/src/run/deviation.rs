@@ -123,6 +123,9 @@ impl<S: System> Run<'_, S> {
             (SkipReason::AlreadySo, _) if stop.is_some() => {
                 "its process was stopped already, or its node was paused or down".to_owned()
             }
+            (SkipReason::NoTarget, _) if self.scenario.extras(index).holds_thread => {
+                "the process that had reached its situation had ended".to_owned()
+            }
             (SkipReason::TooManyDown, _) => {
                 let most = self.scenario.max_down(self.draw.all_nodes().into());
                 format!("`max_down` allows {most} of the nodes to be down, and no more")

@@ -13,6 +13,7 @@ use crate::spec::target::Target;
 use crate::syntax::quantity::{duration, ratio};
 use crate::syntax::units::WHOLE;
 use crate::syntax::warning::Warning;
+use simulator::supervisor::ThreadHold;
 use simulator::{DiskFault, Exposure, FaultAction, FaultClass};
 use std::collections::BTreeMap;
 
@@ -78,6 +79,7 @@ impl Hazard {
             FaultAction::Wipe { .. } => Self::Loss(DataLoss::Wipe),
             FaultAction::ClockStep { .. } => Self::Step,
             FaultAction::ClockFreeze { .. } => Self::Freeze,
+            _ if ThreadHold::of(action).is_some() => return None,
             FaultAction::Crash { .. }
             | FaultAction::CrashAtDisk { .. }
             | FaultAction::CrashLoop { .. }

@@ -66,12 +66,25 @@ pub struct FaultExtras {
     pub group: NodeGroup,
     /// Makes a `crash` the fault `stop`.
     pub stop: Option<StopExtras>,
+    /// Makes a `pause` the fault `hold-thread`.
+    pub holds_thread: bool,
 }
 
 impl FaultExtras {
     /// Returns the `kind` of the fault that has these extras.
     pub(crate) fn name_kind(&self, kind: &FaultKind) -> &'static str {
-        if self.stop.is_some() { "stop" } else { kind.name() }
+        if self.stop.is_some() {
+            "stop"
+        } else if self.holds_thread {
+            "hold-thread"
+        } else {
+            kind.name()
+        }
+    }
+
+    /// Returns whether a situation can end the fault that has these extras.
+    pub(crate) fn may_end_early(&self, kind: &FaultKind) -> bool {
+        kind.may_end_early() && !self.holds_thread
     }
 }
 

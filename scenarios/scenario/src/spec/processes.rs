@@ -1,4 +1,4 @@
-//! The processes of a system whose nodes are whole machines. Only such a system has the fault `stop`.
+//! The processes of a system whose nodes are whole machines. Only such a system has `stop` and `hold-thread`.
 
 use crate::spec::scenario::Scenario;
 use simulator::NodeId;
@@ -16,6 +16,8 @@ pub struct HostedProcess {
     pub is_dependency: bool,
     /// Whether it has a second command, without which an upgrade leaves it alone.
     pub has_upgrade: bool,
+    /// The names of the situations that its threads can reach.
+    pub situations: &'static [&'static str],
 }
 
 /// The processes by the names of their systems. `KnownNames` is released, and cannot get a field for them.

@@ -12,7 +12,7 @@ use super::{phrases, witnesses};
 use crate::timeline::operations::{OperationStatus, TracedOperation};
 use crate::timeline::{Row, faults, seconds};
 use checker::sort;
-use squall_base::names::DISTURBANCE;
+use squall_base::names::{DISTURBANCE, FUNCTION_ENTERED};
 use squall_base::text::counted;
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ const LAST_LINES: usize = 3;
 /// For so many nanoseconds before a crash, a node's lines say what it was doing then.
 const BEFORE_CRASH: u64 = 50_000_000;
 /// The kinds of events that rank with faults.
-const TROUBLES: [&str; 12] = [
+const TROUBLES: [&str; 13] = [
     "sync-failed",
     "sync-lies",
     "rot",
@@ -45,6 +45,7 @@ const TROUBLES: [&str; 12] = [
     "process-ends",
     "process-restarts",
     "child-dies",
+    "thread-held",
     "unsupported-call",
 ];
 
@@ -153,6 +154,8 @@ impl Teller<'_> {
             let distance = ends.map(|row| self.measure_distance(row)).min();
             distance.filter(|_| !is_in_force)
         });
+        // The kernel's own event tells of a held thread, with its name and its place.
+        bands.retain(|band| band.kind != faults::HOLD_THREAD);
         let mut rank = FAULT;
         for band in bands {
             // A partition comes with a cut for each client, and these must not push out the faults of nodes.
@@ -162,11 +165,21 @@ impl Teller<'_> {
             for row in [band.row].into_iter().chain(ends) {
                 self.add_step(row, own);
             }
+            if let Some(entry) = self.find_function_entry(band.row) {
+                self.add_step(entry, own);
+            }
             rank += 2 * u32::from(!is_of_clients);
         }
         if let Some(healed) = past.scene.find_end_of_faults(past.focus) {
             self.add_step(healed, WITNESS);
         }
+    }
+
+    /// Returns the entry of a situation's function at which the fault in `row` has struck, if there is one.
+    fn find_function_entry(&self, row: Row) -> Option<Row> {
+        let now = self.past.event(row).t;
+        let mut earlier = (0..row).rev().take_while(|earlier| self.past.event(*earlier).t == now);
+        earlier.find(|earlier| self.past.event(*earlier).kind == FUNCTION_ENTERED)
     }
 
     /// Adds what has set off the step of an event, and for a crash what became of the unsynced writes.

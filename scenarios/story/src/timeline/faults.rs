@@ -38,6 +38,8 @@ impl Band {
 
 /// The event in which a fault stops processes of a real server.
 pub(crate) const STOP: &str = "squall:stop";
+/// The event in which a fault holds a thread of a real server.
+pub(crate) const HOLD_THREAD: &str = "squall:hold-thread";
 
 /// Identifies a lasting fault, so that the event that ends it can find it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -155,6 +157,8 @@ pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
         if let Some(key) = fault_begun_by(event) {
             open.entry(key).or_default().push(bands.len());
             bands.push(begin_band(chronicle, &event.restore(), row));
+        } else if event.kind == HOLD_THREAD {
+            bands.push(span_thread_hold(chronicle, event, row));
         } else if ended.is_none() && is_fault_action(event) {
             // Any other fault, such as the jump of a clock, is over at once.
             bands.push(Band {
@@ -165,6 +169,22 @@ pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
         }
     }
     bands
+}
+
+/// Returns the band of a hold of a thread. No event of the world ends it, so its end is the first event after it.
+fn span_thread_hold(chronicle: &Chronicle, hold: &Event, row: Row) -> Band {
+    let mut band = begin_band(chronicle, &hold.restore(), row);
+    let due = hold
+        .t
+        .saturating_add(hold.fields.number("resume_after").unwrap_or(u64::MAX));
+    for (later_row, later) in chronicle.events.iter().enumerate().skip(row + 1) {
+        if later.t >= due || later.kind == "heal" || later.kind == "crash" && later.node == hold.node {
+            band.end = Some(later_row);
+            band.to = later.t.min(due);
+            break;
+        }
+    }
+    band
 }
 
 /// Ends the bands with these `indices` by the event in `row`, whose time is `at`.
@@ -190,6 +210,7 @@ fn begin_band(chronicle: &Chronicle, event: &TraceEvent, row: Row) -> Band {
         "network" => ("network settings changed".to_owned(), Vec::new()),
         "clock" => (describe_clock(event), own_lane),
         STOP => (describe_stop(event), own_lane),
+        HOLD_THREAD => (format!("{} thread held", name_node(event)), own_lane),
         kind @ ("crash" | "pause") => (format!("{} {kind}", name_node(event)), own_lane),
         kind => {
             let action = event.fields.get("action").and_then(Value::as_str).unwrap_or(kind);

@@ -17,12 +17,13 @@ pub(super) const DETAIL_MAX: usize = 16 << 10;
 const NAMES_MAX: usize = 1000;
 
 /// The event fields that hold nanoseconds, as (kind, field).
-const TIMES: [(&str, &str); 6] = [
+const TIMES: [(&str, &str); 7] = [
     ("violation", "at"),
     ("timer", "local"),
     ("crash", "restart_after"),
     ("pause", "resume_after"),
     ("squall:stop", "restart_after"),
+    ("squall:hold-thread", "resume_after"),
     ("clock", "by"),
 ];
 

@@ -8,16 +8,16 @@ use crate::fault::{FaultAction, Target};
 use crate::id::NodeId;
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
-use crate::supervisor::{Order, Stop, Supervisor};
+use crate::supervisor::{Order, Supervisor, ThreadHold};
 use crate::world::World;
 
-/// Returns what an action would ask of a supervisor, if it ends processes.
+/// Returns what an action would ask of a supervisor, if it ends processes or holds a thread.
 pub(super) fn to_order(action: &FaultAction) -> Option<Order> {
     match *action {
         FaultAction::Upgrade {
             version, restart_after, ..
         } => Some(Order::Upgrade { version, restart_after }),
-        _ => Stop::of(action).map(Order::Stop),
+        _ => Order::of(action),
     }
 }
 
@@ -94,6 +94,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             fields
         });
         self.give_order(node, order);
+        step
+    }
+
+    /// Has a supervisor hold the thread that has last reached a situation.
+    pub(super) fn hold_thread(&mut self, node: NodeId, hold: ThreadHold) -> Step {
+        self.kernel.exposure.add(FaultClass::Pause);
+        let step = self.record(Some(node), "squall:hold-thread", StepKind::Reconfigured, || {
+            describe(&hold.to_action().aimed(node))
+        });
+        self.give_order(node, Order::HoldThread(hold));
         step
     }
 

@@ -142,7 +142,8 @@ impl Servers {
                 }
                 self.machine.version = version;
             }
-            Order::Restart => {
+            Order::HoldThread(_) => {}
+            Order::Restart | Order::Heal => {
                 for stopping in self.slots.iter_mut().map(|slot| &mut slot.stopping) {
                     stopping.downtime = Some(Duration::ZERO);
                     if stopping.phase == Phase::Down {
@@ -252,7 +253,7 @@ impl Slot {
             }
             Order::Stop(_) => true,
             Order::Upgrade { .. } => self.process.upgrade.is_some(),
-            Order::Restart | Order::Suspend | Order::Resume => false,
+            Order::Restart | Order::Heal | Order::HoldThread(_) | Order::Suspend | Order::Resume => false,
         }
     }
 }

@@ -50,14 +50,14 @@ pub(super) fn declare_extras(
         .added_later()
         .flag(&mut extras.is_exclusive, false)?;
     }
-    if kind.may_end_early() {
+    if extras.may_end_early(kind) {
         keys.key(
             "linger",
             "with `until`, how much longer the fault goes on, unless `for` ends it first",
         )
         .optional_durations(&mut extras.linger, 0..=HOUR)?;
     }
-    if kind.may_end_early() && kind.target().is_some() {
+    if extras.may_end_early(kind) && kind.target().is_some() {
         keys.key(
             "until_on_target",
             "whether `until` counts only if it is observed on the node that the fault has hit",

@@ -17,6 +17,8 @@ pub(crate) struct Kind {
     pub blank: FaultKind,
     /// Whether it is `stop`, whose blank is that of a crash.
     is_stop: bool,
+    /// Whether it is `hold-thread`, whose blank is that of a pause.
+    holds_thread: bool,
 }
 
 impl Kind {
@@ -24,6 +26,7 @@ impl Kind {
     pub(crate) fn blank_extras(&self) -> FaultExtras {
         FaultExtras {
             stop: self.is_stop.then(StopExtras::default),
+            holds_thread: self.holds_thread,
             ..FaultExtras::default()
         }
     }
@@ -38,6 +41,7 @@ const fn kind(about: &'static str, blank: FaultKind) -> Kind {
         about,
         blank,
         is_stop: false,
+        holds_thread: false,
     }
 }
 
@@ -145,6 +149,7 @@ pub(crate) const KINDS: &[Kind] = &[
             max_down: None,
         },
         is_stop: true,
+        holds_thread: false,
     },
     kind(
         "suspends one node while its clock keeps running",
@@ -153,6 +158,15 @@ pub(crate) const KINDS: &[Kind] = &[
             lasts: NO_TIME,
         },
     ),
+    Kind {
+        about: "holds the thread that has reached a situation of a system file, while the other threads run",
+        blank: FaultKind::Pause {
+            target: Target::Observed,
+            lasts: NO_TIME,
+        },
+        is_stop: false,
+        holds_thread: true,
+    },
     kind(
         "crashes and restarts each node in turn; the processes of a system file get SIGTERM instead",
         FaultKind::RollingRestart {

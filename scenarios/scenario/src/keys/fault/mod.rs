@@ -27,6 +27,7 @@
 
 mod extras;
 mod fields;
+mod hold_thread;
 mod impair;
 pub(crate) mod kinds;
 mod schedule;
@@ -39,6 +40,7 @@ use crate::keys::pass::{Described, Keys, Pass};
 use crate::keys::weights::NameCache;
 use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, Fires, When};
+use crate::spec::processes::find_processes;
 use crate::spec::rate::rate_or_off;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
@@ -74,6 +76,7 @@ pub(crate) fn declare_fault(
     declare_schedule(keys, &mut fault.when, &scenario.known, end_ns)?;
     match &mut extras.stop {
         Some(stop) => stop::declare_stop(keys, &mut fault.kind, stop, &mut extras.group, scenario)?,
+        None if extras.holds_thread => hold_thread::declare_hold(keys, fault, scenario)?,
         None => declare_fields(keys, &mut fault.kind, &mut extras.group, scenario)?,
     }
     if let Some(section) = keys.reading()
@@ -90,7 +93,7 @@ pub(crate) fn declare_fault(
         ));
     }
     declare_fires(keys, &mut fault.fires)?;
-    declare_until(keys, fault, &scenario.known)?;
+    declare_until(keys, fault, extras, &scenario.known)?;
     declare_extras(keys, &fault.kind, extras, &scenario.cluster)
 }
 
@@ -115,10 +118,27 @@ fn declare_kind(
     *kind = KINDS[index].blank;
     *extras = KINDS[index].blank_extras();
     if extras.stop.is_some() {
-        stop::require_processes(keys, scenario)?;
+        require_processes(keys, scenario, word, "kind = \"crash\", which stops a whole node")?;
+    } else if extras.holds_thread {
+        require_processes(keys, scenario, word, "kind = \"pause\", which suspends a whole node")?;
     }
     let checked = keys.section.only_and(key_names(index, scenario), &UNLISTED);
     checked.map_err(|unknown| find_foreign_key(&keys.section, index, scenario).unwrap_or(unknown))
+}
+
+/// Refuses a `kind` for a system without processes. That comes before all else, since any other error would mislead.
+fn require_processes(keys: &Keys<'_>, scenario: &Scenario, kind: &str, instead: &str) -> Result<()> {
+    let (Some(section), None) = (keys.reading(), find_processes(scenario)) else {
+        return Ok(());
+    };
+    Err(ReadError::unfit(
+        section.mark_of(&["kind"]),
+        format!(
+            "`{}` is \"{kind}\", which needs the processes of a system file",
+            section.path("kind")
+        ),
+        format!("give `--system FILE`, or write {instead}"),
+    ))
 }
 
 fn declare_fires(keys: &mut Keys<'_>, fires: &mut Fires) -> Result<()> {

@@ -3,6 +3,7 @@
 use crate::keys::pass::{Keys, Pass};
 use crate::keys::time::{in_time, soon};
 use crate::spec::cue::Cue;
+use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, Trigger, When};
 use crate::spec::known::KnownNames;
 use crate::spec::range::NO_TIME;
@@ -139,18 +140,26 @@ fn check_start(keys: &Keys<'_>, when: When, end_ns: u64) -> Result<()> {
     ))
 }
 
-pub(super) fn declare_until(keys: &mut Keys<'_>, fault: &mut Fault, known: &KnownNames) -> Result<()> {
+pub(super) fn declare_until(
+    keys: &mut Keys<'_>,
+    fault: &mut Fault,
+    extras: &FaultExtras,
+    known: &KnownNames,
+) -> Result<()> {
     let key = keys.key("until", "a situation or a cue that ends the fault");
     let path = key.path();
     // A program may have set `until` on any kind. It is then written, so that the reader reports it.
-    if fault.kind.may_end_early() || fault.until.is_some() {
+    if extras.may_end_early(&fault.kind) || fault.until.is_some() {
         if let Some((word, mark)) = key.text(fault.until, "\"leader-elected\"")? {
             fault.until = Some(find_awaited(mark, &path, word, known)?);
         }
     } else if let Some(node) = key.given() {
         return Err(ReadError::unfit(
             node.mark,
-            format!("`{path}` cannot end a fault of kind \"{}\"", fault.kind.name()),
+            format!(
+                "`{path}` cannot end a fault of kind \"{}\"",
+                extras.name_kind(&fault.kind)
+            ),
             "leave it out: a situation can only end a single ongoing fault, such as a cut, a crash, a pause or a \
              full disk",
         ));

@@ -26,21 +26,6 @@ struct Victim<'a> {
     group: &'a mut NodeGroup,
 }
 
-/// Refuses a stop for a system without processes. That comes before all else, since any other error would mislead.
-pub(super) fn require_processes(keys: &Keys<'_>, scenario: &Scenario) -> Result<()> {
-    let (Some(section), None) = (keys.reading(), find_processes(scenario)) else {
-        return Ok(());
-    };
-    Err(ReadError::unfit(
-        section.mark_of(&["kind"]),
-        format!(
-            "`{}` is \"stop\", which needs the processes of a system file",
-            section.path("kind")
-        ),
-        "give `--system FILE`, or write kind = \"crash\", which stops a whole node",
-    ))
-}
-
 pub(super) fn declare_stop(
     keys: &mut Keys<'_>,
     kind: &mut FaultKind,

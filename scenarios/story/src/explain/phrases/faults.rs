@@ -2,9 +2,10 @@
 
 use super::{FOREVER, span, text};
 use crate::chronicle::{Chronicle, Event};
-use crate::timeline::faults::{STOP, label, name_stopped};
+use crate::timeline::faults::{HOLD_THREAD, STOP, label, name_stopped};
 use serde_json::Value;
 use simulator::TraceEvent;
+use squall_base::names::FUNCTION_ENTERED;
 
 /// Describes the start or the end of a fault, or returns `None` for any other event.
 pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<String> {
@@ -17,6 +18,15 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
         "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
         "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
         STOP => describe_stop(event),
+        HOLD_THREAD => match event.fields.number("resume_after") {
+            Some(lasts) => format!("is to hold the thread that has reached a situation for {}", span(lasts)),
+            None => "is to hold the thread that has reached a situation".to_owned(),
+        },
+        FUNCTION_ENTERED => format!(
+            "its process {} enters {}",
+            text(event, "process"),
+            text(event, "function")
+        ),
         "squall:stops-end" => "is told to start its stopped processes".to_owned(),
         "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),

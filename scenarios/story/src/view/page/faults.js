@@ -1,7 +1,7 @@
 // Draws faults as bands above the lanes: individually labelled if they all fit, otherwise one row per kind.
 
 const FAULT_ROW = 15, FAULT_TRACKS = 6;
-const BAND_COLOUR = { cut: "cut", crash: "dim", "squall:stop": "dim", pause: "accent", network: "cut", clock: "dim" };
+const BAND_COLOUR = { cut: "cut", crash: "dim", "squall:stop": "dim", pause: "accent", "squall:hold-thread": "accent", network: "cut", clock: "dim" };
 const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["stops", "squall:stop"], ["pauses", "pause"], ["other faults", ""]];
 const bandRow = (band) => { const row = BAND_ROWS.findIndex(([, kind]) => kind === band.kind); return row < 0 ? BAND_ROWS.length - 1 : row; };
 

@@ -1,0 +1,68 @@
+//! The keys of the fault `hold-thread`. `FaultKind` cannot get a variant, so it is a pause with an extra flag.
+
+use crate::keys::pass::Keys;
+use crate::spec::fault::{Fault, FaultKind, When};
+use crate::spec::processes::find_processes;
+use crate::spec::scenario::Scenario;
+use crate::spec::target::Target;
+use crate::syntax::error::{ReadError, Result, shown};
+use crate::syntax::section::Section;
+
+const OBSERVED: &str = "observed";
+
+/// Declares the keys of a hold. Its schedule has been declared before.
+pub(super) fn declare_hold(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Scenario) -> Result<()> {
+    if let Some(section) = keys.reading() {
+        check_schedule(&section, fault.when, scenario)?;
+    }
+    let FaultKind::Pause { target, lasts } = &mut fault.kind else {
+        unreachable!("extras are found by the kind of their fault");
+    };
+    let key = keys.key("target", "always the node on which `when` was reached");
+    let path = key.path();
+    let given = key.default_in_words(OBSERVED).text(Some(OBSERVED), "\"observed\"")?;
+    if let Some((word, mark)) = given.filter(|(word, _)| *word != OBSERVED) {
+        return Err(ReadError::unfit(
+            mark,
+            format!(
+                "`{path}` is \"{}\", but the thread is held on the node that has reached `when`",
+                shown(word)
+            ),
+            "leave `target` out, or write kind = \"pause\", which suspends any node",
+        ));
+    }
+    *target = Target::Observed;
+    keys.key("for", "how long the thread is held").lasts(lasts)
+}
+
+/// Refuses a hold that does not wait for a situation of the system file. Nothing else says which thread is meant.
+fn check_schedule(section: &Section<'_>, when: When, scenario: &Scenario) -> Result<()> {
+    let mut own: Vec<&str> = Vec::new();
+    for process in find_processes(scenario).unwrap_or_default() {
+        for name in process.situations {
+            if !own.contains(name) {
+                own.push(name);
+            }
+        }
+    }
+    let (key, what) = match when {
+        When::Reached(trigger) if own.contains(&trigger.situation) => return Ok(()),
+        When::Reached(trigger) => (
+            "when",
+            format!("is \"{}\", which no single thread reaches", trigger.situation),
+        ),
+        When::At { .. } => ("at", "does not say which thread to hold".to_owned()),
+        When::Every(_) => ("every", "does not say which thread to hold".to_owned()),
+    };
+    let remedy = if own.is_empty() {
+        "add situations.NAME = { function = \"…\" } to a [[process]] of the system file, and write when = \"NAME\""
+            .to_owned()
+    } else {
+        format!("write `when` with a situation of the system file: {}", own.join(", "))
+    };
+    Err(ReadError::unfit(
+        section.mark_of(&[key]),
+        format!("`{}` {what}", section.path(key)),
+        remedy,
+    ))
+}
