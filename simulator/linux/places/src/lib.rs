@@ -1,122 +1,59 @@
-//! Reads x86-64 ELF programs and shared libraries, so that the kernel can put breakpoints into them.
+//! Reads x86-64 ELF programs and shared libraries, stripped ones too, so that the simulated Linux can put breakpoints
+//! into them. It traces nothing, and is no stable interface.
+//!
+//! An [`Executable`] has [functions](Function), and a function has [places](Place): instructions before which a held
+//! thread may show a race. The interface counts in offsets of the file, as `/proc/PID/maps` does. The modules count in
+//! the file's virtual addresses, as its tables do.
+//!
+//! A breakpoint in data or in the middle of an instruction would corrupt a correct server. So whatever is in doubt is
+//! left out, and a damaged table gives fewer functions, never an error or a panic.
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | `executable`, `cache` | the interface, and one copy of each file for the process |
+//! | `image`, `bytes` | the ELF file: segments, sections and relocations, read when first needed |
+//! | `symbols`, `eh_frame`, `go` | the three tables that know functions |
+//! | `functions` | one list, made from those tables |
+//! | `names`, `search` | demangling, and finding a function by the name that a user gives |
+//! | `runtime` | which functions and files are of a language's runtime |
+//! | `instruction`, `decoder` | where a function's instructions begin, and what each does |
+//! | `dwarf` | source files and lines |
+//!
+//! `decoder` and `dwarf` need the feature `decoder`. On other systems than Linux, the crate is empty.
 
-use std::sync::Arc;
+#![cfg(target_os = "linux")]
+#![warn(unreachable_pub)]
 
-/// A program or shared library.
-pub struct Executable;
+mod bytes;
+mod cache;
+#[cfg(feature = "decoder")]
+mod decoder;
+#[cfg(feature = "decoder")]
+mod dwarf;
+mod eh_frame;
+mod executable;
+mod functions;
+mod go;
+mod image;
+mod instruction;
+mod names;
+mod runtime;
+mod search;
+mod symbols;
 
-impl Executable {
-    /// Opens a file.
-    pub fn open(_path: &str) -> Option<Arc<Executable>> {
-        None
-    }
-    /// Returns a hash of the code.
-    pub fn identity(&self) -> u64 {
-        0
-    }
-    /// Returns the code from an offset on.
-    pub fn code_at(&self, _offset: u64) -> &[u8] {
-        &[]
-    }
-    /// Returns the functions.
-    pub fn functions(&self) -> &[Function] {
-        &[]
-    }
-    /// Returns the index of the function at an offset.
-    pub fn find_function(&self, _offset: u64) -> Option<usize> {
-        None
-    }
-    /// Returns the places of a function.
-    pub fn list_places(&self, _function: usize) -> &[Place] {
-        &[]
-    }
-    /// Describes an offset.
-    pub fn describe(&self, _offset: u64) -> String {
-        String::new()
-    }
-    /// Names the function at an offset.
-    pub fn name_function(&self, _offset: u64) -> String {
-        String::new()
-    }
-    /// Returns the entries of the functions of a name.
-    pub fn find_entries(&self, _name: &str) -> Vec<u64> {
-        Vec::new()
-    }
-    /// Returns names near to this one.
-    pub fn list_near_names(&self, _name: &str) -> Vec<(usize, String)> {
-        Vec::new()
-    }
-    /// Returns whether any function has a name.
-    pub fn has_names(&self) -> bool {
-        false
-    }
-}
+pub use executable::Executable;
+pub use functions::Function;
+pub use instruction::{Flow, Place, PlaceKind, Step};
+pub use runtime::is_runtime_library;
 
-/// A function.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Function {
-    /// Its entry.
-    pub offset: u64,
-    /// In bytes.
-    pub len: u64,
-    /// Whether it is of a runtime or a standard library.
-    pub is_runtime: bool,
-}
-
-/// An instruction before which a thread can be held.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// Its first byte.
-    pub offset: u64,
-    /// What it does.
-    pub kind: PlaceKind,
-}
-
-/// What the instruction at a place does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PlaceKind {
-    /// An atomic operation, or a call of a lock.
-    Atomic,
-    /// A store after a load, or to a global variable.
-    Update,
-    /// Any other access or call.
-    Access,
-}
-
-/// Returns whether a file is the C or C++ runtime.
-pub fn is_runtime_library(_path: &str) -> bool {
-    false
-}
-
-/// Decodes one instruction.
-pub fn decode_step(_code: &[u8], _address: u64) -> Option<Step> {
-    None
-}
-
-/// One decoded instruction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Step {
-    /// The address of the following instruction.
-    pub next: u64,
-    /// Where the thread goes on.
-    pub flow: Flow,
-    /// Whether it reads memory by an explicit operand.
-    pub reads_memory: bool,
-}
-
-/// Where a thread goes on after an instruction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flow {
-    /// At the next instruction.
-    Next,
-    /// At this address.
-    Jump(u64),
-    /// At this address or the next instruction.
-    Branch(u64),
-    /// In a function.
-    Call,
-    /// In the caller.
-    Return,
-    /// At a computed address.
-    IndirectJump,
+/// Decodes the one instruction at the start of `code`, which lies at `address` of a running process. Returns `None` if
+/// the instruction is invalid or cut short, and without the feature `decoder`.
+pub fn decode_step(code: &[u8], address: u64) -> Option<Step> {
+    cfg_select! {
+        feature = "decoder" => decoder::decode_step(code, address),
+        _ => {
+            let _ = (code, address);
+            None
+        }
+    }
 }
