@@ -101,6 +101,7 @@ test-servers: ## run etcd, Redis, PostgreSQL and other real servers on the simul
 
 test-system-files: ## test the starter, the guide and the examples of system files (needs gdb, and the packages that they name)
 	$(TEST) --test cli -- --ignored system_files $(ARGS)
+	$(TEST) --test places -- --ignored $(ARGS)
 
 test-sdks: ## run Antithesis's SDKs for Python and Rust from a system file (needs pip)
 	cargo build -p squall-cli

@@ -3,15 +3,15 @@
 //! Every function of a file is judged when the file is opened, so nothing here demangles.
 
 /// The libraries of the C and C++ runtimes, as their names are before `.so` or a version.
-const LIBRARIES: &str = "ld libanl libasan libatomic libc libc++ libc++abi libdl libgcc_s libhwasan liblsan libm libmvec \
-    libpthread libresolv librt libstdc++ libtsan libubsan libunwind libutil";
+const LIBRARIES: &str = "ld libanl libasan libatomic libc libc++ libc++abi libdl libgcc_s libhwasan liblsan libm \
+    libmvec libpthread libresolv librt libstdc++ libtsan libubsan libunwind libutil";
 const LIBRARY_PREFIXES: [&str; 6] = ["ld-linux", "ld-musl", "libc.musl", "libclang_rt.", "libnss_", "libstd-"];
 
 /// The first elements of the paths of Go's standard packages.
-const GO_PACKAGES: &str = "archive arena bufio bytes cmp compress container context crypto database debug embed encoding \
-    errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin reflect \
-    regexp runtime simd slices sort strconv strings structs sync syscall testing text time unicode unique unsafe uuid \
-    vendor weak";
+const GO_PACKAGES: &str = "archive arena bufio bytes cmp compress container context crypto database debug embed \
+    encoding errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin \
+    reflect regexp runtime simd slices sort strconv strings structs sync syscall testing text time unicode unique \
+    unsafe uuid vendor weak";
 
 const RUST_CRATES: [&str; 7] = [
     "std",
@@ -50,8 +50,8 @@ const C_START_UP: [&str; 6] = [
 
 /// The beginnings of the names of runtimes that are linked statically. Two underscores alone would not do: WiredTiger
 /// and Redis use them too.
-const C_PREFIXES: &str = "__libc_ __do_global_ __pthread_ __lll_ __nptl_ _IO_ _dl_ _int_ _Unwind_ __cxa_ __gxx_ __rust_ \
-    __asan_ __tsan_ __sanitizer_ x_cgo_ _cgo_sys_ crosscall";
+const C_PREFIXES: &str = "__libc_ __do_global_ __pthread_ __lll_ __nptl_ _IO_ _dl_ _int_ _Unwind_ __cxa_ __gxx_ \
+    __rust_ __asan_ __tsan_ __sanitizer_ x_cgo_ _cgo_sys_ crosscall";
 
 /// Returns whether a file is the runtime of C, C++, Rust or a sanitizer, by its name.
 pub fn is_runtime_library(path: &str) -> bool {

@@ -6,8 +6,8 @@ use crate::names::{Name, to_plain};
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
 
 /// The beginnings of the plain names of locks and atomic operations.
-const ATOMIC_PREFIXES: &str = "pthread_mutex_ pthread_rwlock_ pthread_spin_ pthread_cond_ sem_ mtx_ cnd_ atomic_ sync_fetch_ \
-    gthread_mutex_ gthread_recursive_mutex_ glibcxx_rwlock_ \
+const ATOMIC_PREFIXES: &str = "pthread_mutex_ pthread_rwlock_ pthread_spin_ pthread_cond_ sem_ mtx_ cnd_ \
+    atomic_ sync_fetch_ gthread_mutex_ gthread_recursive_mutex_ glibcxx_rwlock_ \
     sync. sync/atomic. internal/sync. \
     core::sync::atomic:: std::sys::sync:: parking_lot::raw_ parking_lot::condvar:: \
     std::atomic std::__atomic std::condition_variable std::lock_guard:: std::scoped_lock:: std::shared_lock:: \
@@ -21,8 +21,8 @@ const SET_UP_SUFFIXES: [&str; 4] = ["_init", "_destroy", "::new", ".init"];
 
 /// The beginnings of the plain names of functions that only fail, grow the stack, find thread-local storage or serve
 /// Go's write barrier.
-const IGNORED_PREFIXES: &str = "runtime.morestack runtime.panic runtime.goPanic runtime.gopanic runtime.throw runtime.fatal \
-    runtime.gcWriteBarrier gcWriteBarrier runtime.wbMove runtime.wbZero \
+const IGNORED_PREFIXES: &str = "runtime.morestack runtime.panic runtime.goPanic runtime.gopanic \
+    runtime.throw runtime.fatal runtime.gcWriteBarrier gcWriteBarrier runtime.wbMove runtime.wbZero \
     core::panicking:: std::panicking::begin_panic core::option::unwrap_failed core::option::expect_failed \
     core::result::unwrap_failed core::slice::index::slice_ core::str::slice_error_fail core::cell::panic_ \
     alloc::alloc::handle_alloc_error alloc::raw_vec::handle_error alloc::raw_vec::capacity_overflow rust_probestack \

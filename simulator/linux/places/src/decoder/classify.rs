@@ -15,7 +15,7 @@ use iced_x86::{
 const UPDATE_DISTANCE_MAX: usize = 32;
 /// Go checks the stack guard within so many instructions of an entry.
 const GO_PROLOGUE_LEN: usize = 6;
-/// The position of `stackguard0` in Go's structure of a goroutine.
+/// The position of `stackguard0` in `g`, Go's structure for each of its own threads.
 const GO_STACK_GUARD: u64 = 16;
 
 pub(super) struct Context<'a> {
@@ -186,7 +186,7 @@ impl Classifier<'_> {
         }
         let displacement = instruction.memory_displacement64();
         match instruction.mnemonic() {
-            // Since Go 1.17, `r14` points to the goroutine. Before, that pointer was loaded from thread-local storage.
+            // Since Go 1.17, `r14` points to `g`. Before, that pointer was loaded from thread-local storage.
             Mnemonic::Cmp if instruction.memory_base() == Register::R14 => {
                 index < GO_PROLOGUE_LEN && displacement == GO_STACK_GUARD
             }
@@ -218,7 +218,7 @@ impl Classifier<'_> {
         }
         let address = instruction.memory_displacement64();
         let is_relative = instruction.memory_base() == Register::RIP;
-        // `fs:0` holds the address of thread-local storage, and Go keeps the goroutine's address beside it.
+        // `fs:0` holds the address of thread-local storage, and Go keeps the address of `g` beside it.
         let is_thread = instruction.memory_segment() == Register::FS && (address == 0 || self.context.is_go);
         self.pointers[instruction.op0_register().number()] = match instruction.mnemonic() {
             Mnemonic::Lea if is_relative => Pointer::Address(address),
