@@ -1,13 +1,8 @@
 //! Names the function at an address of a real process, so that two crashes of one program can be told apart.
 
 use crate::fs::address_space::list_mappings;
-use elf::ElfStream;
-use elf::abi::{PT_LOAD, STT_FUNC};
-use elf::endian::NativeEndian;
-use elf::string_table::StringTable;
-use elf::symbol::SymbolTable;
+use squall_places::Executable;
 use squall_tracer::Tracee;
-use std::fs::File;
 
 /// How far up the stack a caller is looked for.
 const STACK_WORDS_MAX: u64 = 512;
@@ -34,11 +29,8 @@ pub(super) fn name_function(tracee: &Tracee, address: u64, stack: u64) -> String
         .find(|(mapping, _)| !is_of_c_library(&mapping.path))
         .unwrap_or(innermost);
     let offset = mapping.offset + (address - mapping.addresses.start);
-    match find_symbol(&mapping.path, offset) {
-        // The alternate form leaves out the hash that Rust puts into each symbol.
-        Some(symbol) => format!("{:#}", rustc_demangle::demangle(&symbol)),
-        None => mapping.path.rsplit('/').next().unwrap_or_default().to_owned(),
-    }
+    let symbol = Executable::open(&mapping.path).and_then(|file| file.find_symbol(offset));
+    symbol.unwrap_or_else(|| mapping.path.rsplit('/').next().unwrap_or_default().to_owned())
 }
 
 pub(crate) fn read_word(tracee: &Tracee, address: u64) -> Option<u64> {
@@ -51,20 +43,4 @@ fn is_of_c_library(path: &str) -> bool {
     ["/libc.so", "/libstdc++.so", "/ld-linux"]
         .iter()
         .any(|name| path.contains(name))
-}
-
-fn find_symbol(path: &str, offset: u64) -> Option<String> {
-    let mut elf = ElfStream::<NativeEndian, File>::open_stream(File::open(path).ok()?).ok()?;
-    let mut loaded = elf.segments().iter().filter(|segment| segment.p_type == PT_LOAD);
-    let segment = loaded.find(|it| offset.wrapping_sub(it.p_offset) < it.p_filesz)?;
-    let address = segment.p_vaddr.wrapping_add(offset - segment.p_offset);
-    // A stripped file still has the symbols that it exports.
-    search(elf.symbol_table().ok()?, address).or_else(|| search(elf.dynamic_symbol_table().ok()?, address))
-}
-
-fn search(table: Option<(SymbolTable<'_, NativeEndian>, StringTable<'_>)>, address: u64) -> Option<String> {
-    let (symbols, names) = table?;
-    let mut functions = symbols.iter().filter(|symbol| symbol.st_symtype() == STT_FUNC);
-    let function = functions.find(|it| address.wrapping_sub(it.st_value) < it.st_size)?;
-    names.get(function.st_name as usize).ok().map(str::to_owned)
 }
