@@ -17,6 +17,10 @@ const BLOCKING_FACTOR: u32 = 4;
 /// The key under which a saved run records the order of threads. Such a node has no late writes, which also borrow it.
 const THREADS: Topic = Topic::Replay;
 
+/// The keys of holds and of slow sites, which only links use otherwise. After the faults, a proposal of these is void.
+const HOLDS: Topic = Topic::Copy;
+const SLOW_SITES: Topic = Topic::Behind;
+
 /// A delay that has been drawn for whichever task or thread it hits.
 #[derive(Clone, Copy, Debug)]
 pub struct Delay {
@@ -107,4 +111,20 @@ impl Delays {
 #[inline]
 pub fn draw_is_for_thread(stream: &mut Stream) -> bool {
     stream.on(Topic::OwnWork, |stream| stream.below(4) == 3)
+}
+
+/// Decides on a hold at an instruction, as one number above 0. Only that is recorded, and not the draws that lead to it.
+/// So it keeps its meaning when shrinking changes what there is to draw from.
+pub fn decide_hold(stream: &mut Stream, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {
+    decide_whole(stream, HOLDS, draw)
+}
+
+/// The same for a slow site.
+pub fn decide_slow_site(stream: &mut Stream, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {
+    decide_whole(stream, SLOW_SITES, draw)
+}
+
+fn decide_whole(stream: &mut Stream, topic: Topic, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {
+    let decision = stream.on(topic, |stream| stream.decide(0, |stream| draw(stream).unwrap_or(0)));
+    (decision > 0).then_some(decision)
 }

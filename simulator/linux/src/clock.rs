@@ -2,16 +2,21 @@
 
 use crate::kernel::Identity;
 use simulator::LocalTime;
-use squall_tracer::encode_clock_page;
-use std::fs::File;
+use squall_tracer::ClockPage;
 use std::ops::Add;
-use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
 /// Code that reads the clock this often in one event is taken to spin until it moves.
 const SPIN_READINGS: u64 = 100_000;
 /// How far each further reading moves the clock at first. Code that calibrates a counter needs fine steps.
 const SPIN_STEP: Duration = Duration::from_micros(1);
+/// Code that measures its own work must see that take time. So after this many readings without a call, a *nudge* moves
+/// the clock by [`SPIN_STEP`].
+const FREE_READINGS: u64 = 24;
+/// The readings between two nudges. With the nudge they are an odd number, so that it falls within a measurement.
+const READINGS_PER_NUDGE: u64 = 6;
+/// Each nudge costs a stop, so code that only reads the clock often gets no more than this many in a row.
+const NUDGES_MAX: u32 = 64;
 /// How far spinning may take a node ahead of the host, before its thread must wait for that.
 const LEAD_MAX: Duration = Duration::from_millis(5);
 /// Nothing that is due after ten years can matter, and sums must not overflow.
@@ -102,10 +107,15 @@ pub(crate) struct Clock {
     seen: KernelTime,
     /// How many readings in a row were those of spinning code.
     spins: u64,
+    /// How many more readings of this event the page may answer, and how many of those it has been allowed.
+    readings_left: u64,
+    readings_allowed: u64,
+    /// How many nudges there have been since the last call. `None` if the clock has none.
+    nudges: Option<u32>,
 }
 
 impl Clock {
-    pub(crate) fn new(identity: &Identity, reading: Reading) -> Self {
+    pub(crate) fn new(identity: &Identity, reading: Reading, has_nudges: bool) -> Self {
         Self {
             epoch: identity.epoch,
             origin: identity.uptime + Duration::from_nanos(reading.without_steps()),
@@ -113,6 +123,9 @@ impl Clock {
             reading,
             seen: KernelTime::BOOT,
             spins: 0,
+            readings_left: 0,
+            readings_allowed: 0,
+            nudges: has_nudges.then_some(0),
         }
     }
 
@@ -208,10 +221,54 @@ impl Clock {
     }
 
     /// Shows the time on the page from which the programs read it. All processes of a run share that page.
-    pub(crate) fn publish(&self, shared: &File) {
+    pub(crate) fn publish(&mut self, page: &ClockPage) {
+        self.show(page);
         // While code spins, each reading must be a system call, since only that can move the clock.
-        let readings = if self.spins == 0 { SPIN_READINGS } else { 0 };
-        let page = encode_clock_page(self.read(Timeline::Monotonic), self.read(Timeline::Wall), readings);
-        shared.write_all_at(&page, 0).expect("the page is in memory");
+        self.readings_left = if self.spins == 0 { SPIN_READINGS } else { 0 };
+        self.readings_allowed = 0;
+        page.allow_readings(0);
+        self.renew_readings(page);
+    }
+
+    fn show(&self, page: &ClockPage) {
+        page.show(self.read(Timeline::Monotonic), self.read(Timeline::Wall));
+    }
+
+    /// Lets the page answer the readings that follow a call.
+    pub(crate) fn renew_readings(&mut self, page: &ClockPage) {
+        self.nudges = self.nudges.map(|_| 0);
+        self.allow_readings(page, self.nudges.map_or(SPIN_READINGS, |_| FREE_READINGS));
+    }
+
+    /// Lets the page answer at most this many further readings.
+    pub(crate) fn allow_readings(&mut self, page: &ClockPage, most: u64) {
+        self.readings_left = self.count_readings_left(page);
+        self.readings_allowed = most.min(self.readings_left);
+        page.allow_readings(self.readings_allowed);
+    }
+
+    /// Returns how many more readings of this event the page may answer.
+    pub(crate) fn count_readings_left(&self, page: &ClockPage) -> u64 {
+        // A program can write to the page, so the number there may be any.
+        let unused = page.count_readings_left().max(0).cast_unsigned();
+        self.readings_left - self.readings_allowed.saturating_sub(unused)
+    }
+
+    /// Moves the clocks a little, if that is why the page has refused a reading. Returns whether it is.
+    pub(crate) fn nudge(&mut self, page: &ClockPage) -> bool {
+        let is_due = page.count_readings_left() < 0 && self.count_readings_left(page) > 0;
+        let Some(nudges) = self.nudges.as_mut().filter(|_| is_due) else {
+            return false;
+        };
+        *nudges += 1;
+        let most = if *nudges < NUDGES_MAX {
+            READINGS_PER_NUDGE
+        } else {
+            SPIN_READINGS
+        };
+        self.advance(SPIN_STEP);
+        self.show(page);
+        self.allow_readings(page, most);
+        true
     }
 }

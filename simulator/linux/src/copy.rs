@@ -113,7 +113,9 @@ impl Kernel {
             random: self.random.clone(),
             gaps: self.gaps.clone(),
             rules: self.rules,
-            shared: Arc::clone(&self.shared),
+            clock_page: Arc::clone(&self.clock_page),
+            loops: self.loops.clone(),
+            places: self.places.clone(),
             traces_calls: self.traces_calls,
             events: self.events,
         })

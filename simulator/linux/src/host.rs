@@ -2,6 +2,7 @@
 
 use crate::crash::{Death, ProcessInfo};
 use crate::job::{Channel, JobId};
+use crate::loops::Loop;
 use serde_json::{Value, json};
 use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
@@ -53,6 +54,14 @@ pub trait Host {
     /// Learns of a real file that this boot reads for the first time.
     fn note_real_file(&mut self, _path: &str, _is_declared: bool) {}
 
+    /// Learns that a thread is about to run a [watched](crate::Kernel::watch_functions) function, which has this index.
+    fn note_function(&mut self, _job: JobId, _function: usize) -> Reached {
+        Reached::Unwatch
+    }
+
+    /// Learns that something [drawn](crate::Kernel::draw_races) has struck.
+    fn note_injection(&mut self, _injection: Injection) {}
+
     /// Learns the real ID of the process that is about to run, or that none runs any more.
     fn note_running(&mut self, _process: Option<u32>) {}
 
@@ -61,6 +70,26 @@ pub trait Host {
     fn answer_hypercall(&mut self, _message: &[u8]) -> HypercallReply {
         HypercallReply::Bytes(Vec::new())
     }
+}
+
+/// What a host has the kernel do at a watched function.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reached {
+    /// End the event here, so that a fault can strike.
+    EndEvent,
+    /// Report no further call of it. Each costs about 20 µs.
+    Unwatch,
+    /// Let the thread go on.
+    GoOn,
+}
+
+/// A fault that the kernel draws itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Injection {
+    /// A thread is held at an instruction.
+    Hold,
+    /// A call has become slow.
+    SlowSite,
 }
 
 /// Where a process has written.
@@ -109,8 +138,8 @@ pub enum End {
     Unreadable(String),
     /// It has met a limit. The text has the remedy.
     Exceeded(Limit, String),
-    /// The process of this name has computed for longer than [allowed](crate::Kernel::limit_computing), without a call.
-    Stuck(String),
+    /// A thread has computed for longer than [allowed](crate::Kernel::limit_computing), without a call.
+    Stuck(Box<Loop>),
 }
 
 /// A limit that ends a run without a verdict.

@@ -271,6 +271,7 @@ impl Kernel {
         };
         if host.take_output(self.describe_process(writer), destination, bytes) {
             self.events.cut_short();
+            self.note_last_writer();
         }
         is_log
     }

@@ -9,6 +9,8 @@ use crate::gaps::Gaps;
 use crate::host::{End, Host, disturb};
 use crate::job::Jobs;
 use crate::launcher::Launcher;
+use crate::loops::Loops;
+use crate::places::Places;
 use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
 use crate::signal::Actions;
@@ -20,7 +22,7 @@ use squall_fs::{FileError, Volume};
 use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};
-use squall_tracer::Memory;
+use squall_tracer::{ClockPage, Memory};
 
 use std::io;
 use std::sync::Arc;
@@ -59,6 +61,9 @@ pub struct Rules {
     /// For Tokio's hosts, which keep their runs that way: sockets have no `TIME_WAIT` and buffers of one size, and
     /// `epoll` reports in the order of descriptors.
     pub has_simple_sockets: bool,
+    /// For system files, whose seeds may change: every call is a place to switch threads, and many readings of the
+    /// clock in a row take time.
+    pub preempts_anywhere: bool,
     /// For a first process that schedules tasks in user space: writes a delay into its memory, for one of those tasks.
     /// Without this, every delay holds up a whole thread.
     pub user_scheduler: Option<fn(Delay, Memory<'_>)>,
@@ -102,8 +107,9 @@ pub struct Kernel {
     pub(crate) random: Stream,
     pub(crate) gaps: Gaps,
     pub(crate) rules: Rules,
-    /// The memory that its processes share with us, which has the page of the clocks.
-    pub(crate) shared: Arc<std::fs::File>,
+    pub(crate) clock_page: Arc<ClockPage>,
+    pub(crate) loops: Loops,
+    pub(crate) places: Places,
     pub(crate) traces_calls: bool,
     pub(crate) jobs: Jobs,
     pub(crate) events: Events,
@@ -138,11 +144,10 @@ impl Kernel {
     /// # Errors
     /// Fails if the system refuses another process.
     pub fn boot(boot: Boot, launcher: &Launcher) -> io::Result<Self> {
-        let shared = Arc::clone(&launcher.shared_file);
         let first = Pid(boot.identity.process_id as i32);
         let mut kernel = Self {
             node: boot.node,
-            clock: Clock::new(&boot.identity, boot.reading),
+            clock: Clock::new(&boot.identity, boot.reading, boot.rules.preempts_anywhere),
             timers: Timers::default(),
             processes: Processes::new(first),
             threads: Threads::new(first, boot.delays),
@@ -153,7 +158,9 @@ impl Kernel {
             random: boot.random,
             gaps: Gaps::default(),
             rules: boot.rules,
-            shared,
+            clock_page: Arc::clone(&launcher.clock_page),
+            loops: Loops::default(),
+            places: Places::default(),
             traces_calls: launcher.traces_calls,
             jobs: Jobs::default(),
             events: Events::default(),
@@ -266,6 +273,7 @@ impl Kernel {
         let now = self.clock.now().as_nanos();
         self.network.cuts.refill(host.stream());
         self.kill_doomed_jobs(host);
+        self.advance_places(host);
         if self.events.is_suspended {
             // No thread runs, so none can be delayed.
         } else if std::mem::replace(&mut self.events.has_started, true) {
@@ -348,7 +356,7 @@ impl Kernel {
             if let Some(thread) = self.threads.pick(self.clock.now(), host) {
                 // All nodes share one page of clocks, so another node's time may be on it.
                 if !std::mem::replace(&mut has_run, true) {
-                    self.clock.publish(&self.shared);
+                    self.clock.publish(&self.clock_page);
                 }
                 self.give_turn(thread, host)?;
                 continue;

@@ -6,8 +6,7 @@ use crate::syscall::table;
 use rustix::io::Errno;
 use rustix::process::Resource;
 use squall_base::clock::add_delegated_time;
-use squall_tracer::{MAPPED_BYTES, SHARED_FILE, Template};
-use std::fs::File;
+use squall_tracer::{ClockPage, MAPPED_BYTES, SHARED_FILE, Template};
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,7 +20,7 @@ const FORKS_MAX: u32 = 50;
 #[derive(Debug)]
 pub struct Launcher {
     template: Mutex<Template>,
-    pub(crate) shared_file: Arc<File>,
+    pub(crate) clock_page: Arc<ClockPage>,
     pub(crate) backings: Backings,
     pub(crate) traces_calls: bool,
 }
@@ -71,7 +70,7 @@ impl Launcher {
             }
         };
         Ok(Self {
-            shared_file: Arc::new(template.shared_file().try_clone()?),
+            clock_page: Arc::new(template.map_clock_page()?),
             backings: Backings::default(),
             template: Mutex::new(template),
             traces_calls,

@@ -17,6 +17,7 @@
 //! | `job` | the programs that a host starts side by side, in place of one first process |
 //! | `process`, `exit` | a process, its family, and its end |
 //! | `thread`, `scheduler` | what a thread waits for, who runs next, and running one until it waits |
+//! | `loops`, `places` | making a thread give way in a loop without calls, and holding one at an instruction |
 //! | `signal`, `timer`, `clock`, `futex` | signals, timers, clocks and futexes |
 //! | `fd` | the table of descriptors, and each kind of open file |
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
@@ -46,7 +47,9 @@ mod job;
 mod kernel;
 mod launcher;
 mod limits;
+mod loops;
 mod outcome;
+mod places;
 mod process;
 mod report;
 mod scheduler;
@@ -59,10 +62,12 @@ pub use clock::Reading;
 pub use crash::{Death, ProcessInfo};
 pub use fs::real::is_in_system_folder;
 pub use gaps::{Gap, Suspicion};
-pub use host::{Destination, End, Host, HypercallReply, Limit};
+pub use host::{Destination, End, Host, HypercallReply, Injection, Limit, Reached};
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
+pub use loops::{Loop, Remedy};
+pub use places::Races;
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor};
 pub use syscall::reference::write_reference;

@@ -7,6 +7,7 @@ use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::locks::Lock;
 use crate::futex::FutexKey;
+use crate::loops::Looping;
 use crate::outcome::Answer;
 use crate::process::Pid;
 use crate::scheduler::Schedule;
@@ -122,6 +123,9 @@ pub(crate) struct Thread {
     pub robust_list: u64,
     pub cpu_time: Duration,
     pub scheduling: Scheduling,
+    pub looping: Looping,
+    /// How often its stack has been searched for the functions that it is in.
+    pub stack_searches: u32,
 }
 
 impl Thread {
@@ -143,6 +147,8 @@ impl Thread {
             robust_list: 0,
             cpu_time: Duration::ZERO,
             scheduling: Scheduling::default(),
+            looping: Looping::default(),
+            stack_searches: 0,
         }
     }
 
@@ -197,6 +203,7 @@ impl Thread {
             },
             pending: self.pending.clone(),
             scheduling: self.scheduling.clone(),
+            looping: self.looping.clone(),
             ..*self
         }
     }

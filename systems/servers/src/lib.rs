@@ -11,6 +11,7 @@
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
 //! | `basis`, `endings` | what a pass rests on, and the failures of programs |
 //! | `order`, `dependencies` | what those with `after` wait for, and the dependencies that have not come back |
+//! | `loops`, `races` | starting a run again for an endless loop, and what holds have covered |
 //! | `record` | all that a run notes |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
@@ -40,9 +41,11 @@ cfg_select! {
         mod endings;
         mod file;
         mod loose_json;
+        mod loops;
         mod machine;
         mod order;
         mod packets;
+        mod races;
         mod record;
         mod replies;
         mod run;

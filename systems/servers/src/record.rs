@@ -5,6 +5,7 @@ use crate::basis::Coverage;
 use crate::dependencies::Dependencies;
 use crate::endings::{TEST, place_on};
 use crate::order::Order;
+use crate::races::Reach;
 use crate::secrets;
 use simulator::{Endpoint, Exposure, NodeId};
 use squall_engine::run::activity::Counter;
@@ -42,6 +43,7 @@ pub(crate) struct Record {
     /// The processes that have opened a socket, on any node.
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,
+    pub reach_of_holds: Reach,
     pub order: Order,
     pub dependencies: Dependencies,
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.

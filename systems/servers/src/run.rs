@@ -340,8 +340,9 @@ impl HostedCluster for Run {
 
     fn count_activity(&self, counts: &mut Exposure) {
         let record = self.setup.record();
-        record.coverage.count(self.setup.file, &self.setup.scenario, counts);
         record.count(counts);
+        record.coverage.count(self.setup.file, &self.setup.scenario, counts);
+        record.reach_of_holds.count(&self.setup.scenario, counts);
     }
 }
 

@@ -5,8 +5,9 @@
 
 use crate::boot::cache;
 use crate::boot::progress::Progress;
-use crate::dump;
+use crate::{dump, loops};
 use simulator::pulse::Pulse;
+use simulator::trace::TraceSink;
 use squall_base::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
 use squall_engine::real_files::{self, FilesRead};
 use squall_engine::run::Steering;
@@ -113,12 +114,15 @@ impl RunThread {
         self.pulse.reset();
         let order = move || {
             let watch = ThreadStopwatch::start();
-            let steering = Steering {
-                branches: &branches,
-                sink,
-                probe: None,
+            let try_once = |sink: Option<Box<dyn TraceSink>>| {
+                let steering = Steering {
+                    branches: &branches,
+                    sink,
+                    probe: None,
+                };
+                real_files::collect(|| cache::keeping(may_copy, || run(steering)))
             };
-            let ((result, has_copied), files_read) = real_files::collect(|| cache::keeping(may_copy, || run(steering)));
+            let ((result, has_copied), files_read) = loops::run_until_settled(sink, try_once);
             _ = report.send(Done {
                 result,
                 has_copied,

@@ -42,11 +42,21 @@ pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 12] = [
+pub(crate) const HOLDS: Setting = Setting::flag(
+    "holds",
+    false,
+    "whether threads are held at drawn instructions and calls, as in `races`. A system file that says false is \
+     swept without that scenario, and its programs get no breakpoint",
+)
+.fixed()
+.added_later();
+
+const OF_MACHINES: [Setting; 13] = [
     FILE,
     Setting::CHOICES,
     Setting::BOOT,
     FIRST_BOOT_FAULTS,
+    HOLDS,
     PARTIAL_IO,
     RESETS,
     ACCEPT_ERRORS,

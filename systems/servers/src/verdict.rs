@@ -3,6 +3,7 @@
 use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
 use crate::endings::TEST;
+use crate::races;
 use crate::servers::Servers;
 use crate::settings::{has_first_boot_faults, is_durable};
 use crate::setup::Setup;
@@ -18,6 +19,8 @@ use squall_hosting::incidents::Excuse;
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
+
+const LOOPING_MIN: std::time::Duration = std::time::Duration::from_secs(1);
 
 const NOT_DURABLE: &str = "A process was restarted in this run. If it keeps its data only in memory, and may lose \
                            them, the test must allow for that.";
@@ -79,6 +82,7 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     {
         *failure = other;
     }
+    races::add_hint(failure, &setup.scenario);
     let may_have_forgotten = setup.record().has_stopped_process && !is_durable(&setup.scenario);
     // Each node that is up asks.
     if failure.property == TEST && may_have_forgotten && !failure.details.contains(NOT_DURABLE) {
@@ -149,6 +153,9 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
     let Some(servers) = servers else { return };
     if is_stalled || failure.property == TEST {
         add_unready(node, servers, &mut failure.details);
+        let heading = format!("These threads of {node} have been in a loop without a system call for over a second");
+        let looping = servers.machine.kernel.list_looping_threads(LOOPING_MIN);
+        add_lines(&mut failure.details, &heading, &looping);
     }
     if is_stalled {
         add_last_lines(node, servers, &mut failure.details);

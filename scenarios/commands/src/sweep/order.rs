@@ -8,10 +8,11 @@ use squall_engine::run::find_sandbox;
 use squall_search::subject::Subject;
 
 /// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.
-const FIRST: [&str; 17] = [
+const FIRST: [&str; 18] = [
     "calm",
     "kills",
     "deploys",
+    "races",
     "crash-in-a-write",
     "broken-connections",
     "power-loss",

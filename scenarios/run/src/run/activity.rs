@@ -82,6 +82,10 @@ pub enum Basis {
     Function,
     /// In a run without faults, most operations of a kind have succeeded.
     Service,
+    /// In a run that draws holds, a thread has been held.
+    Hold,
+    /// Such a run has found no generated code in a process. Only the processes that have some are counted.
+    PlainCode,
 }
 
 impl Basis {
@@ -97,6 +101,8 @@ impl Basis {
             Self::Call => "call/",
             Self::Function => "function/",
             Self::Service => "service/",
+            Self::Hold => "hold/",
+            Self::PlainCode => "plain-code/",
         }
     }
 

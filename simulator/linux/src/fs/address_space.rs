@@ -6,6 +6,7 @@ use super::backing::Backing;
 use crate::abi::PAGE_BYTES;
 use crate::host::{End, Limit};
 use crate::kernel::Kernel;
+use crate::places::MappedCode;
 use squall_tracer::Tracee;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,6 +88,7 @@ pub(crate) struct AddressSpace {
     pub has_protected_file: Cell<bool>,
     /// The IDs of the segments of System V that it has attached, by their addresses.
     pub segments: RefCell<BTreeMap<u64, i32>>,
+    pub code: RefCell<MappedCode>,
 }
 
 impl AddressSpace {
@@ -96,6 +98,7 @@ impl AddressSpace {
             shared: RefCell::new(Some(Vec::new())),
             has_protected_file: Cell::new(false),
             segments: RefCell::default(),
+            code: RefCell::default(),
         }
     }
 

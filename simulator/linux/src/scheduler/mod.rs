@@ -4,8 +4,9 @@
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
 //!
-//! Only this module and `turn`, which runs a thread, can change a thread's [`State`] or the queue of ready threads.
+//! Only this module, with `turn` and `resume`, which run a thread, can change a thread's [`State`] or the queue of ready threads.
 
+mod resume;
 mod turn;
 
 pub(crate) use turn::Next;
@@ -14,6 +15,7 @@ use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::fd::OpenFile;
 use crate::host::{Host, disturb};
+use crate::loops::Computation;
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use simulator::delays::{Delay, Delays, Moment};
@@ -50,6 +52,10 @@ pub(crate) struct Schedule {
     overruns: u32,
     /// How many calls in a row have polled and found nothing.
     idle_calls: u32,
+    /// Whether the thread is late because it is held at a breakpoint. It still takes signals then.
+    is_at_hold: bool,
+    /// A fault keeps the thread from running before this time.
+    held_until: Option<KernelTime>,
 }
 
 impl Schedule {
@@ -62,6 +68,8 @@ impl Schedule {
             cpu_readings: 0,
             overruns: 0,
             idle_calls: 0,
+            is_at_hold: false,
+            held_until: None,
         }
     }
 
@@ -103,6 +111,8 @@ pub(crate) struct Threads {
     delays: Delays,
     /// The real CPU time for which a thread may compute without a call.
     computing_max: Option<Duration>,
+    /// What the timer has seen of the running thread since its last call.
+    computation: Computation,
 }
 
 impl Threads {
@@ -120,6 +130,7 @@ impl Threads {
             next_delay: None,
             delays,
             computing_max: None,
+            computation: Computation::default(),
         }
     }
 
@@ -138,6 +149,27 @@ impl Threads {
 
     pub(crate) fn limit_computing(&mut self, most: Duration) {
         self.computing_max = Some(most);
+    }
+
+    /// Notes that the running thread has stopped only to read the clock, and so still computes.
+    pub(crate) fn note_clock_reading(&mut self) {
+        self.computation.note_reading();
+    }
+
+    /// Keeps a thread from running before a time, even if its wait ends earlier.
+    pub(crate) fn hold_from_now(&mut self, id: ThreadId, until: KernelTime) {
+        self.get(id).schedule.held_until = Some(until);
+    }
+
+    /// Lets all held threads go on.
+    pub(crate) fn release_held(&mut self, now: KernelTime) {
+        for schedule in self.all.values_mut().map(|thread| &mut thread.schedule) {
+            if (schedule.held_until.take().is_some() || schedule.is_at_hold)
+                && let State::Late(until, _) = &mut schedule.state
+            {
+                *until = now;
+            }
+        }
     }
 
     /// Renews the budgets of calls.
@@ -362,7 +394,11 @@ impl Threads {
             let State::Ready(resumption) = self[id].schedule.state else {
                 unreachable!("only a ready thread is in the queue");
             };
-            if !self.hold_if_hit(id, Moment::Wake, resumption, now, host) {
+            let schedule = &mut self.get(id).schedule;
+            schedule.held_until.take_if(|until| *until <= now);
+            if let Some(until) = schedule.held_until {
+                schedule.state = State::Late(until, resumption);
+            } else if !self.hold_if_hit(id, Moment::Wake, resumption, now, host) {
                 return Some(id);
             }
         }

@@ -5,13 +5,13 @@ use crate::exit::Exit;
 use crate::fd::Poller;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer, lose_control};
+use crate::loops::Computation;
+use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer};
 use crate::signal::delivery::Signals;
 use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::delays::Moment;
-use squall_base::clock::cpu_time_of;
 use squall_tracer::{Call, Stop};
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
@@ -36,8 +36,6 @@ const IDLE_TIME: Duration = Duration::from_micros(10);
 const IDLE_DOUBLINGS_MAX: u32 = 7;
 /// A handler of an invalid address that sleeps for this long does not mean to go on.
 const HANDLER_SLEEP_MAX: Duration = Duration::from_secs(1);
-/// The memory is measured at every so many stops, and whenever a thread has computed for a while.
-const STOPS_PER_MEASUREMENT: u64 = 4_096;
 
 const KILLED_FROM_OUTSIDE: &str = "the real machine has killed one of its processes, as it does when it runs out of \
                                    memory or at `ulimit -t`. Give Squall more memory, or fewer --jobs";
@@ -63,7 +61,11 @@ impl Kernel {
         else {
             unreachable!("only a ready thread gets a turn");
         };
-        let mut last_spin = self.threads.get(id).schedule.spin.take();
+        let schedule = &mut self.threads.get(id).schedule;
+        schedule.is_at_hold = false;
+        let mut last_spin = schedule.spin.take();
+        self.threads.computation = Computation::default();
+        self.begin_stretch(id);
         // A thread that has been killed or stopped must not carry out its call first.
         let mut next = self.take_signals(id, Signals::WithoutHandlers, resumption, host)?;
         if next == Next::GoesOn {
@@ -84,7 +86,10 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            next = match self.resume(id)? {
+            let Some(stop) = self.run_to_stop(id, host)? else {
+                break;
+            };
+            next = match stop {
                 Stop::Call(call) => {
                     // A call is progress, so the same loop afterwards counts as a new one.
                     last_spin = None;
@@ -109,42 +114,12 @@ impl Kernel {
                     self.exit_process(self.threads[id].pid, Exit::Signal(signal), host)?;
                     Next::GivesWay
                 }
-                Stop::Computing => unreachable!("`resume` goes on from there"),
+                Stop::Computing => unreachable!("`run_to_stop` goes on from there"),
             };
         }
         self.release_files();
         // The turn may have changed memory on which another thread spins.
         self.threads.has_progressed = true;
-        Ok(())
-    }
-
-    /// Runs the real thread to its next stop that is the same in every run.
-    fn resume(&mut self, id: ThreadId) -> Result<Stop, End> {
-        self.threads.stops += 1;
-        if self.threads.stops.is_multiple_of(STOPS_PER_MEASUREMENT) {
-            self.check_memory()?;
-        }
-        let mut cpu_at_start = None;
-        loop {
-            match self.threads.get(id).tracee.resume().map_err(lose_control)? {
-                // The real machine decides when this stop comes, so it may end the run, but must change nothing in it.
-                Stop::Computing => {
-                    self.check_memory()?;
-                    self.check_computing(id, &mut cpu_at_start)?;
-                }
-                stop => return Ok(stop),
-            }
-        }
-    }
-
-    fn check_computing(&self, id: ThreadId, cpu_at_start: &mut Option<Duration>) -> Result<(), End> {
-        let process = &self.processes[self.threads[id].pid];
-        if let Some(most) = self.threads.computing_max
-            && let Some(cpu) = cpu_time_of(self.threads[process.leader].tracee.id())
-            && cpu.saturating_sub(*cpu_at_start.get_or_insert(cpu)) > most
-        {
-            return Err(End::Stuck(process.name()));
-        }
         Ok(())
     }
 
@@ -154,7 +129,12 @@ impl Kernel {
         self.threads.get(id).tracee.answer_counter(count);
         // The thread may be spinning until the counter moves, so a reading counts like a call.
         self.threads.calls += 1;
-        let Some(until) = self.find_throttle(id) else {
+        self.threads.note_clock_reading();
+        let of_slow_clock = self.threads.get(id).looping.time_reading();
+        let Some(until) = of_slow_clock
+            .map(|it| self.clock.after(it).at)
+            .or_else(|| self.find_throttle(id))
+        else {
             return Next::GoesOn;
         };
         self.threads.get(id).schedule.state = State::Late(until, Resumption::Plain);
@@ -179,7 +159,15 @@ impl Kernel {
         let call = self.threads[id].call.expect("it has stopped at one");
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
+        let readings_before = self.threads.computation.readings();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        if self.threads.computation.readings() == readings_before {
+            self.threads.computation = Computation::default();
+        }
+        if effect != Effect::Private && self.threads.has(id) {
+            self.threads.get(id).looping.note_call();
+            self.begin_stretch(id);
+        }
         // A short write has no error number.
         if self.disk_failed_at() != failed_before {
             self.note_disk_error(pid);
@@ -217,7 +205,10 @@ impl Kernel {
             Err(SyscallError::Delayed { until, result }) => return Ok(self.hold(id, until, Ok(result))),
             Err(SyscallError::End(end)) => return Err(end),
         };
-        if result.is_ok_and(|result| has_moved_data(call, result)) {
+        let is_work = result.is_ok_and(|result| has_moved_data(call, result));
+        if is_work {
+            // Each line of a log reads the clock, and a debug log must not make that move.
+            self.renew_readings(id);
             self.gaps.note_work(id);
             self.threads.get(id).schedule.idle_calls = 0;
         }
@@ -231,13 +222,21 @@ impl Kernel {
         }
         if effect == Effect::SeenByOthers {
             self.charge_call(id);
+        }
+        if let Some(until) = self.pass_site(id, call.number, is_work, host) {
+            return Ok(self.hold(id, until, result));
+        }
+        // With shared memory, another thread can notice where any call is made.
+        if effect == Effect::SeenByOthers || self.rules.preempts_anywhere {
             let answer = Resumption::Answer(result);
             let now = self.clock.now();
             if self.threads.hold_if_hit(id, Moment::Operation, answer, now, host) {
                 return Ok(Next::GivesWay);
             }
-            // A thread that this one has just woken may run first.
-            if self.threads.has_ready() && self.threads.delays.draw_switch(host.stream()) {
+            // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
+            // place of its loop, it may hold that lock again.
+            let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_places();
+            if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
                 self.threads.make_ready(id, answer);
                 return Ok(Next::GivesWay);
             }
@@ -268,7 +267,7 @@ impl Kernel {
         thread.schedule.busy_calls = thread.schedule.busy_calls.saturating_add(1);
         if thread.schedule.busy_calls > INSTANT_CALLS_MAX {
             self.clock.advance(CALL_TIME);
-            self.clock.publish(&self.shared);
+            self.clock.publish(&self.clock_page);
         }
     }
 
@@ -321,6 +320,7 @@ impl Kernel {
             let is_due = thread.progress.deadline.is_some_and(|deadline| deadline.at <= now);
             let resumption = match &thread.schedule.state() {
                 State::Late(until, resumption) if *until <= now => *resumption,
+                State::Late(_, resumption) if thread.schedule.is_at_hold && self.has_signal(id) => *resumption,
                 // These two have their answer without another try. A futex call that was made again would compare its
                 // word again.
                 State::Waiting(Wait::Futex { .. }) if is_due => Resumption::Answer(Err(Errno::TIMEDOUT)),

@@ -117,6 +117,11 @@ impl Kernel {
         offered - thread.mask
     }
 
+    /// Returns whether a signal would take effect if a thread went on now.
+    pub(crate) fn has_signal(&self, id: ThreadId) -> bool {
+        !self.list_deliverable(id).is_empty()
+    }
+
     /// Returns the action of the handler that a thread would start first.
     pub(crate) fn find_next_handler(&self, id: ThreadId) -> Option<Sigaction> {
         let actions = &self.processes[self.threads[id].pid].actions;

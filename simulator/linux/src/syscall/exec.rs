@@ -253,6 +253,8 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
     // Both addresses were in the old program's memory.
     thread.exit_word = 0;
     thread.robust_list = 0;
+    thread.looping.forget_places();
+    thread.stack_searches = 0;
     thread.progress = crate::thread::Progress::default();
     // Linux has read the dynamic loader by itself.
     for mapping in list_mappings(&thread.tracee) {

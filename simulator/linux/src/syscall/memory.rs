@@ -70,7 +70,14 @@ pub(super) fn mmap(
         _ => return fail(Errno::NODEV),
     };
     let backing = match &content {
-        Content::Real(real) => return mapping.map_path(caller, &real.path, libc::O_RDONLY),
+        Content::Real(real) => {
+            let start = mapping.map_path(caller, &real.path, libc::O_RDONLY)?;
+            if access & libc::PROT_EXEC != 0 {
+                let addresses = start.cast_unsigned()..start.cast_unsigned() + len;
+                caller.process().space.code.borrow_mut().note_mapping(addresses);
+            }
+            return Ok(start);
+        }
         // fcntl(2): a seal against writing forbids new shared writable mappings.
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.backing.clone())?,
         Content::Memory(file) => file.backing.clone(),

@@ -453,6 +453,11 @@ pub(super) fn find(number: i64) -> Option<&'static Entry> {
     *INDEX.get(usize::try_from(number).ok()?)?
 }
 
+/// Returns the name of the call with this number.
+pub(crate) fn name_call(number: i64) -> &'static str {
+    find(number).map_or("syscall", Entry::name)
+}
+
 /// Returns whether a call is meant to create, move or remove a name.
 pub(super) fn changes_names(number: i64) -> bool {
     use libc::{SYS_link, SYS_linkat, SYS_mkdir, SYS_mkdirat, SYS_rmdir, SYS_symlink, SYS_symlinkat};

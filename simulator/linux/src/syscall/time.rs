@@ -1,7 +1,7 @@
 //! The calls that read a clock, or sleep.
 //!
 //! A process reads the usual clocks from a page, until it has done so too often. So a call of these means that it
-//! spins.
+//! spins, or measures its own work.
 
 use super::arguments::{Flags, Ptr};
 use super::caller::Caller;
@@ -58,8 +58,8 @@ fn find_by_low_bits(caller: &Caller<'_>, bits: i32) -> Outcome<ThreadId> {
 }
 
 /// Gives the call its result, but only once the host has caught up with what the node has seen.
-fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
-    match caller.clock().find_excessive_lead() {
+fn conclude(caller: &mut Caller<'_>, result: i64) -> Outcome {
+    match caller.find_end_of_reading() {
         Some(until) => Err(SyscallError::Delayed { until, result }),
         None => Ok(result),
     }
@@ -68,7 +68,7 @@ fn conclude(caller: &Caller<'_>, result: i64) -> Outcome {
 pub(super) fn clock_gettime(caller: &mut Caller<'_>, clock: i32, result: Ptr<Timespec>) -> Outcome {
     let time = match find_clock(caller, clock)? {
         ClockId::Time(timeline) => {
-            caller.spin_on_clock();
+            caller.prepare_clock_reading();
             caller.clock().read(timeline)
         }
         ClockId::CpuOfProcess(pid) => {
@@ -93,7 +93,7 @@ pub(super) fn clock_getres(caller: &mut Caller<'_>, clock: i32, result: Ptr<Time
 pub(super) fn gettimeofday(caller: &mut Caller<'_>, result: Ptr<Timeval>, zone: Ptr<[i32; 2]>) -> Outcome {
     // The page does not answer those who ask for the zone, so they need not be spinning.
     if zone.is_null() {
-        caller.spin_on_clock();
+        caller.prepare_clock_reading();
     }
     caller.store_unless_null(result, caller.clock().read(Timeline::Wall).into())?;
     caller.store_unless_null(zone, [0, 0])?;
@@ -101,7 +101,7 @@ pub(super) fn gettimeofday(caller: &mut Caller<'_>, result: Ptr<Timeval>, zone: 
 }
 
 pub(super) fn time(caller: &mut Caller<'_>, result: Ptr<i64>) -> Outcome {
-    caller.spin_on_clock();
+    caller.prepare_clock_reading();
     let seconds = caller.clock().read(Timeline::Wall).as_secs() as i64;
     caller.store_unless_null(result, seconds)?;
     conclude(caller, seconds)

@@ -8,8 +8,9 @@
 //! | `template`, `confinement` | the process of which all others of a run are copies, and what cuts it off |
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
-//! | `vdso`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
+//! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
 //! | `spinning` | stopping a thread that waits without any call |
+//! | `breakpoint` | changing code, and single steps |
 //! | `copy` | copying a stopped process with its threads |
 //! | `affinity` | keeping all that takes turns on one processor |
 //! | `guest` | what the code in a copy can do |
@@ -21,6 +22,8 @@
 #![deny(unsafe_op_in_unsafe_fn)]
 
 mod affinity;
+mod breakpoint;
+mod clock_page;
 mod confinement;
 mod copy;
 mod filter;
@@ -33,6 +36,8 @@ mod template;
 mod tracee;
 mod vdso;
 
+pub use breakpoint::BREAKPOINT;
+pub use clock_page::ClockPage;
 pub use copy::copy_process;
 pub use filter::Untraced;
 pub use guest::{MESSAGE, exchange};
@@ -41,11 +46,11 @@ pub use memory::Memory;
 pub use processor::hides_processor;
 pub use template::{Copy, Template};
 pub use tracee::{Call, Stop, Tracee};
-pub use vdso::{MAPPED_BYTES, SCRATCH, SCRATCH_BYTES, encode_clock_page};
+pub use vdso::{MAPPED_BYTES, SCRATCH, SCRATCH_BYTES};
 
 use std::io;
 
-/// The real descriptor at which each traced process has [`Template::shared_file`].
+/// The real descriptor at which each traced process has the file with the [`ClockPage`].
 pub const SHARED_FILE: i32 = 255;
 
 /// Turns the result of a function of the C library into an error, if it is -1.

@@ -6,7 +6,6 @@
 //! step of its loop, and any other just goes on.
 
 use crate::tracee::{TRAP_FLAG, Tracee};
-use crate::vdso;
 use libc::{c_int, user_regs_struct};
 use std::io;
 
@@ -53,7 +52,8 @@ impl Tracee {
         self.load_registers()?;
         while round.len() < most || repeated > 0 {
             // Reading the clock counts down a number in memory, and at zero makes the time move.
-            if self.registers.rax == vdso::CLOCK_PAGE {
+            // A step over a breakpoint would look like any other step.
+            if self.is_reading_clock() || self.is_at_breakpoint() {
                 break;
             }
             let registers = select(&self.registers, self.hash_vector_registers()?);
@@ -120,6 +120,17 @@ impl Tracee {
         operands
     }
 
+    /// Returns the address that the thread's next instruction names, and what lies there. The one after it begins at
+    /// `next`. For an instruction with a vector prefix, the address may be any.
+    pub fn read_operand(&self, next: u64) -> Option<(u64, [u8; 4])> {
+        let mut code = [0; 24];
+        self.memory().read(self.registers.rip, &mut code).ok()?;
+        let address = locate_operand(&code, &select(&self.registers, 0), next, self.registers.fs_base)?;
+        let mut value = [0; 4];
+        self.memory().read(address, &mut value).ok()?;
+        Some((address, value))
+    }
+
     /// A loop may compute with nothing else.
     fn hash_vector_registers(&self) -> io::Result<u64> {
         // SAFETY: They are only numbers, and the request writes one set of them.
@@ -136,7 +147,7 @@ impl Tracee {
 
     /// Runs one instruction, for which the registers must have been loaded. Returns the status if the thread has
     /// stopped for another reason.
-    fn step(&mut self) -> io::Result<Option<c_int>> {
+    pub(crate) fn step(&mut self) -> io::Result<Option<c_int>> {
         let saves_flags = self.is_at_pushf();
         loop {
             let status = self.run(libc::PTRACE_SINGLESTEP, 0)?;

@@ -3,6 +3,7 @@
 //! It is made before a run's code has touched a static. So each boot of a node begins as a new process would.
 
 use crate::affinity::{self, Binding};
+use crate::clock_page::ClockPage;
 use crate::confinement::{confine, list_descriptors};
 use crate::filter::Untraced;
 use crate::guest::{MESSAGE, exchange};
@@ -27,6 +28,7 @@ const OWN_CALLS: [i64; 5] = [
 #[derive(Debug)]
 pub struct Template {
     tracee: Tracee,
+    /// Each copy has it as [`SHARED_FILE`](crate::SHARED_FILE). Its first page is that of the clock.
     shared_file: File,
     inherited: Vec<c_int>,
     /// Keeps the calling thread on the processor of the copies.
@@ -115,10 +117,12 @@ impl Template {
         self.run_until_idle().map(drop)
     }
 
-    /// Returns a file in memory that each copy has as [`SHARED_FILE`](crate::SHARED_FILE). Its first page
-    /// is that of the clock.
-    pub fn shared_file(&self) -> &File {
-        &self.shared_file
+    /// Returns the page from which all copies read the time.
+    ///
+    /// # Errors
+    /// Fails if the system refuses another mapping.
+    pub fn map_clock_page(&self) -> io::Result<ClockPage> {
+        ClockPage::map(&self.shared_file)
     }
 
     /// Returns the descriptors that a copy has from this process. They allow nothing, but a value may own each.

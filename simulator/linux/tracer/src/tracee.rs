@@ -172,7 +172,7 @@ impl Tracee {
     }
 
     /// Returns `None` if the thread is simply to go on.
-    fn interpret(&mut self, status: c_int) -> io::Result<Option<Stop>> {
+    pub(crate) fn interpret(&mut self, status: c_int) -> io::Result<Option<Stop>> {
         if !libc::WIFSTOPPED(status) {
             return Ok(Some(Stop::Ended(ExitStatus::from_raw(status))));
         }

@@ -8,7 +8,6 @@ use crate::SHARED_FILE;
 use crate::tracee::{Call, Tracee};
 use std::ffi::CStr;
 use std::io;
-use std::time::Duration;
 
 /// Where each process has the page. That is far below what Linux maps by itself, and the sanitizers leave it free.
 pub(crate) const CLOCK_PAGE: u64 = 0x7e80_0000_0000;
@@ -30,19 +29,6 @@ pub(crate) const MAP_CLOCK_PAGE: Call = Call {
         0,
     ],
 };
-
-/// Returns the start of the page. After `readings` of it, each further one is a system call, so that the tracer learns
-/// of code that spins until the time changes.
-pub fn encode_clock_page(monotonic: Duration, wall: Duration, readings: u64) -> [u8; 40] {
-    let words = [
-        monotonic.as_secs(),
-        monotonic.subsec_nanos().into(),
-        wall.as_secs(),
-        wall.subsec_nanos().into(),
-        readings,
-    ];
-    std::array::from_fn(|index| words[index / 8].to_ne_bytes()[index % 8])
-}
 
 const STUBS_BYTES: usize = 256;
 

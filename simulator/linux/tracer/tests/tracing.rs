@@ -6,10 +6,9 @@
     reason = "the traced code reads the clock that the tracer shows"
 )]
 
-use squall_tracer::{Call, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, encode_clock_page, exchange};
+use squall_tracer::{Call, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
 use std::io::{ErrorKind, Write};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, SystemTime};
 
@@ -83,9 +82,11 @@ fn the_clock_and_the_counter_show_what_the_tracer_says() {
         // SAFETY: Every processor of x86-64 has this instruction.
         report(unsafe { std::arch::x86_64::_rdtsc() });
     });
-    let page = encode_clock_page(Duration::ZERO, Duration::from_secs(1_234), 10);
-    guest.template.shared_file().write_all_at(&page, 0).unwrap();
+    let page = guest.template.map_clock_page().unwrap();
+    page.show(Duration::ZERO, Duration::from_secs(1_234));
+    page.allow_readings(10);
     assert_eq!(take_report(&mut guest.tracee), 1_234);
+    assert_eq!(page.count_readings_left(), 9);
     assert!(matches!(run(&mut guest.tracee), Stop::Counter));
     guest.tracee.answer_counter(5 << 32 | 6);
     assert_eq!(take_report(&mut guest.tracee), 5 << 32 | 6);

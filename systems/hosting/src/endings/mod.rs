@@ -21,7 +21,7 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
-use squall_linux::{End, Gap, Limit};
+use squall_linux::{End, Gap, Limit, Loop, Remedy};
 
 mod kinds;
 
@@ -193,15 +193,28 @@ pub fn describe_halt(name: &str, end: &End) -> Option<Failure> {
         ),
         End::Unreadable(advice) => unsupported("reading", format!("{name} was stopped: {}", plain::line(advice))),
         End::Exceeded(limit, advice) => describe_limit(name, *limit, advice),
-        End::Stuck(process) => {
-            let message = format!(
-                "{process} on {name} has computed for {:?} of processor time without a system call, so it may loop \
-                 for ever. If it is only slow, raise the limit (--stuck-after)",
-                watchdog::limit()
-            );
-            Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message)
-        }
+        End::Stuck(found) => describe_loop(name, found),
     })
+}
+
+fn describe_loop(name: &str, found: &Loop) -> Failure {
+    let Loop {
+        process,
+        thread_name,
+        function,
+        ..
+    } = found;
+    let what = format!("{process} on {name} keeps computing without a system call, in {function} on {thread_name}");
+    let slow = format!(
+        "If it only needs more than {:?} of processor time, raise the limit (--stuck-after)",
+        watchdog::limit()
+    );
+    if found.remedy == Remedy::None {
+        let message = format!("{what}. It waits for nothing that could end that, so it may loop for ever. {slow}");
+        return Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message);
+    }
+    let message = format!("{what}. It may be waiting for another thread, but Squall cannot make it give way. {slow}");
+    unsupported("loop", message)
 }
 
 /// Returns the failure of a panic, with the lines that name the gaps which its node has met.

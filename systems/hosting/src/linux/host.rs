@@ -6,7 +6,7 @@ use serde_json::Value;
 use simulator::{Endpoint, Stream};
 use squall_engine::real_files;
 use squall_fs::{Controller, Device};
-use squall_linux::{Channel, Death, Destination, End, Host, HypercallReply, JobId, ProcessInfo};
+use squall_linux::{Channel, Death, Destination, End, Host, HypercallReply, Injection, JobId, ProcessInfo, Reached};
 use squall_net::packet::Packet;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
@@ -54,6 +54,14 @@ pub trait Owner {
 
     /// Learns of a real file that this boot reads for the first time.
     fn note_real_file(&mut self, _path: &str, _is_declared: bool) {}
+
+    /// Learns that a thread is about to run a watched function, which has this index among those of its job.
+    fn note_function(&mut self, _job: JobId, _function: usize) -> Reached {
+        Reached::Unwatch
+    }
+
+    /// Learns that a fault which the kernel has drawn has struck.
+    fn note_injection(&mut self, _injection: Injection) {}
 
     /// Answers a message from the owner's own code in a process that belongs to no job.
     fn answer_hypercall(&mut self, _message: &[u8]) -> HypercallReply {
@@ -132,6 +140,14 @@ impl Host for EventHost<'_> {
     fn note_real_file(&mut self, path: &str, is_declared: bool) {
         real_files::note(path, is_declared);
         self.owner.note_real_file(path, is_declared);
+    }
+
+    fn note_function(&mut self, job: JobId, function: usize) -> Reached {
+        self.owner.note_function(job, function)
+    }
+
+    fn note_injection(&mut self, injection: Injection) {
+        self.owner.note_injection(injection);
     }
 
     fn note_running(&mut self, process: Option<u32>) {

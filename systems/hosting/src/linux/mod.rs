@@ -19,7 +19,9 @@ use squall_engine::system::Cluster;
 use squall_engine::verdict::Failure;
 use squall_engine::{machine, watchdog};
 use squall_fs::VolumeCopy;
-use squall_linux::{Boot, Command, Gap, Identity, JobId, Kernel, Launcher, MEMORY_BYTES, Reading, Rules, Suspicion};
+use squall_linux::{
+    Boot, Command, End, Gap, Identity, JobId, Kernel, Launcher, Loop, MEMORY_BYTES, Reading, Rules, Suspicion,
+};
 use squall_net::packet::Packet;
 use squall_net::sockets::LinkCopies;
 use std::io;
@@ -41,6 +43,8 @@ pub struct Event {
     pub crashes: Vec<Crash>,
     /// Why the kernel cannot go on, if it cannot.
     pub stop: Option<Stop>,
+    /// The endless loop that is the reason for that.
+    pub endless: Option<Box<Loop>>,
 }
 
 /// Why a kernel cannot go on.
@@ -98,6 +102,10 @@ impl HostedKernel {
         let end = result.err().filter(|_| !owner.has_lost_power());
         let crashes = self.monitor.take_crashes(&self.kernel, end.is_some());
         self.monitor.forget_ended_jobs(&self.kernel);
+        let endless = match &end {
+            Some(End::Stuck(found)) => Some(found.clone()),
+            _ => None,
+        };
         let stop = end.map(|end| match describe_halt(&self.name, &end) {
             Some(failure) => Stop::Halted(Box::new(failure)),
             None => {
@@ -105,7 +113,7 @@ impl HostedKernel {
                 Stop::Ended(Box::new(self.monitor.describe_end(first, end)))
             }
         });
-        Event { crashes, stop }
+        Event { crashes, stop, endless }
     }
 
     /// Does what Linux does after a [`Stop`]: the stores and the last bytes of the programs are not lost.
@@ -203,6 +211,7 @@ pub fn find_rules(cluster: &Cluster<'_>) -> Rules {
         timer_slack: cluster.number(TIMER_SLACK.name),
         is_second_edition: cluster.number(machine::EDITION.name) <= 2,
         has_simple_sockets: false,
+        preempts_anywhere: false,
         user_scheduler: None,
     }
 }

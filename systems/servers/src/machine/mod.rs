@@ -6,6 +6,8 @@ mod output;
 
 use crate::disk::IdealDisk;
 use crate::file::{Command, Names, Process, Readiness};
+use crate::loops::{self, BootId};
+use crate::races;
 use crate::setup::Setup;
 use output::{EventOwner, Job};
 use simulator::delays::Delays;
@@ -18,7 +20,7 @@ use squall_hosting::endings::{Crash, JobEnd, describe_limit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::{self, Event, HostedKernel, Stop};
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
-use squall_linux::{Boot, JobId, Limit, Reading};
+use squall_linux::{Boot, JobId, Limit, Reading, Rules};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
 use std::collections::BTreeMap;
@@ -65,6 +67,7 @@ pub(crate) struct Machine {
     pub sent: u64,
     /// The version of the latest upgrade. With an odd one, a process starts with its second command.
     pub version: u32,
+    boot: BootId,
     jobs: BTreeMap<JobId, Job>,
     ideal_disk: Option<IdealDisk>,
     /// When the syncs of that disk end.
@@ -119,13 +122,22 @@ impl Machine {
             reading: shift(start.reading, setup),
             random: Stream::new(start.seed, "server-machine", index),
             delays: NO_DELAYS,
-            rules: linux::find_rules(&cluster),
+            rules: Rules {
+                preempts_anywhere: true,
+                ..linux::find_rules(&cluster)
+            },
             volume: start.volume.clone(),
             declared: readable.chain(setup.file.readable.iter().cloned()).collect(),
             has_program: false,
         };
         let launcher = setup.launcher().map(Rc::as_ref);
-        let kernel = HostedKernel::boot(me.to_string(), boot, launcher, ALLOW_PTRACE)?;
+        let mut kernel = HostedKernel::boot(me.to_string(), boot, launcher, ALLOW_PTRACE)?;
+        let boot = BootId {
+            machine: me,
+            boots,
+            is_of_cluster_boot: setup.is_booting(),
+        };
+        loops::inform(&mut kernel, boot);
         Ok(Self {
             me,
             setup: Rc::clone(setup),
@@ -134,6 +146,7 @@ impl Machine {
             seen: Seen::default(),
             sent: 0,
             version: start.version,
+            boot,
             jobs: BTreeMap::new(),
             ideal_disk: Some(disk),
             synced_at: None,
@@ -150,6 +163,7 @@ impl Machine {
 
     /// Gives it the scenario's network. A node also gets the simulator's disk, and the faults of sockets and threads.
     pub(crate) fn expose(&mut self) {
+        loops::inform(&mut self.kernel, self.boot);
         let cluster = self.setup.cluster_at(self.me);
         let wiring = self.setup.network.wire(self.me, &cluster);
         if self.me.node().is_none() {
@@ -158,6 +172,9 @@ impl Machine {
         self.ideal_disk = None;
         let delays = make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario);
         self.kernel.rewire(wiring, delays);
+        if races::are_drawn(cluster.scenario) {
+            races::begin(&mut self.kernel, cluster.scenario, self.setup.file.nodes);
+        }
     }
 
     /// Gives its programs other random bytes than the other runs of the same boot have.
@@ -177,6 +194,7 @@ impl Machine {
             seen: self.seen.clone(),
             sent: self.sent,
             version: self.version,
+            boot: self.boot,
             jobs: self.jobs.clone(),
             ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
             synced_at: self.synced_at,
@@ -254,13 +272,22 @@ impl Machine {
         if self.synced_at.is_some_and(|at| at <= reading.local) {
             self.end_ideal_syncs(reading.local);
         }
+        let are_faults_over = context
+            .true_time()
+            .is_some_and(|now| now.0 >= self.setup.scenario.time.chaos_ns);
+        if are_faults_over && self.kernel.end_races() {
+            self.setup.record().reach_of_holds.examine(&self.kernel);
+        }
         let (kernel, mut owner) = self.split(context);
-        let Event { crashes, stop } = kernel.run(reading, packet, &mut owner);
+        let Event { crashes, stop, endless } = kernel.run(reading, packet, &mut owner);
         let EventOwner {
             notices: later,
             forbidden,
             ..
         } = owner;
+        if let Some(found) = endless {
+            loops::note(self.boot, *found);
+        }
         for sighting in forbidden {
             self.setup.fail(sighting.describe(self.me, context.true_time()));
         }

@@ -5,6 +5,7 @@ use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::disk::IdealDisk;
 use crate::file::{Process, Readiness};
+use crate::races;
 use crate::setup::Setup;
 use regex_lite::Regex;
 use serde_json::{Value, json};
@@ -18,7 +19,7 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Channel, JobId};
+use squall_linux::{Channel, Injection, JobId};
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -249,6 +250,12 @@ impl Owner for EventOwner<'_> {
             }
         }
         self.seen.situations.len() > situations_before
+    }
+
+    fn note_injection(&mut self, injection: Injection) {
+        let mut record = self.setup.record();
+        record.incidents.inject(races::name(injection));
+        record.reach_of_holds.note(injection);
     }
 
     fn note_listening(&mut self, id: JobId) {

@@ -37,6 +37,7 @@ const EVENTS_MAX: i64 = 5_000_000;
 
 const KILLS: (&str, &str) = ("kills", include_str!("../../scenarios/kills.toml"));
 const DEPLOYS: (&str, &str) = ("deploys", include_str!("../../scenarios/deploys.toml"));
+const RACES: (&str, &str) = ("races", include_str!("../../scenarios/races.toml"));
 const LEADER_PAUSES: (&str, &str) = ("leader-pauses", include_str!("../../scenarios/leader-pauses.toml"));
 const SITUATIONS: (&str, &str) = ("situations", include_str!("../../scenarios/situations.toml"));
 const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../../scenarios/first-boot.toml"));
@@ -158,6 +159,9 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
     builtins.retain(|(name, _)| !UNFIT.contains(name));
     // They come right after `calm`.
     builtins.splice(1..1, [KILLS, DEPLOYS]);
+    if file.find_default("system.holds") != Some(&false.into()) {
+        builtins.insert(3, RACES);
+    }
     if !file.list_situations().is_empty() {
         builtins.push(SITUATIONS);
     }

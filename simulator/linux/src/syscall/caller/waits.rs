@@ -1,12 +1,12 @@
 //! How the caller waits, wakes others, and spends time.
 
 use super::Caller;
-use crate::clock::Deadline;
+use crate::clock::{Deadline, KernelTime};
 use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::aio::RequestId;
 use crate::futex::FutexKey;
-use crate::outcome::{Answer, Outcome, Restart, SyscallError, require};
+use crate::outcome::{Answer, Effect, Outcome, Restart, SyscallError, require};
 use crate::signal::SignalSet;
 use crate::syscall::arguments::Ptr;
 use crate::thread::Wait;
@@ -125,8 +125,27 @@ impl Caller<'_> {
         Duration::from_nanos(self.kernel.rules.timer_slack)
     }
 
+    /// Takes a reading of the clock that the page has not answered.
+    pub(crate) fn prepare_clock_reading(&mut self) {
+        if self.thread().looping.has_slow_clock() || self.kernel.clock.nudge(&self.kernel.clock_page) {
+            // The page would have answered, had we not wanted to let time pass.
+            self.effect.raise_to(Effect::Private);
+            self.kernel.threads.note_clock_reading();
+        } else {
+            self.spin_on_clock();
+        }
+    }
+
+    /// Returns when a reading of the clock is to return, if that takes time.
+    pub(crate) fn find_end_of_reading(&mut self) -> Option<KernelTime> {
+        match self.thread().looping.time_reading() {
+            Some(length) => Some(self.kernel.clock.after(length).at),
+            None => self.kernel.clock.find_excessive_lead(),
+        }
+    }
+
     /// Moves the clocks for a thread that spins on them, which uses CPU time.
-    pub(crate) fn spin_on_clock(&mut self) {
+    fn spin_on_clock(&mut self) {
         let step = self.kernel.clock.spin();
         self.kernel.charge(self.id, step);
     }
@@ -135,7 +154,7 @@ impl Caller<'_> {
     pub(crate) fn prepare_cpu_reading(&mut self) {
         if self.kernel.threads.count_cpu_reading(self.id) > CPU_READINGS_MAX {
             self.spin_on_clock();
-            self.kernel.clock.publish(&self.kernel.shared);
+            self.kernel.clock.publish(&self.kernel.clock_page);
         } else {
             self.kernel.charge(self.id, CPU_READING_TIME);
         }

@@ -191,7 +191,7 @@ impl Guest for Native {
             output,
             ending: None,
         };
-        let Event { crashes, stop } = kernel.run(reading, None, &mut owner);
+        let Event { crashes, stop, .. } = kernel.run(reading, None, &mut owner);
         let ending = match stop {
             Some(linux::Stop::Halted(failure)) => Some(Ending::Halted(failure)),
             _ => owner.ending,

@@ -217,7 +217,9 @@ impl OwnLife {
             panic: None,
             has_failed: false,
         };
-        let Event { crashes: mut all, stop } = kernel.run(reading, packet, &mut owner);
+        let Event {
+            crashes: mut all, stop, ..
+        } = kernel.run(reading, packet, &mut owner);
         let follows_disk_error = is_recent(kernel.disk_failed_at(), reading.local);
         // A refused call comes first, since it is no fault of the program. A sanitizer's report stands all the same.
         if let Some(linux::Stop::Halted(failure)) = &stop

@@ -1,0 +1,214 @@
+//! Finds the instructions of an endless loop, and among them the place at which its thread is to give way.
+//!
+//! The place must not depend on where the timer has caught the thread. So it is chosen from *all* instructions that the
+//! loop keeps running. New code is run in single steps. Known code runs at full speed, with a breakpoint behind each
+//! branch that it has not taken yet, until none of those is reached any more. That spoils the run.
+
+use super::LoopPlace;
+use crate::abi::PAGE_BYTES;
+use squall_base::clock::cpu_time_of;
+use squall_places::{Flow, Step, decode_step};
+use squall_tracer::{BREAKPOINT, Stop, Tracee};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::io;
+use std::time::Duration;
+
+/// After this many steps through known code, the thread runs at full speed. No breakpoint notices a new target of an
+/// indirect jump, so a round of an interpreter must fit in here.
+const IDLE_STEPS_MAX: usize = 4_000;
+/// A computation that takes this many steps to get to know is no loop that waits.
+const STEPS_MAX: usize = 400_000;
+const INSTRUCTION_BYTES_MAX: usize = 15;
+/// An address this near to the stack pointer is taken for a local variable.
+const FRAME_BYTES_MAX: u64 = 4_096;
+
+pub(super) enum Shape {
+    /// The thread has made a call after all.
+    Finite,
+    Loop(LoopPlace),
+    /// The loop is too long, or its code cannot be decoded.
+    Unreadable,
+}
+
+pub(super) enum Reached {
+    /// The thread stands before one of the addresses.
+    Breakpoint,
+    Stop(Stop),
+    Nothing,
+}
+
+/// An instruction of the loop.
+struct Seen {
+    step: Step,
+    /// The highest stack pointer with which it has run.
+    stack: u64,
+    /// The address and the value that it has first read, if it reads any.
+    operand: Option<(u64, [u8; 4])>,
+    has_other_address: bool,
+    has_other_value: bool,
+}
+
+/// Examines the loop of a thread of `process`. A branch that it does not take for the CPU time `patience` is left out.
+pub(super) fn explore(tracee: &mut Tracee, process: u32, patience: Duration) -> io::Result<Shape> {
+    let mut seen = BTreeMap::new();
+    let mut idle_steps = 0;
+    for _ in 0..STEPS_MAX {
+        let known = seen.len();
+        if tracee.is_at_breakpoint() || !note_instruction(tracee, &mut seen) {
+            return Ok(Shape::Unreadable);
+        }
+        idle_steps = if seen.len() > known { 0 } else { idle_steps + 1 };
+        if tracee.single_step()?.is_some() {
+            return Ok(Shape::Finite);
+        }
+        if idle_steps > IDLE_STEPS_MAX {
+            match run_to(tracee, &list_exits(&seen), process, patience)? {
+                Reached::Breakpoint => idle_steps = 0,
+                Reached::Stop(_) => return Ok(Shape::Finite),
+                Reached::Nothing => return Ok(classify(tracee, &seen)),
+            }
+        }
+    }
+    Ok(Shape::Unreadable)
+}
+
+/// Runs a thread until it comes to one of the `addresses`, for at most the CPU time `patience`. Its code stays the same.
+pub(super) fn run_to(tracee: &mut Tracee, addresses: &[u64], process: u32, patience: Duration) -> io::Result<Reached> {
+    let mut replaced = BTreeMap::new();
+    for address in addresses {
+        match tracee.memory().patch_byte(*address, BREAKPOINT) {
+            Ok(BREAKPOINT) | Err(_) => {}
+            Ok(byte) => _ = replaced.insert(*address, byte),
+        }
+    }
+    let until = cpu_time_of(process).unwrap_or_default() + patience;
+    let reached = loop {
+        match tracee.resume()? {
+            Stop::Computing if cpu_time_of(process).is_some_and(|cpu| cpu < until) => {}
+            Stop::Computing => break Reached::Nothing,
+            Stop::Fault(libc::SIGTRAP) if replaced.contains_key(&(tracee.instruction_pointer() - 1)) => {
+                tracee.rewind();
+                break Reached::Breakpoint;
+            }
+            stop => break Reached::Stop(stop),
+        }
+    };
+    for (address, byte) in replaced {
+        // That fails only if the thread has ended.
+        _ = tracee.memory().patch_byte(address, byte);
+    }
+    Ok(reached)
+}
+
+pub(super) fn measure_depth(tracee: &Tracee) -> u64 {
+    tracee.stack_pointer() % PAGE_BYTES
+}
+
+/// Notes the instruction that the thread is about to run. Returns `false` if that cannot be decoded.
+fn note_instruction(tracee: &Tracee, seen: &mut BTreeMap<u64, Seen>) -> bool {
+    let address = tracee.instruction_pointer();
+    let Some(step) = seen.get(&address).map(|it| it.step).or_else(|| decode(tracee, address)) else {
+        return false;
+    };
+    let operand = step.reads_memory.then(|| tracee.read_operand(step.next)).flatten();
+    let entry = seen.entry(address).or_insert(Seen {
+        step,
+        stack: 0,
+        operand,
+        has_other_address: false,
+        has_other_value: false,
+    });
+    entry.stack = entry.stack.max(tracee.stack_pointer());
+    if let Some((first, now)) = entry.operand.zip(operand) {
+        entry.has_other_address |= first.0 != now.0;
+        entry.has_other_value |= first.1 != now.1;
+    }
+    true
+}
+
+fn decode(tracee: &Tracee, address: u64) -> Option<Step> {
+    let mut code = [0; INSTRUCTION_BYTES_MAX];
+    // The instruction may be the last of its mapping.
+    let on_page = code.len().min((PAGE_BYTES - address % PAGE_BYTES) as usize);
+    let mut lengths = [code.len(), on_page].into_iter();
+    let len = lengths.find(|len| tracee.memory().read(address, &mut code[..*len]).is_ok())?;
+    decode_step(&code[..len], address)
+}
+
+/// Returns where an instruction may go on within its function.
+fn list_successors(step: &Step) -> Vec<u64> {
+    match step.flow {
+        Flow::Next | Flow::Call => vec![step.next],
+        Flow::Jump(target) => vec![target],
+        Flow::Branch(target) => vec![step.next, target],
+        Flow::Return | Flow::IndirectJump => Vec::new(),
+    }
+}
+
+/// Returns the instructions behind the branches that the loop has not taken.
+fn list_exits(seen: &BTreeMap<u64, Seen>) -> Vec<u64> {
+    let branches = seen.values().filter(|it| matches!(it.step.flow, Flow::Branch(_)));
+    let mut exits: Vec<u64> = branches.flat_map(|it| list_successors(&it.step)).collect();
+    // The C library jumps over a prefix `lock`, so a breakpoint may lie within a known instruction.
+    exits.retain(|exit| {
+        seen.range(..=exit)
+            .next_back()
+            .is_none_or(|(_, it)| it.step.next <= *exit)
+    });
+    exits
+}
+
+fn classify(tracee: &Tracee, seen: &BTreeMap<u64, Seen>) -> Shape {
+    let jumps_anywhere = seen.values().any(|it| matches!(it.step.flow, Flow::IndirectJump));
+    let reads_memory = seen.values().any(|it| it.step.reads_memory);
+    let (address, stack) = choose_place(seen);
+    let mut code = [0; 8];
+    if tracee.memory().read(address, &mut code).is_err() {
+        return Shape::Unreadable;
+    }
+    Shape::Loop(LoopPlace {
+        address,
+        code,
+        depth: stack % PAGE_BYTES,
+        has_exit: reads_memory && (jumps_anywhere || !list_exits(seen).is_empty()),
+        polls: polls(seen),
+    })
+}
+
+/// Returns an instruction of the outermost loop, with its stack pointer. Between two passes of that the thread makes a
+/// whole round, and so looks at all that it waits for.
+fn choose_place(seen: &BTreeMap<u64, Seen>) -> (u64, u64) {
+    // The functions that the loop calls are deeper in the stack. They have other callers too.
+    let stack = seen.values().map(|it| it.stack).max().unwrap_or_default();
+    let own = seen.iter().filter(|(_, it)| it.stack == stack);
+    // An instruction of an inner loop is on a shorter cycle than one of the loop around it.
+    let outermost = own.min_by_key(|(address, _)| (std::cmp::Reverse(measure_cycle(seen, **address)), **address));
+    (*outermost.expect("a loop has an instruction").0, stack)
+}
+
+/// Returns the number of instructions on the shortest way from `start` back to it, or 0 if there is none.
+fn measure_cycle(seen: &BTreeMap<u64, Seen>, start: u64) -> usize {
+    let mut visited = BTreeSet::new();
+    let mut queue = VecDeque::from([(start, 1)]);
+    while let Some((address, length)) = queue.pop_front() {
+        for next in list_successors(&seen[&address].step) {
+            if next == start {
+                return length;
+            } else if seen.contains_key(&next) && visited.insert(next) {
+                queue.push_back((next, length + 1));
+            }
+        }
+    }
+    0
+}
+
+/// Returns whether the loop keeps reading the same value at the same address.
+fn polls(seen: &BTreeMap<u64, Seen>) -> bool {
+    // Unoptimised code that walks a list reads its arguments from the stack again and again.
+    let walks = seen.values().any(|it| it.has_other_address);
+    seen.values().any(|it| {
+        let is_constant = !it.has_other_address && !it.has_other_value;
+        let is_local = |(address, _): (u64, _)| address.abs_diff(it.stack) < FRAME_BYTES_MAX;
+        is_constant && it.operand.is_some_and(|operand| !(walks && is_local(operand)))
+    })
+}

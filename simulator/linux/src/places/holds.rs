@@ -1,0 +1,278 @@
+//! Ambushes at places, and the holds of the threads that run into them.
+//!
+//! A held thread takes signals, and whatever comes back to the instruction with the same stack is held again. Go's
+//! runtime preempts a goroutine by a signal after 10 ms. So the other goroutines run, even on one core.
+
+use super::Races;
+use super::code::Place;
+use crate::clock::KernelTime;
+use crate::host::{Host, Injection, disturb};
+use crate::kernel::Kernel;
+use crate::process::Pid;
+use crate::thread::ThreadId;
+use simulator::Stream;
+use simulator::delays::decide_hold;
+use squall_base::text::span;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The draws in each tick. Many places are never run, so all but the first are made while holds are scarce.
+const DRAWS_PER_TICK: u32 = 4;
+const LENGTH_MAX: Duration = Duration::from_millis(256);
+const USUAL_LENGTH_MAX: Duration = Duration::from_millis(32);
+/// Holds are paid for by the time that passes. With this much unpaid, an ambush lets its thread go by. A request would
+/// otherwise run into all ambushes that have piled up while the server was idle.
+const DEBT_MAX: Duration = Duration::from_millis(100);
+/// An ambush lets that many threads go by for this reason, and is then given up.
+const WAIVERS_MAX: u32 = 64;
+/// How often others may pass the instruction of a hold. A thread that spins there would never be seen to spin.
+const PASSES_MAX: u32 = 500;
+/// How many of the threads that have run during a hold are named.
+const OVERTAKERS_MAX: usize = 3;
+
+/// An ambush as one decision, so that shrinking keeps or removes all of it. From the top, it has a tag of the file's
+/// hash, the offset, the hits to let pass, and the length.
+const TAG_BITS: u32 = 16;
+const OFFSET_BITS: u32 = 30;
+const SKIP_BITS: u32 = 3;
+const LENGTH_BITS: u32 = 15;
+const LENGTH_UNIT: Duration = Duration::from_micros(10);
+
+#[derive(Clone, Default)]
+pub(super) struct Holds {
+    ambushes: BTreeMap<Place, Ambush>,
+    in_force: Vec<Hold>,
+    /// When the lengths of all holds so far will have been paid for.
+    paid_at: Option<KernelTime>,
+}
+
+#[derive(Clone, Copy)]
+struct Ambush {
+    skip: u64,
+    length: Duration,
+    waivers: u32,
+}
+
+#[derive(Clone)]
+struct Hold {
+    thread: ThreadId,
+    pid: Pid,
+    address: u64,
+    stack: u64,
+    place: Place,
+    until: KernelTime,
+    passes: u32,
+    /// The threads that have made a call meanwhile, each with the place of its last.
+    overtakers: Vec<(ThreadId, Place)>,
+}
+
+impl Holds {
+    pub(super) fn list_ambushes(&self, file: usize) -> impl Iterator<Item = u64> {
+        let places = self.ambushes.keys().filter(move |place| place.file == file);
+        places.map(|place| place.offset)
+    }
+
+    /// Returns whether the breakpoint at an address of a process must stay.
+    pub(super) fn needs(&self, pid: Pid, address: u64, place: Place) -> bool {
+        let is_here = |hold: &Hold| hold.pid == pid && hold.address == address && hold.passes < PASSES_MAX;
+        self.ambushes.contains_key(&place) || self.in_force.iter().any(is_here)
+    }
+
+    pub(super) fn disarm(&mut self) {
+        self.ambushes.clear();
+    }
+
+    /// Makes all holds end at `now`.
+    pub(super) fn release(&mut self, now: KernelTime) {
+        self.in_force.iter_mut().for_each(|hold| hold.until = now);
+    }
+
+    /// Notes that a thread has made a call at a place.
+    pub(super) fn note_call(&mut self, id: ThreadId, place: Place) {
+        for hold in &mut self.in_force {
+            let has_room = hold.overtakers.len() < OVERTAKERS_MAX;
+            if has_room && hold.overtakers.iter().all(|(other, _)| *other != id) {
+                hold.overtakers.push((id, place));
+            }
+        }
+    }
+
+    pub(super) fn is_any_in_force(&self) -> bool {
+        !self.in_force.is_empty()
+    }
+
+    fn measure_debt(&self, now: KernelTime) -> Duration {
+        self.paid_at.map_or(Duration::ZERO, |at| at.since(now))
+    }
+}
+
+impl Kernel {
+    /// Draws the ambushes of one tick.
+    pub(super) fn draw_ambushes(&mut self, races: Races, host: &mut dyn Host) {
+        let debt = self.places.holds.measure_debt(self.clock.now());
+        for draw in 0..DRAWS_PER_TICK {
+            let is_wanted = debt.is_zero() || draw == 0 && debt < DEBT_MAX;
+            let decision = decide_hold(host.stream(), &mut |stream| {
+                is_wanted.then(|| self.draw_ambush(races, stream)).flatten()
+            });
+            if let Some((place, ambush)) = decision.and_then(|it| self.decode_ambush(it))
+                && !self.places.holds.ambushes.contains_key(&place)
+            {
+                self.places.holds.ambushes.insert(place, ambush);
+                self.plant(place);
+            }
+        }
+    }
+
+    fn draw_ambush(&mut self, races: Races, stream: &mut Stream) -> Option<u64> {
+        let place = self.draw_place(stream).filter(|it| it.offset < 1 << OFFSET_BITS)?;
+        // The first hit is the only one of a rare place.
+        let skip_bits = stream.range(0, SKIP_BITS.into());
+        let skip = stream.below(1 << skip_bits);
+        // A short hold is enough under load, and leaves time for more. A long one lets a slower step overtake.
+        let longest = match stream.below(32) {
+            0 => LENGTH_MAX,
+            1..6 => LENGTH_MAX.min(races.usual_hold_max) / (1 << stream.below(3)),
+            _ => USUAL_LENGTH_MAX.min(races.usual_hold_max) / (1 << stream.below(3)),
+        };
+        let units = (longest.as_nanos() / LENGTH_UNIT.as_nanos()) as u64;
+        let length = stream.range(units / 2, units).max(1);
+        let of_place = self.tag_file(place.file) << OFFSET_BITS | place.offset;
+        Some((of_place << SKIP_BITS | skip) << LENGTH_BITS | length)
+    }
+
+    /// Returns `None` for a decision about a file that has been built anew, or that shrinking has spoilt.
+    fn decode_ambush(&self, decision: u64) -> Option<(Place, Ambush)> {
+        let field = |below: u32, bits: u32| decision >> below & ((1 << bits) - 1);
+        let offset = field(SKIP_BITS + LENGTH_BITS, OFFSET_BITS);
+        let tag = field(OFFSET_BITS + SKIP_BITS + LENGTH_BITS, TAG_BITS);
+        let mut files = 0..self.places.files.len();
+        let file = files.find(|file| self.tag_file(*file) == tag && self.places.files[*file].has_place(offset))?;
+        let ambush = Ambush {
+            skip: field(LENGTH_BITS, SKIP_BITS),
+            length: LENGTH_UNIT * field(0, LENGTH_BITS) as u32,
+            waivers: 0,
+        };
+        Some((Place { file, offset }, ambush))
+    }
+
+    fn tag_file(&self, file: usize) -> u64 {
+        self.places.files[file].executable.identity() % (1 << TAG_BITS)
+    }
+
+    /// Counts a hit of a place. Returns until when the thread is held, if an ambush catches it.
+    pub(super) fn spring_ambush(&mut self, id: ThreadId, place: Place, host: &mut dyn Host) -> Option<KernelTime> {
+        let now = self.clock.now();
+        let holds = &mut self.places.holds;
+        let debt = holds.measure_debt(now);
+        let ambush = holds.ambushes.get_mut(&place)?;
+        if ambush.skip > 0 {
+            ambush.skip -= 1;
+            return None;
+        }
+        if debt > DEBT_MAX && ambush.waivers < WAIVERS_MAX {
+            ambush.waivers += 1;
+            return None;
+        }
+        let length = holds.ambushes.remove(&place).filter(|_| debt <= DEBT_MAX)?.length;
+        holds.paid_at = Some(now + debt + length);
+        host.note_injection(Injection::Hold);
+        Some(self.begin_hold(id, place, length, host))
+    }
+
+    /// Holds a thread that stands before the breakpoint of a place. Returns until when.
+    pub(super) fn begin_hold(
+        &mut self,
+        id: ThreadId,
+        place: Place,
+        length: Duration,
+        host: &mut dyn Host,
+    ) -> KernelTime {
+        let thread = &self.threads[id];
+        let until = self.clock.now() + length;
+        self.places.holds.in_force.push(Hold {
+            thread: id,
+            pid: thread.pid,
+            address: thread.tracee.instruction_pointer(),
+            stack: thread.tracee.stack_pointer(),
+            place,
+            until,
+            passes: 0,
+            overtakers: Vec::new(),
+        });
+        self.tell_hold(id, Some(place), length, host);
+        until
+    }
+
+    pub(super) fn tell_hold(&self, id: ThreadId, place: Option<Place>, length: Duration, host: &mut dyn Host) {
+        let nanoseconds = length.as_nanos() as u64;
+        disturb(host, "thread-held", Some(nanoseconds), &|| {
+            let place = place.map(|it| format!(" at {}", self.describe_place(it)));
+            let length = span(nanoseconds.into());
+            let thread = self.threads.describe(id);
+            format!("{thread} is held for {length}{}", place.unwrap_or_default())
+        });
+    }
+
+    /// Takes a thread that has come to an instruction at which one may be held. Returns until when this one is.
+    pub(super) fn meet_holds(&mut self, id: ThreadId, address: u64, host: &mut dyn Host) -> Option<KernelTime> {
+        let thread = &self.threads[id];
+        let is_here = |hold: &Hold| hold.pid == thread.pid && hold.address == address;
+        let stack = thread.tracee.stack_pointer();
+        let holds = &mut self.places.holds.in_force;
+        if let Some(own) = holds.iter().find(|hold| is_here(hold) && hold.stack == stack) {
+            return Some(own.until);
+        }
+        let mut overtaken = None;
+        // Processes with the same program may share memory or files.
+        let place = self.processes[thread.pid].space.code.borrow().find_place(address);
+        for hold in holds.iter_mut().filter(|hold| Some(hold.place) == place) {
+            hold.passes += 1;
+            if hold.passes == 1 {
+                overtaken = Some((hold.thread, hold.place));
+            }
+        }
+        if let Some((held, place)) = overtaken.filter(|(held, _)| self.threads.has(*held)) {
+            disturb(host, "thread-overtakes", None, &|| {
+                let place = self.describe_place(place);
+                let thread = self.threads.describe(id);
+                if held == id {
+                    format!("another task of {thread} overtakes the held one at {place}")
+                } else {
+                    format!("{thread} overtakes {} at {place}", self.threads.describe(held))
+                }
+            });
+        }
+        None
+    }
+
+    /// Forgets the holds whose time is over. Their threads go on by themselves.
+    pub(super) fn end_holds(&mut self, host: &mut dyn Host) {
+        let now = self.clock.now();
+        let over: Vec<Hold> = self
+            .places
+            .holds
+            .in_force
+            .extract_if(.., |it| it.until <= now)
+            .collect();
+        for mut hold in over {
+            hold.overtakers.retain(|(other, _)| self.threads.has(*other));
+            // One that has passed the same instruction has been told already.
+            if hold.passes > 0 || hold.overtakers.is_empty() || !self.threads.has(hold.thread) {
+                continue;
+            }
+            disturb(host, "thread-overtakes", None, &|| {
+                let describe = |(other, place): &(ThreadId, Place)| {
+                    format!(
+                        "{} has run {}",
+                        self.threads.describe(*other),
+                        self.describe_place(*place)
+                    )
+                };
+                let others: Vec<String> = hold.overtakers.iter().map(describe).collect();
+                let thread = self.threads.describe(hold.thread);
+                format!("the hold of {thread} ends. Meanwhile {}", others.join(", and "))
+            });
+        }
+    }
+}

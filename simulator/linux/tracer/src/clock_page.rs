@@ -1,0 +1,80 @@
+//! The tracer's view of the page from which all its processes read the time. `vdso` has their side.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::ptr::NonNull;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+/// The seconds and nanoseconds of the monotonic clock, those of the wall clock, and the readings that are left.
+type Words = [AtomicU64; 5];
+const READINGS: usize = 4;
+
+/// It is mapped, since a system call for each change would slow every stop.
+#[derive(Debug)]
+pub struct ClockPage(NonNull<Words>);
+
+// SAFETY: It points to atomics, in a mapping that lasts as long as the value.
+unsafe impl Send for ClockPage {}
+// SAFETY: The same.
+unsafe impl Sync for ClockPage {}
+
+impl ClockPage {
+    /// Maps the start of the file that the processes of a template share.
+    pub(crate) fn map(file: &File) -> io::Result<Self> {
+        let access = libc::PROT_READ | libc::PROT_WRITE;
+        let anywhere = std::ptr::null_mut();
+        // SAFETY: A mapping at no fixed address replaces no memory.
+        let start = unsafe {
+            libc::mmap(
+                anywhere,
+                size_of::<Words>(),
+                access,
+                libc::MAP_SHARED,
+                file.as_raw_fd(),
+                0,
+            )
+        };
+        match NonNull::new(start.cast()) {
+            Some(words) if start != libc::MAP_FAILED => Ok(Self(words)),
+            _ => Err(io::Error::last_os_error()),
+        }
+    }
+
+    fn words(&self) -> &Words {
+        // SAFETY: The page is mapped and aligned, nothing shortens its file, and any bytes are valid atomics.
+        unsafe { self.0.as_ref() }
+    }
+
+    /// Shows these times.
+    pub fn show(&self, monotonic: Duration, wall: Duration) {
+        let times = [
+            monotonic.as_secs(),
+            monotonic.subsec_nanos().into(),
+            wall.as_secs(),
+            wall.subsec_nanos().into(),
+        ];
+        for (word, value) in self.words().iter().zip(times) {
+            word.store(value, Relaxed);
+        }
+    }
+
+    /// Allows this many readings. Each further one is a system call, so that the tracer learns of code that spins until
+    /// the time changes.
+    pub fn allow_readings(&self, readings: u64) {
+        self.words()[READINGS].store(readings, Relaxed);
+    }
+
+    /// Returns how many of those readings are left. It is negative after a reading that had to make the call.
+    pub fn count_readings_left(&self) -> i64 {
+        self.words()[READINGS].load(Relaxed).cast_signed()
+    }
+}
+
+impl Drop for ClockPage {
+    fn drop(&mut self) {
+        // SAFETY: This is the mapping of `map`, and no reference to it outlives the value.
+        unsafe { libc::munmap(self.0.as_ptr().cast(), size_of::<Words>()) };
+    }
+}

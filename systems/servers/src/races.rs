@@ -1,0 +1,70 @@
+//! Turns on the holds and slow sites that a node's kernel draws, and says what they cannot reach.
+
+use crate::settings::HOLDS;
+use simulator::Exposure;
+use squall_engine::run::activity::Basis;
+use squall_engine::scenario::{Scenario, SettingValue};
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_linux::{Injection, Kernel, Races};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const MAY_CHECK_ITSELF: &str = "This run has put breakpoints into the servers' code. If a program checks or copies \
+                                its own code, set `system.holds = false`.";
+
+/// What the holds of a run have covered.
+#[derive(Clone, Default)]
+pub(crate) struct Reach {
+    has_held: bool,
+    /// The processes with code in which no hold can be placed.
+    with_generated_code: BTreeSet<String>,
+}
+
+pub(crate) fn are_drawn(scenario: &Scenario) -> bool {
+    scenario.setting(&HOLDS) == SettingValue::Flag(true)
+}
+
+pub(crate) fn begin(kernel: &mut Kernel, scenario: &Scenario, nodes: u16) {
+    // A leader that is held for longer loses its place, and other scenarios test that at a lower price.
+    let of_cluster = Duration::from_nanos(scenario.cluster.election.min_ns / 8);
+    kernel.draw_races(Races {
+        usual_hold_max: if nodes > 1 { of_cluster } else { Duration::MAX },
+    });
+}
+
+/// Returns the name under which reports count a fault.
+pub(crate) fn name(injection: Injection) -> &'static str {
+    match injection {
+        Injection::Hold => "thread-held",
+        Injection::SlowSite => "slow-site",
+    }
+}
+
+/// Adds a hint to the crash or the exit of a server that may have noticed the breakpoints.
+pub(crate) fn add_hint(failure: &mut Failure, scenario: &Scenario) {
+    let has_ended = failure.kind == FailureKind::Panic || failure.property == squall_hosting::endings::KEEPS_RUNNING;
+    if has_ended && are_drawn(scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
+        failure.details = format!("{}\n{MAY_CHECK_ITSELF}", failure.details).trim().to_owned();
+    }
+}
+
+impl Reach {
+    pub(crate) fn note(&mut self, injection: Injection) {
+        self.has_held |= injection == Injection::Hold;
+    }
+
+    /// Looks at the processes of a kernel whose holds have just ended.
+    pub(crate) fn examine(&mut self, kernel: &Kernel) {
+        self.with_generated_code
+            .extend(kernel.list_processes_with_generated_code());
+    }
+
+    pub(crate) fn count(&self, scenario: &Scenario, counts: &mut Exposure) {
+        if are_drawn(scenario) {
+            Basis::Hold.count(counts, "the servers", self.has_held);
+        }
+        for name in &self.with_generated_code {
+            Basis::PlainCode.count(counts, name, false);
+        }
+    }
+}
