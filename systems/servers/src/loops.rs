@@ -98,7 +98,7 @@ pub(crate) fn note(boot: BootId, found: Loop) {
         if !tries.is_void.swap(true, Relaxed) {
             let Loop { process, function, .. } = &found;
             binding::warn_once(&format!(
-                "a thread of {process} {what}, in {function}. Its run starts again, and the thread {remedy}"
+                "in {function}, a thread of {process} {what}. The run starts again, and the thread {remedy}"
             ));
             tries.found.push((boot, found));
         }

@@ -4,13 +4,14 @@ use crate::settings::HOLDS;
 use simulator::Exposure;
 use squall_engine::run::activity::Basis;
 use squall_engine::scenario::{Scenario, SettingValue};
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::verdict::Failure;
+use squall_hosting::endings::KEEPS_RUNNING;
 use squall_linux::{Injection, Kernel, Races};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const MAY_CHECK_ITSELF: &str = "This run has put breakpoints into the servers' code. If a program checks or copies \
-                                its own code, set `system.holds = false`.";
+const MAY_CHECK_ITSELF: &str = "This run has put breakpoints into the servers' code. If a program checks its own \
+                                code, set `system.holds = false`.";
 
 /// What the holds of a run have covered.
 #[derive(Clone, Default)]
@@ -40,10 +41,9 @@ pub(crate) fn name(injection: Injection) -> &'static str {
     }
 }
 
-/// Adds a hint to the crash or the exit of a server that may have noticed the breakpoints.
+/// Adds a hint to the failure of a server that has chosen to stop, as one would that has noticed the breakpoints.
 pub(crate) fn add_hint(failure: &mut Failure, scenario: &Scenario) {
-    let has_ended = failure.kind == FailureKind::Panic || failure.property == squall_hosting::endings::KEEPS_RUNNING;
-    if has_ended && are_drawn(scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
+    if failure.property == KEEPS_RUNNING && are_drawn(scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
         failure.details = format!("{}\n{MAY_CHECK_ITSELF}", failure.details).trim().to_owned();
     }
 }

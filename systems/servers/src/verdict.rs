@@ -82,7 +82,9 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     {
         *failure = other;
     }
-    races::add_hint(failure, &setup.scenario);
+    if !setup.record().has_undefined_behaviour {
+        races::add_hint(failure, &setup.scenario);
+    }
     let may_have_forgotten = setup.record().has_stopped_process && !is_durable(&setup.scenario);
     // Each node that is up asks.
     if failure.property == TEST && may_have_forgotten && !failure.details.contains(NOT_DURABLE) {

@@ -2,7 +2,7 @@
 
 use super::{LoopPlace, Remedy};
 use crate::clock::KernelTime;
-use crate::host::End;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
 use crate::thread::{State, ThreadId, Wait};
@@ -109,9 +109,9 @@ impl Kernel {
     }
 
     /// Resumes a thread that has places, and counts its passes of them.
-    pub(crate) fn resume_in_loop(&mut self, id: ThreadId) -> Result<Progress, End> {
+    pub(crate) fn resume_in_loop(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Progress, End> {
         loop {
-            let (stop, passed) = self.run_to_place(id)?;
+            let (stop, passed) = self.run_to_place(id, host)?;
             let Some(place) = passed else {
                 return Ok(Progress::Stop(stop));
             };
@@ -132,12 +132,12 @@ impl Kernel {
     /// Runs a thread to its next stop. Returns the place too, if the stop is only the breakpoint of one.
     ///
     /// The breakpoints are there only while this thread runs, so they cost the other threads nothing.
-    fn run_to_place(&mut self, id: ThreadId) -> Result<(Stop, Option<LoopPlace>), End> {
+    fn run_to_place(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<(Stop, Option<LoopPlace>), End> {
         let thread = &self.threads[id];
         let mut armed = thread.looping.places.clone();
         armed.retain(|place| place.is_mapped(&thread.tracee));
         armed.retain(|place| thread.tracee.memory().patch_byte(place.address, BREAKPOINT).is_ok());
-        let stop = self.resume(id)?;
+        let stop = self.resume(id, host)?;
         let tracee = &mut self.threads.get(id).tracee;
         for place in &armed {
             // Code that has been replaced meanwhile has no breakpoint any more.

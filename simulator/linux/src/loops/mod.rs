@@ -14,7 +14,7 @@ mod give_way;
 pub(crate) use give_way::{Looping, Progress};
 
 use crate::fs::address_space::list_mappings;
-use crate::host::End;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
 use crate::process::Process;
@@ -153,6 +153,7 @@ impl Kernel {
         id: ThreadId,
         limit: Duration,
         seen: &mut Computation,
+        host: &mut dyn Host,
     ) -> Result<Option<Stop>, End> {
         let Some(cpu) = cpu_time_of(self.find_real_process(id)) else {
             return Ok(None);
@@ -165,7 +166,10 @@ impl Kernel {
         // A loop that doubles its work between two readings has made its last one a good part of the way.
         let is_calibrating = seen.read_clock_at > spent / 16 && !self.threads[id].looping.has_slow_clock();
         if spent > limit {
-            return Err(self.examine_loop(id, is_calibrating, limit)?);
+            host.note_examining(true);
+            let end = self.examine_loop(id, is_calibrating, limit);
+            host.note_examining(false);
+            return Err(end?);
         }
         if spent > (limit / KNOWN_AFTER).max(2 * seen.looked_at) {
             seen.looked_at = spent;

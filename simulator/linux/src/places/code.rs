@@ -18,6 +18,9 @@ const COMPARED_BYTES: usize = 8;
 /// Breakpoints are planted in pieces of at most this size.
 const PIECE_BYTES_MAX: u64 = 1 << 20;
 
+/// The names of their files, up to the first dot.
+const VIRTUAL_MACHINES: [&str; 7] = ["libjvm", "libcoreclr", "libclrjit", "node", "nodejs", "libnode", "beam"];
+
 /// An instruction, in whichever process has its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place {
@@ -29,7 +32,7 @@ pub(super) struct Place {
 pub(super) struct CodeFile {
     pub path: String,
     pub executable: Arc<Executable>,
-    /// Whether it is the runtime of C or C++. Its races are not the user's, and it would take most of the draws.
+    /// Whether it is the runtime of a language. Its races are not the user's, and it would take most of the draws.
     pub is_runtime: bool,
     pub reached: Reached,
 }
@@ -109,6 +112,12 @@ impl Segment {
     }
 }
 
+/// Returns whether a file is a runtime with a JIT compiler. Some copy their own code, and would copy a breakpoint too.
+fn is_virtual_machine(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or_default();
+    VIRTUAL_MACHINES.contains(&name.split('.').next().unwrap_or_default())
+}
+
 fn is_same_code(mapped: &[u8], of_file: &[u8]) -> bool {
     let mut pairs = mapped.iter().zip(of_file).take(COMPARED_BYTES);
     !of_file.is_empty() && pairs.all(|(mapped, own)| mapped == own || *mapped == BREAKPOINT)
@@ -173,7 +182,7 @@ impl Kernel {
         files.push(CodeFile {
             path: path.to_owned(),
             executable: Executable::open(path)?,
-            is_runtime: is_runtime_library(path),
+            is_runtime: is_runtime_library(path) || is_virtual_machine(path),
             reached: Reached::default(),
         });
         Some(files.len() - 1)

@@ -32,6 +32,9 @@ use std::time::Duration;
 /// How often places are drawn.
 const TICK: Duration = Duration::from_millis(25);
 
+const COPIED_BREAKPOINT: &str = "a thread has run into a breakpoint in generated code. If the program copies its own \
+                                 code, that is one of Squall's: set `system.holds = false`";
+
 /// How a kernel draws holds and slow sites.
 #[derive(Clone, Copy, Debug)]
 pub struct Races {
@@ -130,6 +133,16 @@ impl Kernel {
         let address = tracee.instruction_pointer() - 1;
         let is_breakpoint = tracee.memory().read_byte(address) == Some(BREAKPOINT);
         let place = self.find_place(id, address).filter(|_| is_breakpoint);
+        // Whether the program has put it there or has copied it with some code of its file, nobody can tell.
+        if is_breakpoint
+            && place.is_none()
+            && !self.processes[self.threads[id].pid]
+                .actions
+                .get(libc::SIGTRAP)
+                .has_handler()
+        {
+            return Err(End::Refused("int3", COPIED_BREAKPOINT.to_owned()));
+        }
         let original = place.and_then(|place| self.places.find_original(place));
         let Some((place, original)) = place.zip(original) else {
             return Ok(Hit::Stopped(Stop::Fault(libc::SIGTRAP)));

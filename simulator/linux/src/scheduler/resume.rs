@@ -20,9 +20,9 @@ impl Kernel {
         }
         loop {
             let progress = if self.threads[id].looping.has_places() {
-                self.resume_in_loop(id)?
+                self.resume_in_loop(id, host)?
             } else {
-                Progress::Stop(self.resume(id)?)
+                Progress::Stop(self.resume(id, host)?)
             };
             let hit = match progress {
                 Progress::Stop(Stop::Fault(libc::SIGTRAP)) if has_breakpoints => self.take_breakpoint(id, host)?,
@@ -50,7 +50,7 @@ impl Kernel {
     }
 
     /// Runs the real thread until it stops by itself, or at a breakpoint.
-    pub(crate) fn resume(&mut self, id: ThreadId) -> Result<Stop, End> {
+    pub(crate) fn resume(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Stop, End> {
         self.threads.stops += 1;
         if self.threads.stops.is_multiple_of(STOPS_PER_MEASUREMENT) {
             self.check_memory()?;
@@ -66,7 +66,7 @@ impl Kernel {
                 continue;
             };
             let mut computation = self.threads.computation;
-            let stop = self.check_computing(id, limit, &mut computation)?;
+            let stop = self.check_computing(id, limit, &mut computation, host)?;
             self.threads.computation = computation;
             if let Some(stop) = stop {
                 return Ok(stop);

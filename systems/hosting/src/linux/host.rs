@@ -3,6 +3,7 @@
 use super::monitor::Monitor;
 use crate::endings::JobEnd;
 use serde_json::Value;
+use simulator::pulse::{Pulse, Stage};
 use simulator::{Endpoint, Stream};
 use squall_engine::real_files;
 use squall_fs::{Controller, Device};
@@ -148,6 +149,16 @@ impl Host for EventHost<'_> {
 
     fn note_injection(&mut self, injection: Injection) {
         self.owner.note_injection(injection);
+    }
+
+    fn note_examining(&mut self, is_examining: bool) {
+        // The watchdog does not limit this stage.
+        let stage = if is_examining {
+            Stage::Concluding
+        } else {
+            Stage::Handling
+        };
+        Pulse::of_this_thread().enter(stage);
     }
 
     fn note_running(&mut self, process: Option<u32>) {
