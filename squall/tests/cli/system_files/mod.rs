@@ -15,11 +15,13 @@ mod failures;
 mod known;
 mod limits;
 mod linux_files;
+mod loops;
 mod mistakes;
 mod native;
 mod packages;
 mod panics;
 mod processes;
+mod races;
 mod sharing;
 mod stops;
 mod stories;
@@ -66,6 +68,16 @@ impl Lab {
 
     fn describe(&self, text: &str) {
         self.write("system.toml", &format!("{HEAD}{text}"));
+    }
+
+    /// Builds `NAME.c` of the tests' folder into the program `NAME`.
+    fn compile(&self, name: &str, flags: &[&str]) {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/cli/system_files/{name}.c"));
+        let mut cc = Command::new("cc");
+        cc.args(flags)
+            .args(["-pthread", "-o"])
+            .args([self.0.join(name), source]);
+        assert!(cc.status().unwrap().success());
     }
 
     fn write(&self, name: &str, text: &str) {

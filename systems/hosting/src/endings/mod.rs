@@ -213,7 +213,9 @@ fn describe_loop(name: &str, found: &Loop) -> Failure {
         let message = format!("{what}. It waits for nothing that could end that, so it may loop for ever. {slow}");
         return Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message);
     }
-    let message = format!("{what}. It may be waiting for another thread, but Squall cannot make it give way. {slow}");
+    let message = format!(
+        "{what}. It may be waiting for another thread, and cannot be made to give way: that is a gap of Squall. {slow}"
+    );
     unsupported("loop", message)
 }
 

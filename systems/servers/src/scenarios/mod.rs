@@ -32,6 +32,8 @@ const STOPS_CHAOS: u64 = 15 * SECOND;
 const CLIENTS: u32 = file::CLIENTS as u32;
 /// About how many operations the clients of one run begin together.
 const OPERATIONS: u32 = 300;
+/// Those of `races` begin this many times as many.
+const RACES_HASTE: u64 = 4;
 /// Real servers are busy even when they are idle.
 const EVENTS_MAX: i64 = 5_000_000;
 
@@ -135,6 +137,10 @@ pub(crate) fn fit(file: &File) -> Catalogue {
             remove_restarts(&mut fitting);
         }
         slow_down(&mut fitting, &pace);
+        if name == RACES.0 {
+            // A hold shows a race only if another request comes while it lasts.
+            fitting.scenario.workload.think = find_think(fitting.scenario.time.chaos_ns / RACES_HASTE);
+        }
         remove_demands(&mut fitting.scenario);
         if fitting.scenario.swarm.is_some() {
             // Only this edition leaves restarts out for a system that is not durable.
