@@ -101,7 +101,10 @@ impl Coverage {
             }
         }
         for situation in file.list_situations() {
-            if !scenario.expect.never.iter().any(|name| name == situation.name) {
+            // `functions` counts those that are no line.
+            let mut lines = file.processes.iter().flat_map(|process| &process.situations.lines);
+            let has_pattern = lines.any(|(own, _)| own.name == situation.name);
+            if has_pattern && !scenario.expect.never.iter().any(|name| name == situation.name) {
                 let name = format!("the pattern of the situation `{}`", situation.name);
                 Basis::Situation.count(counts, &name, self.situations.contains(situation.name));
             }

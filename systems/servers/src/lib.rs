@@ -40,6 +40,7 @@ cfg_select! {
         mod dump;
         mod endings;
         mod file;
+        mod functions;
         mod loose_json;
         mod loops;
         mod machine;

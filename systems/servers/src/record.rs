@@ -4,6 +4,7 @@ use crate::assertions::{Assertion, Outcome};
 use crate::basis::Coverage;
 use crate::dependencies::Dependencies;
 use crate::endings::{TEST, place_on};
+use crate::functions::Watches;
 use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
@@ -44,6 +45,7 @@ pub(crate) struct Record {
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,
     pub reach_of_holds: Reach,
+    pub watches: Watches,
     pub order: Order,
     pub dependencies: Dependencies,
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.

@@ -199,6 +199,7 @@ impl HostedCluster for Run {
         self.backlogs[node.index()].take();
         self.setup.record().order.note_crash(node);
         if let Some(servers) = self.nodes[node.index()].take() {
+            servers.machine.note_code_files();
             self.network().crash(node, servers.machine.kernel.sockets());
             self.network().forget_absent_clients(node, self.clients.len());
         }
@@ -325,6 +326,7 @@ impl HostedCluster for Run {
                 node.borrow().iter().for_each(Servers::excuse_unready);
             }
         }
+        self.visit_machines(&mut Machine::note_code_files);
         verdict::find_doubt(&self.setup, self.are_servers_ready())
     }
 
@@ -339,7 +341,9 @@ impl HostedCluster for Run {
     }
 
     fn count_activity(&self, counts: &mut Exposure) {
+        self.visit_machines(&mut Machine::note_code_files);
         let record = self.setup.record();
+        record.watches.count(self.setup.file, &self.setup.scenario, counts);
         record.count(counts);
         record.coverage.count(self.setup.file, &self.setup.scenario, counts);
         record.reach_of_holds.count(&self.setup.scenario, counts);

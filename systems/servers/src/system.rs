@@ -125,7 +125,7 @@ fn list_processes(file: &'static File) -> Vec<HostedProcess> {
         nodes: &process.nodes,
         is_dependency: process.is_dependency,
         has_upgrade: process.upgrade.is_some(),
-        situations: Vec::from_iter(process.situations.iter().map(|(situation, _)| situation.name)).leak(),
+        situations: Vec::from_iter(process.situations.iter().map(|situation| situation.name)).leak(),
     };
     file.processes.iter().map(describe).collect()
 }

@@ -48,6 +48,9 @@ pub(crate) fn find_doubt(setup: &Setup, are_servers_ready: bool) -> Option<Failu
             message,
         ));
     }
+    if let Some(unknown) = record.watches.find_doubt(setup.file) {
+        return Some(unknown);
+    }
     if record.doubt.is_some() || record.has_served || record.has_checked {
         return record.doubt.clone();
     }

@@ -11,6 +11,7 @@ mod definite_errors;
 mod dependencies;
 mod directory;
 mod failed_boots;
+mod failpoints;
 mod failures;
 mod known;
 mod limits;

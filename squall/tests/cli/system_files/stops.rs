@@ -36,7 +36,7 @@ fn run(lab: &Lab, faults: &str) -> Called {
 }
 
 /// Returns what was printed after the boot, as in `n0 3 app: up`, with the time in whole seconds.
-fn list_lines(called: &Called) -> Vec<String> {
+pub(super) fn list_lines(called: &Called) -> Vec<String> {
     let read = |line: &str| {
         let (node, rest) = line.split_once(" t=")?;
         let (time, text) = rest.split_once(' ')?;

@@ -39,6 +39,8 @@ pub(super) enum Form {
     Name,
     /// A regular expression.
     Pattern,
+    /// A regular expression, or a table with these keys.
+    PatternOr(&'static [Key]),
     /// A text, or a number or a flag that stands for its spelling.
     Variable,
     /// The text of a file.
@@ -164,11 +166,23 @@ const PROCESS: &[Key] = &[
     pattern("follower", "a line that says that its node has become a follower"),
     optional(
         "situations",
-        Form::Entries(&pattern("NAME", "a line that says that the situation is reached")),
+        Form::Entries(&optional(
+            "NAME",
+            Form::PatternOr(FUNCTION),
+            r#""became leader""#,
+            "a regular expression for a line that says that the situation is reached, or a table with a `function`",
+        )),
         r#"{ failover = "switch-master" }"#,
-        "names for lines, which reports count and faults can wait for",
+        "names for lines and functions, which reports count and faults can wait for",
     ),
 ];
+
+const FUNCTION: &[Key] = &[required(
+    "function",
+    Form::Text,
+    r#""WAL.Save""#,
+    "a function of the program or of one of its libraries, whose entry is the situation",
+)];
 
 const CLIENT: &[Key] = &[COMMAND, DIRECTORY, ENV, FILES];
 

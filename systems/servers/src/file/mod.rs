@@ -1,6 +1,6 @@
 //! What a system file says. `keys` declares its format, which `section` checks and `schema` describes. `read` makes a
 //! [`File`] of a text. `script` and `braces` look for mistakes in what a command starts, and in its names.
-//! `directory` has where a command starts, and `after` the order of a boot.
+//! `directory` has where a command starts, `after` the order of a boot, and `situations` what faults can wait for.
 
 mod after;
 mod braces;
@@ -11,6 +11,7 @@ mod read;
 mod schema;
 mod script;
 mod section;
+mod situations;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -18,6 +19,7 @@ pub(crate) use after::Step;
 pub(crate) use command::{Command, Names};
 pub(crate) use read::read;
 pub(crate) use schema::json_schema;
+pub(crate) use situations::Function;
 
 use regex_lite::Regex;
 use simulator::NodeId;
@@ -63,7 +65,7 @@ pub(crate) struct Process {
     pub is_dependency: bool,
     pub leader: Option<Regex>,
     pub follower: Option<Regex>,
-    pub situations: Vec<(Sometimes, Regex)>,
+    pub situations: situations::Situations,
 }
 
 impl Process {
@@ -107,15 +109,21 @@ impl File {
         all.filter(move |(_, process)| process.nodes.contains(&node))
     }
 
-    /// Returns the situations of all processes. Several may have a pattern for the same.
+    /// Returns the situations of all processes. Several may have the same.
     pub(crate) fn list_situations(&self) -> Vec<Sometimes> {
         let mut situations: Vec<Sometimes> = Vec::new();
-        for (situation, _) in self.processes.iter().flat_map(|process| &process.situations) {
+        for situation in self.processes.iter().flat_map(|process| process.situations.iter()) {
             if situations.iter().all(|known| known.name != situation.name) {
-                situations.push(*situation);
+                situations.push(situation);
             }
         }
         situations
+    }
+
+    /// Returns the functions that are situations, each with the place of its process in the file.
+    pub(crate) fn list_functions(&self) -> impl Iterator<Item = (usize, &Function)> {
+        let all = self.processes.iter().enumerate();
+        all.flat_map(|(place, process)| process.situations.functions.iter().map(move |it| (place, it)))
     }
 
     pub(crate) fn has_upgrade(&self) -> bool {

@@ -2,14 +2,11 @@
 
 use super::braces::find_strays;
 use super::command::{Command, check_names};
-use super::keys::{Form, RESERVED, SCHEMA, SITUATIONS_MAX, TOP};
+use super::keys::{Form, RESERVED, SCHEMA, TOP};
 use super::section::{Mistake, Result, Section, shown};
-use super::{File, Phase, Process, Readiness, Test, after};
-use simulator::{DiskEffect, NodeId};
-use squall_base::names::intern;
+use super::{File, Phase, Process, Readiness, Test, after, situations};
+use simulator::NodeId;
 use squall_engine::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
-use squall_engine::situations::{Situation, Sometimes};
-use std::collections::BTreeSet;
 use std::path::Path;
 use toml::{Table, Value};
 
@@ -232,7 +229,7 @@ fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
         is_dependency: section.flag("dependency"),
         leader: section.find_pattern("leader")?,
         follower: section.find_pattern("follower")?,
-        situations: read_situations(section, file)?,
+        situations: situations::read(section, file)?,
     })
 }
 
@@ -252,41 +249,6 @@ fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
         .into_iter()
         .filter(|node| names.contains(&&*node.to_string()))
         .collect())
-}
-
-fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes, regex_lite::Regex)>> {
-    let Some(listed) = section.find_section("situations") else {
-        return Ok(Vec::new());
-    };
-    let earlier = file.processes.iter().flat_map(|process| &process.situations);
-    let mut names: BTreeSet<&str> = earlier.map(|(situation, _)| situation.name).collect();
-    let mut situations = Vec::new();
-    for name in listed.table.keys() {
-        listed.check_name(name, name)?;
-        // A name that another system has declared is free, since two files may describe versions of one server.
-        if Situation::NAMES.contains(&name.as_str()) || DiskEffect::ALL.iter().any(|effect| effect.name() == name) {
-            return listed.refuse(
-                name,
-                format!("Squall has a situation `{name}` of its own"),
-                "choose another name",
-            );
-        }
-        names.insert(name);
-        if names.len() > SITUATIONS_MAX {
-            let remedy = format!("keep at most {SITUATIONS_MAX}");
-            return listed.refuse(name, "there are too many situations".to_owned(), &remedy);
-        }
-        let pattern = listed.find_pattern(name)?.expect("it is a key of this table");
-        let situation = Sometimes {
-            name: intern(name),
-            about: intern(&format!(
-                "a process prints a line that matches {}",
-                shown(pattern.as_str())
-            )),
-        };
-        situations.push((situation, pattern));
-    }
-    Ok(situations)
 }
 
 fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {

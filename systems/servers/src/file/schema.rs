@@ -50,6 +50,7 @@ fn describe_table(keys: &[Key], of_scenario: &Value) -> Value {
 fn describe_key(key: &Key, of_scenario: &Value) -> Value {
     let mut schema = match key.form {
         Form::Text | Form::Pattern | Form::Content => json!({ "type": "string" }),
+        Form::PatternOr(keys) => json!({ "anyOf": [{ "type": "string" }, describe_table(keys, of_scenario)] }),
         Form::Word(words) => json!({ "enum": words }),
         Form::Name => {
             json!({ "type": "string", "pattern": "^[A-Za-z][A-Za-z0-9_-]*$", "maxLength": NAME_BYTES_MAX })

@@ -126,7 +126,7 @@ impl<'a> Section<'a> {
             table: self.find(key)?.as_table()?,
             form: self.declaration(key).form,
             path: self.path_of(key),
-            title: format!("[{key}]"),
+            title: format!("[{}]", shown(key)),
         })
     }
 
@@ -173,7 +173,7 @@ impl<'a> Section<'a> {
 
     fn list_keys(&self) -> &'static [Key] {
         match self.form {
-            Form::Section(keys) | Form::Sections(keys) | Form::OfScenario(keys) => keys,
+            Form::Section(keys) | Form::Sections(keys) | Form::OfScenario(keys) | Form::PatternOr(keys) => keys,
             _ => &[],
         }
     }
@@ -233,7 +233,11 @@ impl Section<'_> {
                 let what = format!("there is no {name} \"{}\"", shown(text));
                 return self.refuse(name, what, &format!("write {}", join_with_or(words)));
             }
-            (Form::Text | Form::Word(_) | Form::Pattern | Form::Variable | Form::Content, Some(_), _)
+            (
+                Form::Text | Form::Word(_) | Form::Pattern | Form::PatternOr(_) | Form::Variable | Form::Content,
+                Some(_),
+                _,
+            )
             | (Form::Variable, _, Value::Integer(_) | Value::Boolean(_))
             | (Form::Flag, _, Value::Boolean(_)) => return Ok(()),
             // TOML takes `files.app.conf` for a table `app`.
@@ -244,6 +248,11 @@ impl Section<'_> {
             (Form::Text | Form::Word(_) | Form::Name | Form::Pattern | Form::Variable | Form::Content, None, _) => {
                 "a text".to_owned()
             }
+
+            (Form::PatternOr(_), ..) => match self.find_section(name) {
+                Some(section) => return section.check(),
+                None => "a pattern, or a table such as { function = \"WAL.Save\" }".to_owned(),
+            },
 
             // Following the usual advice would take the process out of the test.
             (Form::Flag, _, Value::Array(_) | Value::String(_)) if name == "dependency" => {

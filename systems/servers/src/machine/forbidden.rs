@@ -1,4 +1,4 @@
-//! A line that `expect.never` rules out. The engine would know only the name of its situation.
+//! A line or a function that `expect.never` rules out. The engine would know only the name of its situation.
 
 use crate::endings::{place_on, summarize};
 use simulator::{Endpoint, Time};
@@ -12,11 +12,17 @@ use squall_linux::JobId;
 /// How many further lines are shown. They usually have the stack of an exception.
 const FURTHER_LINES_MAX: usize = 20;
 
+/// What shows that a situation has been reached.
+pub(super) enum Evidence {
+    Line(String),
+    Function(&'static str),
+}
+
 pub(super) struct Sighting {
     pub situation: &'static str,
     pub job: JobId,
     pub process: &'static str,
-    pub line: String,
+    pub evidence: Evidence,
     /// What the job has printed after it in the same event.
     pub further: Vec<String>,
 }
@@ -36,11 +42,12 @@ impl Sighting {
 
     pub(super) fn describe(&self, at: Endpoint, time: Option<Time>) -> Failure {
         let Self { situation, process, .. } = self;
-        let words = summarize(&self.line).unwrap_or_else(|| "no-words".to_owned());
-        let message = format!(
-            "`{situation}` was reached, which `[expect] never` rules out: {process} on {at} printed: {}",
-            plain::line(&self.line)
-        );
+        let (words, deed) = match &self.evidence {
+            Evidence::Line(line) => (summarize(line), format!("printed: {}", plain::line(line))),
+            Evidence::Function(name) => (Some("entered".to_owned()), format!("entered {}", plain::line(name))),
+        };
+        let words = words.unwrap_or_else(|| "no-words".to_owned());
+        let message = format!("`{situation}` was reached, which `[expect] never` rules out: {process} on {at} {deed}");
         let rule = format!("{situation}/{process}/{words}");
         let mut failure = Failure::new(FailureKind::Safety, MUST_NOT_HAPPEN, &rule, message);
         failure.time = time.map(|time| time.0);

@@ -2,6 +2,7 @@
 //! becomes of the lines that they write, and `forbidden` those that `expect.never` rules out.
 
 mod forbidden;
+mod functions;
 mod output;
 
 use crate::disk::IdealDisk;
@@ -55,6 +56,8 @@ pub(crate) enum Notice {
 pub(crate) struct Seen {
     pub is_leader: Option<bool>,
     pub situations: Vec<&'static str>,
+    /// The job whose thread has last reached a situation.
+    pub last_job: Option<JobId>,
 }
 
 pub(crate) struct Machine {
@@ -175,6 +178,7 @@ impl Machine {
         if races::are_drawn(cluster.scenario) {
             races::begin(&mut self.kernel, cluster.scenario, self.setup.file.nodes);
         }
+        self.watch_functions();
     }
 
     /// Gives its programs other random bytes than the other runs of the same boot have.

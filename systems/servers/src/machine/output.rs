@@ -1,6 +1,6 @@
 //! A machine as the owner of its kernel. Most of that is what becomes of the lines that its jobs write.
 
-use super::forbidden::{Sighting, is_forbidden};
+use super::forbidden::{Evidence, Sighting, is_forbidden};
 use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::disk::IdealDisk;
@@ -19,7 +19,7 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Channel, Injection, JobId};
+use squall_linux::{Channel, Injection, JobId, Reached};
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -119,15 +119,16 @@ impl EventOwner<'_> {
         for sighting in self.forbidden.iter_mut().filter(|sighting| sighting.job == id) {
             sighting.add(line);
         }
-        for (situation, _) in process.situations.iter().filter(|(_, pattern)| matches(pattern)) {
-            self.reach(situation.name, id, line);
+        for (situation, _) in process.situations.lines.iter().filter(|(_, pattern)| matches(pattern)) {
+            self.reach(situation.name, id, Evidence::Line(line.to_owned()));
         }
     }
 
-    fn reach(&mut self, situation: &'static str, job: JobId, line: &str) {
+    pub(super) fn reach(&mut self, situation: &'static str, job: JobId, evidence: Evidence) {
         self.setup.record().coverage.situations.insert(situation);
         if !is_forbidden(situation, self.context.true_time(), &self.setup.scenario) {
             self.seen.situations.push(situation);
+            self.seen.last_job = Some(job);
         } else if self.forbidden.len() < FORBIDDEN_MAX {
             // Unlike for other situations, the event goes on, so that the lines after this one are printed.
             let process = self.job(job).name;
@@ -135,7 +136,7 @@ impl EventOwner<'_> {
                 situation,
                 job,
                 process,
-                line: line.to_owned(),
+                evidence,
                 further: Vec::new(),
             });
         }
@@ -256,6 +257,10 @@ impl Owner for EventOwner<'_> {
         let mut record = self.setup.record();
         record.incidents.inject(races::name(injection));
         record.reach_of_holds.note(injection);
+    }
+
+    fn note_function(&mut self, id: JobId, function: usize) -> Reached {
+        self.enter_function(id, function)
     }
 
     fn note_listening(&mut self, id: JobId) {

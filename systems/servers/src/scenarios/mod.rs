@@ -128,6 +128,9 @@ pub(crate) fn fit(file: &File) -> Catalogue {
             continue;
         }
         aim(&mut fitting.scenario, file);
+        if name == SITUATIONS.0 {
+            add_thread_holds(&mut fitting, file);
+        }
         let faults = &fitting.scenario.faults;
         let restarts = faults.iter().filter(|fault| may_restart_nodes(&fault.kind)).count();
         if restarts > 0 && restarts == faults.len() {
@@ -250,19 +253,37 @@ fn aim(scenario: &mut Scenario, file: &File) {
                 target: Target::Observed,
                 lasts: millis(300, 1_000),
             };
-            scenario.faults.push(strike_after(situation.name, crash, 300_000));
-            scenario.faults.push(strike_after(situation.name, pause, 150_000));
+            scenario
+                .faults
+                .push(strike_after(situation.name, crash, 300_000, millis(0, 20)));
+            scenario
+                .faults
+                .push(strike_after(situation.name, pause, 150_000, millis(0, 20)));
         }
     }
 }
 
-/// Returns a fault that may strike when a node has just logged a situation.
-fn strike_after(situation: &'static str, kind: FaultKind, probability_ppm: u32) -> Fault {
+/// Holds threads at the entry of each function that is a situation.
+fn add_thread_holds(fitting: &mut Fitting, file: &File) {
+    for situation in file.list_situations() {
+        if file.list_functions().any(|(_, it)| it.situation.name == situation.name) {
+            let pause = FaultKind::Pause {
+                target: Target::Observed,
+                lasts: millis(1, 300),
+            };
+            // Any delay would let the thread leave the function.
+            fitting.add_thread_hold(strike_after(situation.name, pause, 300_000, millis(0, 0)));
+        }
+    }
+}
+
+/// Returns a fault that may strike when a node has just reached a situation.
+fn strike_after(situation: &'static str, kind: FaultKind, probability_ppm: u32, after: DurationRange) -> Fault {
     Fault {
         when: When::Reached(Trigger {
             situation,
             probability_ppm,
-            after: millis(0, 20),
+            after,
             limit: 4,
         }),
         kind,

@@ -274,6 +274,13 @@ impl Servers {
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
         let now = self.machine.now(context);
         self.follow_clock_steps(context.read_clock().stepped);
+        if context.true_time().is_some() {
+            let setup = &self.machine.setup;
+            setup
+                .record()
+                .watches
+                .plan(setup.file, &setup.scenario, context.stream());
+        }
         self.carry_out_orders(now, context);
         for slot in &mut self.slots {
             if slot.looks_at.is_some_and(|at| at <= now) {

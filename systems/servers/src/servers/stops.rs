@@ -1,4 +1,4 @@
-//! The orders that faults give to a node's supervisor: stops, upgrades and pauses of threads.
+//! The orders that faults give to a node's supervisor: stops, upgrades, and pauses and holds of threads.
 //!
 //! An order arrives between two events, so it is only noted. The node's next event, at the same instant, carries it
 //! out.
@@ -142,13 +142,28 @@ impl Servers {
                 }
                 self.machine.version = version;
             }
-            Order::HoldThread(_) => {}
+            Order::HoldThread(hold) => {
+                // The end of the faults releases the thread.
+                let length = hold
+                    .resume_after
+                    .map_or(self.machine.setup.scenario.time.chaos_ns, |it| it.0);
+                if self
+                    .machine
+                    .kernel
+                    .hold_last_thread(std::time::Duration::from_nanos(length))
+                {
+                    self.machine.setup.record().incidents.inject("hold-thread");
+                }
+            }
             Order::Restart | Order::Heal => {
                 for stopping in self.slots.iter_mut().map(|slot| &mut slot.stopping) {
                     stopping.downtime = Some(Duration::ZERO);
                     if stopping.phase == Phase::Down {
                         stopping.phase = Phase::Recalled;
                     }
+                }
+                if order == Order::Heal {
+                    self.machine.kernel.release_holds();
                 }
             }
             Order::Suspend => self.machine.kernel.suspend(true),
@@ -240,10 +255,13 @@ impl Slot {
     }
 
     fn is_hit_by(&self, order: &Order, machine: &Machine) -> bool {
-        if !machine.is_running(self.job) || self.stopping.is_in_force() {
+        if !machine.is_running(self.job) {
             return false;
         }
         match order {
+            // A process that is shutting down has threads too.
+            Order::HoldThread(_) => machine.seen.last_job == Some(self.job),
+            _ if self.stopping.is_in_force() => false,
             Order::Stop(stop) if stop.process.is_some_and(|process| process != self.job) => false,
             // Nothing tells whether a dependency has got over that, and its application would be blamed.
             Order::Stop(stop) if stop.is_of_child && stop.process.is_none() && self.process.is_dependency => false,
@@ -253,7 +271,7 @@ impl Slot {
             }
             Order::Stop(_) => true,
             Order::Upgrade { .. } => self.process.upgrade.is_some(),
-            Order::Restart | Order::Heal | Order::HoldThread(_) | Order::Suspend | Order::Resume => false,
+            Order::Restart | Order::Heal | Order::Suspend | Order::Resume => false,
         }
     }
 }
