@@ -113,8 +113,8 @@ pub fn draw_is_for_thread(stream: &mut Stream) -> bool {
     stream.on(Topic::OwnWork, |stream| stream.below(4) == 3)
 }
 
-/// Decides on a hold at an instruction, as one number above 0. Only that is recorded, and not the draws that lead to it.
-/// So it keeps its meaning when shrinking changes what there is to draw from.
+/// Decides on a hold at an instruction, as one number above 0. Only that is recorded, and not the draws that lead to
+/// it. So it keeps its meaning when shrinking changes what there is to draw from.
 pub fn decide_hold(stream: &mut Stream, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {
     decide_whole(stream, HOLDS, draw)
 }

@@ -72,7 +72,7 @@ pub(super) fn explore(tracee: &mut Tracee, process: u32, patience: Duration) -> 
     Ok(Shape::Unreadable)
 }
 
-/// Runs a thread until it comes to one of the `addresses`, for at most the CPU time `patience`. Its code stays the same.
+/// Runs a thread until it comes to one of the `addresses`, for at most the CPU time `patience`.
 pub(super) fn run_to(tracee: &mut Tracee, addresses: &[u64], process: u32, patience: Duration) -> io::Result<Reached> {
     let mut replaced = BTreeMap::new();
     for address in addresses {

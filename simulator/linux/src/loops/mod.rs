@@ -2,8 +2,8 @@
 //!
 //! Only a real timer can notice such a loop, and by then the real machine has decided how many rounds it has made. So
 //! the timer ends the run. `explore` examines the loop, and the host starts the run again with a [`Loop`]. That names a
-//! *stretch* of the thread, which is what it runs between two calls or turns, and a [`Remedy`] that holds from there on.
-//! In the new run only counts decide.
+//! *stretch* of the thread, which is what it runs between two calls or turns, and a [`Remedy`] that holds from there
+//! on. In the new run only counts decide.
 //!
 //! The timer waits for the whole limit on computing, since a finite computation must never be slowed by a remedy. It
 //! waits less only for a loop that an earlier run has seen to be endless.

@@ -23,6 +23,10 @@ const USUAL_LENGTH_MAX: Duration = Duration::from_millis(32);
 /// Holds are paid for by the time that passes. With this much unpaid, an ambush lets its thread go by. A request would
 /// otherwise run into all ambushes that have piled up while the server was idle.
 const DEBT_MAX: Duration = Duration::from_millis(100);
+/// A hold of the only thread that has lately moved any data is only a pause, and costs this many times its length
+/// again. So a server with one event loop still serves.
+const IDLE_PENALTY: u32 = 3;
+const LATELY: Duration = Duration::from_secs(1);
 /// An ambush lets that many threads go by for this reason, and is then given up.
 const WAIVERS_MAX: u32 = 64;
 /// How often others may pass the instruction of a hold. A thread that spins there would never be seen to spin.
@@ -44,6 +48,9 @@ pub(super) struct Holds {
     in_force: Vec<Hold>,
     /// When the lengths of all holds so far will have been paid for.
     paid_at: Option<KernelTime>,
+    /// The thread that has last moved data, and when it took over from another.
+    worker: Option<ThreadId>,
+    changed_worker_at: Option<KernelTime>,
 }
 
 #[derive(Clone, Copy)]
@@ -60,6 +67,7 @@ struct Hold {
     address: u64,
     stack: u64,
     place: Place,
+    length: Duration,
     until: KernelTime,
     passes: u32,
     /// The threads that have made a call meanwhile, each with the place of its last.
@@ -87,8 +95,12 @@ impl Holds {
         self.in_force.iter_mut().for_each(|hold| hold.until = now);
     }
 
-    /// Notes that a thread has made a call at a place.
-    pub(super) fn note_call(&mut self, id: ThreadId, place: Place) {
+    /// Notes that a thread has moved data, by a call that the code at a place has led to.
+    pub(super) fn note_work(&mut self, id: ThreadId, place: Option<Place>, now: KernelTime) {
+        if self.worker.replace(id).is_some_and(|before| before != id) {
+            self.changed_worker_at = Some(now);
+        }
+        let Some(place) = place else { return };
         for hold in &mut self.in_force {
             let has_room = hold.overtakers.len() < OVERTAKERS_MAX;
             if has_room && hold.overtakers.iter().all(|(other, _)| *other != id) {
@@ -196,6 +208,7 @@ impl Kernel {
             address: thread.tracee.instruction_pointer(),
             stack: thread.tracee.stack_pointer(),
             place,
+            length,
             until,
             passes: 0,
             overtakers: Vec::new(),
@@ -256,6 +269,13 @@ impl Kernel {
             .extract_if(.., |it| it.until <= now)
             .collect();
         for mut hold in over {
+            let holds = &mut self.places.holds;
+            let has_others = holds.changed_worker_at.is_some_and(|at| now.since(at) < LATELY);
+            // Go runs other goroutines on the same thread.
+            let is_overtaken = hold.passes > 0 || !hold.overtakers.is_empty();
+            if holds.worker == Some(hold.thread) && !has_others && !is_overtaken {
+                holds.paid_at = Some(now + holds.measure_debt(now) + hold.length * IDLE_PENALTY);
+            }
             hold.overtakers.retain(|(other, _)| self.threads.has(*other));
             // One that has passed the same instruction has been told already.
             if hold.passes > 0 || hold.overtakers.is_empty() || !self.threads.has(hold.thread) {

@@ -89,11 +89,11 @@ impl Kernel {
             return None;
         }
         let place = self.list_frames(id).next();
-        if let Some(place) = place.filter(|_| is_work) {
-            self.places.holds.note_call(id, place);
+        let now = self.clock.now();
+        if is_work {
+            self.places.holds.note_work(id, place, now);
         }
         let site = self.identify_site(call, place);
-        let now = self.clock.now();
         let sites = &mut self.places.sites;
         sites.seen.insert(site);
         let slow = sites.slow.iter_mut().find(|it| it.site == site && it.until > now)?;

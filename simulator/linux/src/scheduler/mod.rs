@@ -4,7 +4,7 @@
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
 //!
-//! Only this module, with `turn` and `resume`, which run a thread, can change a thread's [`State`] or the queue of ready threads.
+//! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one.
 
 mod resume;
 mod turn;

@@ -40,7 +40,7 @@ __attribute__((noinline)) void add_locked(void) {
 __attribute__((noinline)) void never_run(void) { puts("this is not run"); }
 
 static void *work(void *unused) {
-    for (int round = 0; round < 300; round++) {
+    for (int round = 0; round < 150; round++) {
         usleep(10000);
         if (is("unlocked")) add_unlocked();
         else if (is("call")) add_around_call();

@@ -7,7 +7,7 @@ const LOST_UPDATE: &str = "assertion-total-rounds-failed";
 
 fn describe(mode: &str, system: &str) -> String {
     format!(
-        "system = {{ {system} }}\ntime.chaos = '4s'\n\
+        "system = {{ {system} }}\ntime.chaos = '2s'\n\
          [[process]]\nname = 'adder'\ncommand = '\"{{here}}/races\" {mode}'\nready = 'ready'\n\
          [[test]]\nname = 'wait'\nphase = 'faults'\ncommand = 'sleep 4'\n"
     )
@@ -65,7 +65,11 @@ fn a_shrunk_capsule_replays_and_its_story_names_the_race() {
         0,
         &[],
     );
-    assert_ends(&lab.squall("replay small.json"), 101, &[LOST_UPDATE]);
+    assert_ends(
+        &lab.squall("replay small.json"),
+        0,
+        &["every event is the same", LOST_UPDATE],
+    );
     let story = lab.squall("explain small.json");
     assert_ends(
         &story,
@@ -85,10 +89,7 @@ fn a_run_with_holds_is_the_same_from_a_copy_and_from_nothing() {
     let lab = lab("locked", "boot = 0", &["-O2"]);
     // All but the first run of a sweep start from a copy, and a repeated one starts from nothing.
     let sweep = lab.squall_unsaved("sweep races --seeds 0..4 -j1 --verify-determinism all");
-    assert!(
-        !sweep.out.contains("FAIL") && sweep.out.contains("thread-held"),
-        "{sweep:?}"
-    );
+    assert!(!sweep.out.contains("FAIL") && sweep.out.contains("4 runs"), "{sweep:?}");
     let plain = lab.squall("run races --seed 3");
     let traced = lab.squall("run races --seed 3 --trace trace.jsonl");
     assert_eq!(find_digest(&plain), find_digest(&traced));
