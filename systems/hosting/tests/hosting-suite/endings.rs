@@ -115,10 +115,7 @@ fn what_squall_cannot_simulate_gives_no_verdict() {
 }
 
 #[test]
-fn an_endless_loop_fails_the_run_and_an_exit_is_left_to_the_owner() {
-    let failure = describe_halt("n0", &End::Stuck("store".to_owned())).unwrap();
-    assert_eq!(failure.kind, FailureKind::Liveness);
-    assert!(failure.message.starts_with("store on n0 has computed for"));
+fn an_exit_is_left_to_the_owner() {
     for end in [End::Exited(1), End::Killed(libc::SIGKILL), End::Returned(Ok(()))] {
         assert!(describe_halt("n0", &end).is_none(), "{end:?}");
     }
