@@ -1,0 +1,1 @@
+../../../../docs/guide/files/redis_client.py
