@@ -11,7 +11,9 @@ from steps import TIMEOUT, Notes, main
 
 
 def connect() -> Any:
-    connection = psycopg2.connect(host="n0", user="postgres", connect_timeout=TIMEOUT, tcp_user_timeout=1000 * TIMEOUT)
+    # While a statement is under way, only TCP can tell that the server has lost its power.
+    limits = {"connect_timeout": TIMEOUT, "tcp_user_timeout": 1000 * TIMEOUT, "keepalives_idle": 1}
+    connection = psycopg2.connect(host="n0", user="postgres", keepalives_interval=1, **limits)
     connection.autocommit = True
     return connection
 
