@@ -7,7 +7,7 @@ use squall_base::plain;
 use squall_base::signatures::accepts;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, grouped, wrapped};
-use squall_engine::run::activity::Counter;
+use squall_engine::run::activity::{Counter, PARTIAL_IO_FAULT};
 use squall_engine::scenario::Scenario;
 use std::collections::BTreeSet;
 
@@ -26,6 +26,9 @@ pub(crate) struct Incidents {
     /// How often something bad was seen and excused, such as a stop after an error of the disk.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     excused: Vec<NamedCount>,
+    /// In a sweep of real servers, how often each fault has struck that is of no class, such as a hold of a thread.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    injected: Vec<NamedCount>,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -54,6 +57,18 @@ impl Incidents {
             known_failures: known.collect(),
             restarts: list_counts(Counter::Restarted, counts),
             excused: list_counts(Counter::Excused, counts),
+            injected: Vec::new(),
+        }
+    }
+
+    /// The same for a sweep. One run lists what was injected among its other faults.
+    pub(crate) fn of_sweep(counts: &Exposure) -> Self {
+        let mut injected = list_counts(Counter::Injected, counts);
+        // It is the noise of every Tokio host.
+        injected.retain(|it| it.name != PARTIAL_IO_FAULT && it.count > 0);
+        Self {
+            injected,
+            ..Self::of(counts)
         }
     }
 
@@ -69,15 +84,13 @@ impl Incidents {
     pub(crate) fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
         let known = self.known_failures.iter();
         let known = known.map(|it| format!("{} in {}", plain::line(&it.signature), counted(it.runs, "run")));
-        let restarts = self
-            .restarts
-            .iter()
-            .map(|it| format!("{} {}", plain::line(&it.name), grouped(it.count)));
+        let describe = |it: &NamedCount| format!("{} {}", plain::line(&it.name), grouped(it.count));
         let excused = self.excused.iter();
         let excused = excused.map(|it| format!("{} ({})", plain::line(&it.name), counted(it.count, "time")));
         let mut lines: Vec<(&str, Vec<String>)> = vec![
             ("known", known.collect()),
-            ("restarts", restarts.collect()),
+            ("injected", self.injected.iter().map(describe).collect()),
+            ("restarts", self.restarts.iter().map(describe).collect()),
             ("excused", excused.collect()),
         ];
         lines.retain(|(_, items)| !items.is_empty());

@@ -10,6 +10,7 @@
 //! | `keys` | the one declaration of each key; its header says how to add one |
 //! | `text` | reading and writing whole files, the schema, and the generic scenarios in `catalog/*.toml` |
 //! | `fitting` | changing a built-in scenario as a typed value, for the systems of system files |
+//! | `mixing` | letting such a system add faults to what each seed has drawn |
 //! | `budget` | the nodes whose data faults may destroy |
 //! | `parameters` | the values that a seed draws from a scenario's choices |
 //! | `features` | how a run differs from the plainest one |
@@ -33,6 +34,7 @@ pub mod harness;
 mod ineffective;
 mod keys;
 pub mod knobs;
+pub mod mixing;
 pub mod parameters;
 mod spec;
 pub mod swarm;

@@ -1,7 +1,7 @@
 //! The order in which a server reads its connections after a pause. It is made of decisions whose neutral value is no
 //! delay, so shrinking removes those that do not matter.
 
-use simulator::{Endpoint, LocalTime, Topic};
+use simulator::{Endpoint, LocalTime, Stream, Topic};
 use squall_base::text::span;
 use squall_hosting::hosted::MachineContext;
 use squall_net::packet::{Body, Packet};
@@ -9,6 +9,10 @@ use std::collections::BTreeMap;
 
 /// A node whose timer is this many nanoseconds overdue has been paused.
 const OVERDUE: u64 = 1_000_000;
+
+/// After half of the pauses, the connections are only put in another order. All are then read within this many
+/// nanoseconds, before any answer to the first can arrive.
+const AT_ONCE: u64 = 1_000;
 
 /// The packets that have piled up while a node was paused.
 ///
@@ -19,6 +23,8 @@ pub(crate) struct Backlog {
     /// When the node was to run next.
     due: Option<LocalTime>,
     resumed_at: Option<LocalTime>,
+    /// The nanoseconds within which it gets to all connections, once that has been drawn for this pause.
+    spread: Option<u64>,
     /// By the IDs of the connections.
     late_until: BTreeMap<u64, LocalTime>,
     /// Each with when it is read, in the order of arrival.
@@ -37,13 +43,19 @@ impl Backlog {
         if self.due.is_some_and(|due| now.0 > due.0 + OVERDUE) {
             self.resumed_at = Some(now);
             self.late_until.clear();
+            self.spread = None;
         }
         let (from, packet) = packet?;
         let Body::Tcp { link, .. } = &packet.body else {
             return Some((from, packet));
         };
         if self.resumed_at == Some(now) && !self.late_until.contains_key(&link.id) {
-            let delay = context.stream().on(Topic::Process, |stream| stream.range(0, longest));
+            let draw_spread = |stream: &mut Stream| if stream.below(2) == 0 { longest } else { AT_ONCE };
+            let stream = context.stream();
+            let spread = *self
+                .spread
+                .get_or_insert_with(|| stream.on(Topic::Process, draw_spread));
+            let delay = stream.on(Topic::Process, |stream| stream.range(0, spread));
             self.late_until.insert(link.id, LocalTime(now.0 + delay));
             if delay > 0 {
                 let words = format!("gets to its connection with {from} only {} later", span(delay.into()));

@@ -7,6 +7,7 @@ use crate::client_machine::ClientMachine;
 use crate::dump::{self, Dumped};
 use crate::file::File;
 use crate::machine::{Machine, Start};
+use crate::scenarios::mix;
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
@@ -345,6 +346,9 @@ impl HostedCluster for Run {
         let record = self.setup.record();
         record.watches.count(self.setup.file, &self.setup.scenario, counts);
         record.count(counts);
+        if record.is_at_rest {
+            mix::count(&self.setup.scenario, counts);
+        }
         record.coverage.count(self.setup.file, &self.setup.scenario, counts);
         record.reach_of_holds.count(&self.setup.scenario, counts);
     }

@@ -19,7 +19,7 @@ pub(crate) const FILE: Setting = Setting::text(
 
 /// Linux cuts a small write short only when its buffer is full, and some servers take that for a broken connection. So
 /// only a scenario that asks for it has them.
-const PARTIAL_IO: Setting =
+pub(crate) const PARTIAL_IO: Setting =
     Setting::ratio(settings::PARTIAL_IO.name, 0, (0, 1_000_000), settings::PARTIAL_IO.about).noise();
 
 /// One core and long sleeps make a run about half as costly, but either could hide a bug. So only most boots have them.

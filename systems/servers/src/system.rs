@@ -5,6 +5,7 @@ use crate::file::{self, File};
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
+use crate::scenarios::mix::Mixer;
 use crate::{binding, dump, scenarios, secrets, settings};
 use simulator::Endpoint;
 use squall_base::names::LINEARIZABLE;
@@ -18,6 +19,7 @@ use squall_hosting::hosted::{self, Description, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Workload};
 use squall_scenario::harness::{HostedProcess, register_processes};
+use squall_scenario::mixing::register_mixer;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -70,6 +72,9 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     );
     register_processes(&file.name, list_processes(file).leak());
     let catalogue = scenarios::fit(file);
+    let mixer = Mixer::new(file, &catalogue);
+    let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| mixer.mix(given, drawn, seed);
+    register_mixer(&file.name, Box::leak(Box::new(mix)));
     let described = Described {
         file,
         description: Description {

@@ -102,7 +102,8 @@ pub(crate) struct SweepArgs {
     conformance: Option<u64>,
     #[command(flatten)]
     shrink: AutoShrinkArgs,
-    /// Stop after this many distinct failure signatures; 0 for no limit (default: 1, or 0 with --shard)
+    /// Stop after this many distinct failure signatures; 0 for no limit (default: 1, or 0 with --shard, or
+    /// with --time for a system file)
     #[arg(long, value_name = "N")]
     max_fail: Option<usize>,
     #[command(flatten)]
@@ -380,10 +381,13 @@ fn header_from_args(
     };
     let verify_every = args.verify_determinism.or(journal.map(|header| header.verify_every));
     let max_fail = args.max_fail.or(journal.map(|header| header.max_fail));
+    // Real servers have several defects each, and the most frequent one must not use up a budget of time.
+    let is_of_file = |subject: &Subject| binding::find_declaration(subject.scenario.known.system).is_some();
+    // A shard that stopped early would skip seeds without the other shards knowing.
+    let goes_on = args.shard.is_some() || args.time.is_some() && subjects.iter().any(is_of_file);
     let rules = SweepRules {
         verify_every: verify_every.unwrap_or(VERIFY_DEFAULT),
-        // A shard that stopped early would skip seeds without the other shards knowing.
-        max_fail: max_fail.unwrap_or(if args.shard.is_some() { 0 } else { MAX_FAIL_DEFAULT }),
+        max_fail: max_fail.unwrap_or(if goes_on { 0 } else { MAX_FAIL_DEFAULT }),
         isolated: args.isolate.limits().or(journal.and_then(|header| header.isolated)),
     };
     let has_journal = args.out.is_some() || journal.is_some();

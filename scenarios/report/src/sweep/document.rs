@@ -287,7 +287,7 @@ impl SweepResult {
 
         let mut total = Tally::default();
         report.scenarios.iter().for_each(|tally| total.merge(tally));
-        let incidents = Incidents::of(&total.exposure);
+        let incidents = Incidents::of_sweep(&total.exposure);
         // Runs that were not made, here or in another shard, might have dispelled these.
         let is_whole = !report.stopped_early && circumstances.signal.is_none() && circumstances.policy != Policy::Shard;
         let mut doubts = Vec::new();

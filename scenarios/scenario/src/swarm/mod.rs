@@ -35,6 +35,7 @@ mod within;
 pub use classes::CLASSES;
 
 use crate::keys::time::raise_bounds;
+use crate::mixing;
 use crate::spec::fault::{FaultKind, When};
 use crate::spec::flips::{Flip, Flips};
 use crate::spec::limits::MAX_FAULTS;
@@ -93,6 +94,19 @@ pub fn check_overrides(scenario: &Scenario, seed: u64) -> Result<(), ScenarioErr
 }
 
 fn resolve_at_pace<'a>(
+    scenario: &'a Scenario,
+    seed: u64,
+    added: &[usize],
+    find_pace: FindPace,
+) -> Result<Cow<'a, Scenario>, ScenarioError> {
+    let mut drawn = resolve_unmixed(scenario, seed, added, find_pace)?;
+    if let Some(mixer) = mixing::find_mixer(scenario) {
+        mixing::mix(mixer, scenario, drawn.to_mut(), seed);
+    }
+    Ok(drawn)
+}
+
+fn resolve_unmixed<'a>(
     scenario: &'a Scenario,
     seed: u64,
     added: &[usize],
@@ -256,16 +270,42 @@ fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
 
 /// Describes what a seed drew: one line per setting that differs from `base` and, for a swarm, one line per fault.
 pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
+    if base.swarm.is_none() {
+        return describe_without_swarm(base, drawn);
+    }
     let before = base.to_toml();
     let after = drawn.to_toml();
-    if base.swarm.is_none() {
-        return drawn_from_lists(&before, &after);
-    }
     let own: Vec<(&str, &str)> = lines(&before);
-    let is_new = |line: &&(&str, &str)| line.0 == FAULT || !own.contains(line);
+    let is_new = |line: &(&str, &str)| line.0 == FAULT || !own.contains(line);
+    let mut said = describe_lines(lines(&after).into_iter().filter(is_new).collect());
+    if drawn.expect.properties != base.expect.properties {
+        said.push(format!(
+            "`{RECOVERS}` is not checked: members are removed without pre-vote"
+        ));
+    }
+    said
+}
+
+/// Describes what lists and a mixer have drawn.
+fn describe_without_swarm(base: &Scenario, drawn: &Scenario) -> Vec<String> {
+    let mut own = drawn.clone();
+    own.retain_faults(|index, _| index < base.faults.len());
+    let mut said = drawn_from_lists(&base.to_toml(), &own.to_toml());
+    if drawn.faults.len() > base.faults.len() {
+        let mut added = drawn.clone();
+        added.retain_faults(|index, _| index >= base.faults.len());
+        let text = added.to_toml();
+        let is_told = |(section, line): &(&str, &str)| *section == FAULT && !line.starts_with("fires");
+        said.extend(describe_lines(lines(&text).into_iter().filter(is_told).collect()));
+    }
+    said
+}
+
+/// Puts each setting, and all keys of each fault, into one line.
+fn describe_lines(lines: Vec<(&str, &str)>) -> Vec<String> {
     let mut said: Vec<String> = Vec::new();
-    for (section, line) in lines(&after).iter().filter(is_new) {
-        match *section {
+    for (section, line) in lines {
+        match section {
             FAULT if line.starts_with("kind") => said.push(format!("fault {line}")),
             // It only makes up for the faults that were taken back.
             FAULT if line.starts_with("stream") => {}
@@ -277,11 +317,6 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
             }
             section => said.push(format!("{}.{line}", section.trim_matches(['[', ']']))),
         }
-    }
-    if drawn.expect.properties != base.expect.properties {
-        said.push(format!(
-            "`{RECOVERS}` is not checked: members are removed without pre-vote"
-        ));
     }
     said
 }

@@ -2,8 +2,11 @@
 //!
 //! They were written for nodes that elect a leader within 300 ms and answer in microseconds of real time. A real server
 //! notices no fault that short, and each of its requests costs milliseconds. So faults get longer with the file's
-//! `cluster.election`, and clients fewer and slower. The engine then fits the size of the cluster.
+//! `cluster.election`, and clients fewer and slower. The engine then fits the size of the cluster, and `mix` varies
+//! each run.
 
+mod episodes;
+pub(crate) mod mix;
 #[cfg(test)]
 mod tests;
 

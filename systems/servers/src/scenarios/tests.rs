@@ -1,5 +1,6 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
+use squall_engine::run::activity::Counter;
 
 const DURABLE: &str = "system.durable = true\n";
 const CLUSTER: &str = "cluster.nodes = 3\n";
@@ -156,4 +157,85 @@ fn a_wrong_duration_is_left_to_the_reader_of_scenarios() {
         let error = try_load(&fit_to(keys), "calm", &[]).unwrap_err();
         assert!(error.contains(keys.split(' ').next().unwrap()), "{error}");
     }
+}
+
+/// Returns what the first seeds draw from a built-in scenario of a file with these keys.
+fn mix_seeds(keys: &str, name: &str, set: &[(&str, &str)]) -> Vec<Scenario> {
+    let patterns = "leader = 'leads'\nsituations = { failover = 'switch' }";
+    let file = Box::leak(Box::new(read_valid(&format!("{keys}\n{SERVER}{patterns}"))));
+    let catalogue = fit(file);
+    let mixer = mix::Mixer::new(file, &catalogue);
+    let mut given = try_load(&catalogue, name, set).unwrap();
+    // The engine does this for a real system.
+    given.cluster.nodes = Choice::one(file.nodes.into());
+    let draw = |seed| {
+        let mut drawn = squall_scenario::swarm::resolve(&given, seed).unwrap().into_owned();
+        mixer.mix(&given, &mut drawn, seed);
+        drawn
+    };
+    (0..24).map(draw).collect()
+}
+
+fn count_added(scenario: &Scenario) -> usize {
+    squall_scenario::mixing::list_added(scenario).count()
+}
+
+#[test]
+fn every_mixed_scenario_can_be_written_and_read_again() {
+    for keys in [DURABLE, &format!("{CLUSTER}{DURABLE}cluster.election = '150ms..300ms'")] {
+        for name in list_names(&fit_to(keys)) {
+            for mixed in mix_seeds(keys, name, &[]).into_iter().take(8) {
+                let text = mixed.to_toml();
+                let read = scenario::parse(name, &text, &[], &mixed.known);
+                assert_eq!(read.unwrap_or_else(|error| panic!("{error}")).faults, mixed.faults);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_few_seeds_of_a_scenario_have_every_ingredient_and_calm_has_none() {
+    let keys = format!("{CLUSTER}{DURABLE}");
+    let seeds = mix_seeds(&keys, "partitions", &[]);
+    let mut counts = simulator::Exposure::default();
+    seeds.iter().for_each(|mixed| mix::count(mixed, &mut counts));
+    let names: Vec<&str> = Counter::Injected.list(&counts).map(|(name, _)| name).collect();
+    assert_eq!(names, ["busy-server", "chain", "last-restart", "long-stall"]);
+    assert_eq!(Counter::Injected.get(&counts, "busy-server"), 6);
+    let long = seeds.iter().filter(|mixed| mixed.time.chaos_ns == 20 * SECOND);
+    assert_eq!(long.count(), 3);
+    assert!(
+        mix_seeds(&keys, "calm", &[])
+            .iter()
+            .all(|mixed| mixed.faults.is_empty())
+    );
+}
+
+#[test]
+fn no_mix_restarts_servers_that_do_not_claim_to_be_durable() {
+    for keys in ["", CLUSTER] {
+        let seeds = mix_seeds(keys, "pauses", &[]);
+        assert!(seeds.iter().any(|mixed| count_added(mixed) > 0));
+        let mut faults = seeds.iter().flat_map(|mixed| &mixed.faults);
+        assert!(faults.all(|fault| !may_restart_nodes(&fault.kind)));
+    }
+}
+
+#[test]
+fn a_mix_leaves_the_keys_of_the_file_and_of_overrides_alone() {
+    let of_file = mix_seeds(
+        &format!("{CLUSTER}disk.sync = '3ms'\ntime.chaos = '30s'"),
+        "pauses",
+        &[],
+    );
+    let overridden = mix_seeds(CLUSTER, "pauses", &[("disk.sync", "3ms"), ("time.chaos", "30s")]);
+    for mixed in of_file.iter().chain(&overridden) {
+        assert_eq!((mixed.disk.sync, mixed.time.chaos_ns), (millis(3, 3), 30 * SECOND));
+    }
+}
+
+#[test]
+fn a_scenario_of_the_user_is_not_mixed_even_with_a_built_in_name() {
+    let own = mix_seeds(CLUSTER, "pauses", &[("about", "Mine.")]);
+    assert!(own.iter().all(|mixed| count_added(mixed) == 0));
 }

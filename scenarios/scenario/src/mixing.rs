@@ -1,0 +1,68 @@
+//! Lets a system add faults to what a seed has drawn from a scenario. No crate re-exports this module.
+//!
+//! A list in a scenario draws one key. A busy server or a chain of faults is several keys that must agree, and is to be
+//! drawn for every built-in scenario alike. The result is an ordinary scenario, as that of a swarm is.
+
+use crate::keys::time::raise_bounds;
+use crate::spec::extensions::{FaultExtras, StopExtras};
+use crate::spec::fault::Fault;
+use crate::spec::limits::MAX_FAULTS;
+use crate::spec::scenario::Scenario;
+use simulator::supervisor::StopSignal;
+use std::collections::BTreeMap;
+use std::sync::{PoisonError, RwLock};
+
+/// The random streams of added faults are numbered from here, in one block for each group.
+const FIRST_STREAM: u32 = 1_000;
+const GROUP_STREAMS: u32 = 100;
+
+/// Changes what a seed has drawn, which is the second argument, from the scenario that is the first.
+pub type Mixer = dyn Fn(&Scenario, &mut Scenario, u64) + Sync;
+
+static MIXERS: RwLock<BTreeMap<&'static str, &'static Mixer>> = RwLock::new(BTreeMap::new());
+
+/// Gives a system a mixer. Applied to its own result with the same seed, that must change no setting again.
+pub fn register_mixer(system: &'static str, mixer: &'static Mixer) {
+    MIXERS
+        .write()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(system, mixer);
+}
+
+pub(crate) fn find_mixer(given: &Scenario) -> Option<&'static Mixer> {
+    let mixers = MIXERS.read().unwrap_or_else(PoisonError::into_inner);
+    let mixer = mixers.get(given.known.system).copied();
+    // A scenario that has been drawn may be resolved again.
+    mixer.filter(|_| list_added(given).next().is_none())
+}
+
+pub(crate) fn mix(mixer: &Mixer, given: &Scenario, drawn: &mut Scenario, seed: u64) {
+    mixer(given, drawn, seed);
+    raise_bounds(drawn);
+}
+
+/// Adds a fault of a group, which is any small number. With a signal, a `crash` becomes a `stop`.
+pub fn add_fault(scenario: &mut Scenario, group: u32, fault: Fault, stop: Option<StopSignal>) {
+    let index = scenario.faults.len();
+    if index == MAX_FAULTS {
+        return;
+    }
+    scenario.faults.push(fault);
+    let extras = FaultExtras {
+        stream: Some(FIRST_STREAM + group * GROUP_STREAMS + index as u32),
+        stop: stop.map(|signal| StopExtras {
+            signal,
+            ..StopExtras::default()
+        }),
+        ..FaultExtras::default()
+    };
+    scenario.set_extras(index, extras);
+}
+
+/// Returns the position and the group of each fault that a mixer has added.
+pub fn list_added(scenario: &Scenario) -> impl Iterator<Item = (usize, u32)> {
+    (0..scenario.faults.len()).filter_map(|index| {
+        let stream = scenario.extras(index).stream?.checked_sub(FIRST_STREAM)?;
+        (stream % GROUP_STREAMS == index as u32).then_some((index, stream / GROUP_STREAMS))
+    })
+}

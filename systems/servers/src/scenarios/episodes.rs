@@ -1,0 +1,312 @@
+//! The faults that a seed adds to a built-in scenario: stalls, chains, aimed crashes and a last restart.
+//!
+//! An *episode* is one fault or one chain of them that is long enough for a failover. Episodes follow each other with
+//! just enough time between them for the cluster to serve again, and most hit the leader.
+
+use super::{MILLISECOND, SECOND, millis, round};
+use crate::file::File;
+use simulator::Stream;
+use simulator::supervisor::StopSignal;
+use squall_engine::scenario::{DiskKind, DurationRange, Fault, FaultKind, Fires, Side, Target, Trigger, When};
+use squall_engine::scenario::{Impaired, Impairment, Scenario};
+use squall_scenario::mixing::add_fault;
+
+/// A long fault phase gets no more, and is left to its timers afterwards.
+const EPISODES_MAX: usize = 12;
+/// An aimed crash comes at one of this many disk operations. Half of them come within the first few, where a step that
+/// has just been logged is still under way.
+const OPERATIONS_MAX: u32 = 20;
+const OPERATIONS_FEW: u32 = 5;
+const HALF: u32 = 500_000;
+/// A lone server has no peer to catch up with, so a longer outage would only waste the run.
+const OUTAGE_SHORT: DurationRange = millis(10, 200);
+
+/// What an added fault is a part of.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Group {
+    Plain,
+    LongStall,
+    /// The fault that makes a chain of those before it.
+    Chain,
+    LastRestart,
+}
+
+const GROUPS: [Group; 4] = [Group::Plain, Group::LongStall, Group::Chain, Group::LastRestart];
+
+pub(super) fn find_group(number: u32) -> Option<Group> {
+    GROUPS.get(number as usize).copied()
+}
+
+impl Group {
+    /// Returns the name under which reports count it.
+    pub(super) fn name(self) -> Option<&'static str> {
+        match self {
+            Self::Plain => None,
+            Self::LongStall => Some("long-stall"),
+            Self::Chain => Some("chain"),
+            Self::LastRestart => Some("last-restart"),
+        }
+    }
+}
+
+pub(super) struct Episodes<'a> {
+    pub file: &'static File,
+    pub scenario: &'a mut Scenario,
+    pub stream: Stream,
+    /// Whether the servers claim to survive restarts.
+    pub may_crash: bool,
+}
+
+impl Episodes<'_> {
+    pub(super) fn fill_fault_phase(&mut self) {
+        // A cluster needs a moment for its first requests, and a fault at the very end would not last.
+        let mut at = self.draw_elections(5, 25);
+        let end = self.scenario.time.chaos_ns.saturating_sub(self.count_elections(60));
+        for _ in 0..EPISODES_MAX {
+            if at >= end {
+                break;
+            }
+            at += if self.file.nodes > 1 {
+                self.add_to_cluster(at) + self.draw_elections(10, 35)
+            } else {
+                self.add_to_lone_server(at) + self.draw_elections(100, 300)
+            };
+        }
+    }
+
+    /// Adds an episode that begins at `at`, and returns its length.
+    fn add_to_cluster(&mut self, at: u64) -> u64 {
+        let target = self.draw_victim();
+        let length = self.draw_elections(85, 130);
+        let lasts = exactly(length);
+        match self.stream.below(16) {
+            0..3 => return self.add_long_stall(at, target),
+            3..5 => return self.add_late_link_and_pause(at, target),
+            5..7 => return self.add_absence_and_failover(at),
+            7..9 => return self.add_failover_twice(at, target),
+            9..11 => self.add(Group::Plain, at, FaultKind::Pause { target, lasts }),
+            11..13 if self.may_crash => self.add(Group::Plain, at, crash_at_disk(target, lasts, OPERATIONS_FEW)),
+            13 if self.may_crash => self.add_stop(Group::Plain, at, target, lasts),
+            _ => self.add(Group::Plain, at, isolate(target, lasts)),
+        }
+        length
+    }
+
+    fn add_to_lone_server(&mut self, at: u64) -> u64 {
+        if !self.may_crash || self.stream.below(4) == 0 {
+            return self.add_long_stall(at, Target::Any);
+        }
+        self.add(
+            Group::Plain,
+            at,
+            crash_at_disk(Target::Any, OUTAGE_SHORT, OPERATIONS_MAX),
+        );
+        OUTAGE_SHORT.max_ns
+    }
+
+    /// Stalls a disk or a process for several election timeouts, so that leases and sessions end too.
+    fn add_long_stall(&mut self, at: u64, target: Target) -> u64 {
+        let length = self.draw_elections(180, 360);
+        let lasts = exactly(length);
+        let kind = match self.stream.below(3) {
+            0 => FaultKind::Pause { target, lasts },
+            _ => FaultKind::Disk(DiskKind::Stall { target, lasts }),
+        };
+        self.add(Group::LongStall, at, kind);
+        length
+    }
+
+    /// Makes what a node hears late, and then pauses it. It wakes to old answers, repeated requests and new ones.
+    fn add_late_link_and_pause(&mut self, at: u64, target: Target) -> u64 {
+        let lead = self.draw_elections(2, 30);
+        let pause = self.draw_elections(85, 130);
+        let late = FaultKind::Impair {
+            links: Impaired::Around {
+                target,
+                side: Side::In,
+                clients: false,
+            },
+            by: Impairment {
+                loss_ppm: 0,
+                latency: exactly(lead + self.draw_elections(1, 40)),
+                bandwidth: None,
+            },
+            lasts: exactly(lead),
+        };
+        self.add(Group::Plain, at, late);
+        let lasts = exactly(pause);
+        self.add(
+            Group::Chain,
+            at + round(lead * 3 / 4),
+            FaultKind::Pause { target, lasts },
+        );
+        lead + pause
+    }
+
+    /// Keeps a follower away, and takes the leader just as the follower begins to catch up.
+    fn add_absence_and_failover(&mut self, at: u64) -> u64 {
+        let absence = self.draw_elections(30, 100);
+        let follower = if self.knows_leader() {
+            Target::Backup
+        } else {
+            Target::Any
+        };
+        let away = self.draw_outage(follower, absence);
+        self.add(Group::Plain, at, away);
+        let start = absence + self.draw_elections(0, 15);
+        let length = self.draw_elections(85, 130);
+        let leader = self.draw_outage(self.find_leader(), length);
+        self.add(Group::Chain, at + start, leader);
+        start + length
+    }
+
+    /// Takes a leader away, and its successor just as the first one returns.
+    fn add_failover_twice(&mut self, at: u64, target: Target) -> u64 {
+        let first = self.draw_elections(95, 130);
+        let away = self.draw_outage(target, first);
+        self.add(Group::Plain, at, away);
+        let second = self.draw_elections(85, 130);
+        // Afterwards the first one may take itself for the leader too.
+        let start = first - self.draw_elections(0, 5).min(first);
+        let successor = self.draw_outage(self.find_leader(), second);
+        self.add(Group::Chain, at + start, successor);
+        start + second
+    }
+
+    fn draw_outage(&mut self, target: Target, length: u64) -> FaultKind {
+        let lasts = exactly(length);
+        match self.stream.below(3) {
+            0 => FaultKind::Pause { target, lasts },
+            1 if self.may_crash => crash_at_disk(target, lasts, OPERATIONS_FEW),
+            _ => isolate(target, lasts),
+        }
+    }
+
+    /// Crashes nodes at a disk operation soon after a situation, and again while they recover.
+    pub(super) fn aim_crashes(&mut self) {
+        let situations = self.file.list_situations();
+        let never = &self.scenario.expect.never;
+        let mut awaited: Vec<&'static str> = situations.iter().map(|situation| situation.name).collect();
+        awaited.retain(|name| never.iter().all(|forbidden| forbidden != name));
+        self.stream.shuffle(&mut awaited);
+        awaited.truncate(4);
+        for situation in awaited.into_iter().chain(["node:restarted"]) {
+            let within = *self
+                .stream
+                .pick(&[OPERATIONS_FEW, OPERATIONS_MAX])
+                .expect("there are two");
+            let fault = Fault {
+                when: When::Reached(Trigger {
+                    situation,
+                    probability_ppm: HALF,
+                    after: exactly(0),
+                    limit: 3,
+                }),
+                kind: crash_at_disk(Target::Observed, OUTAGE_SHORT, within),
+                fires: Fires::Off,
+                until: None,
+            };
+            add_fault(self.scenario, Group::Plain as u32, fault, None);
+        }
+        // The scenario's own faults may restart no node.
+        let at = round(self.stream.below(self.scenario.time.chaos_ns * 3 / 4 + 1));
+        self.add(
+            Group::Plain,
+            at,
+            crash_at_disk(Target::Any, OUTAGE_SHORT, OPERATIONS_MAX),
+        );
+    }
+
+    /// Restarts all processes just before the faults end, since some damage is read only at a start.
+    pub(super) fn restart_all(&mut self) {
+        let at = self.scenario.time.chaos_ns.saturating_sub(2 * MILLISECOND);
+        for node in 0..self.file.nodes {
+            self.add_stop(Group::LastRestart, at, Target::Node(node.into()), exactly(MILLISECOND));
+        }
+    }
+
+    /// Kills processes, which leaves the page cache. So a system that syncs late loses nothing by it.
+    fn add_stop(&mut self, group: Group, at: u64, target: Target, lasts: DurationRange) {
+        let kind = FaultKind::Crash {
+            target,
+            lasts,
+            max_down: Some(if group == Group::LastRestart {
+                self.file.nodes.into()
+            } else {
+                1
+            }),
+        };
+        self.add_timed(group, at, kind, Some(StopSignal::Kill));
+    }
+
+    fn add(&mut self, group: Group, at: u64, kind: FaultKind) {
+        self.add_timed(group, at, kind, None);
+    }
+
+    fn add_timed(&mut self, group: Group, at: u64, kind: FaultKind, stop: Option<StopSignal>) {
+        let fault = Fault {
+            when: When::At { ns: at },
+            kind,
+            // Another fault may have left it nothing to do.
+            fires: Fires::Off,
+            until: None,
+        };
+        if at < self.scenario.time.chaos_ns {
+            add_fault(self.scenario, group as u32, fault, stop);
+        }
+    }
+
+    fn knows_leader(&self) -> bool {
+        self.file.processes.iter().any(|process| process.leader.is_some())
+    }
+
+    fn find_leader(&self) -> Target {
+        if self.knows_leader() {
+            Target::Leader
+        } else {
+            Target::Any
+        }
+    }
+
+    /// Returns a target that is the same node for all faults of a chain.
+    fn draw_victim(&mut self) -> Target {
+        if self.knows_leader() && self.stream.below(8) > 0 {
+            return Target::Leader;
+        }
+        Target::Node(self.stream.below(self.file.nodes.into()) as u32)
+    }
+
+    /// Returns this many hundredths of the longest election timeout.
+    fn count_elections(&self, hundredths: u64) -> u64 {
+        round(self.scenario.cluster.election.max_ns.min(60 * SECOND) * hundredths / 100)
+    }
+
+    fn draw_elections(&mut self, least: u64, most: u64) -> u64 {
+        round(
+            self.stream
+                .range(self.count_elections(least), self.count_elections(most)),
+        )
+    }
+}
+
+const fn exactly(ns: u64) -> DurationRange {
+    DurationRange { min_ns: ns, max_ns: ns }
+}
+
+fn isolate(target: Target, lasts: DurationRange) -> FaultKind {
+    FaultKind::Isolate {
+        target,
+        lasts,
+        clients: false,
+        keeps: 0,
+    }
+}
+
+fn crash_at_disk(target: Target, lasts: DurationRange, within: u32) -> FaultKind {
+    FaultKind::CrashAtDisk {
+        target,
+        lasts,
+        within,
+        middle_ppm: HALF,
+    }
+}

@@ -1,0 +1,200 @@
+//! What a seed mixes into a built-in scenario, so that faults meet work and each other.
+//!
+//! A real server gets few runs, and computing takes no time in them. So most runs are short and dense, some have a busy
+//! server, and most have `episodes` beside the scenario's own faults. A key that the user has set is left alone.
+
+use super::episodes::{self, Episodes, Group};
+use super::{CLIENTS, Catalogue, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, millis, round, stretch};
+use crate::file::File;
+use crate::settings::{HOLDS, PARTIAL_IO, is_durable};
+use simulator::{Exposure, Stream};
+use squall_engine::run::activity::Counter;
+use squall_engine::scenario::{self, Choice, DurationRange, Scenario, Setting, SettingValue, When};
+use squall_hosting::settings::RESETS;
+use squall_scenario::fitting::list_paces;
+use squall_scenario::mixing::list_added;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+/// The fault phase of a cluster's dense run, in its longest election timeouts: with episodes, and without.
+const ELECTIONS_WITH_EPISODES: u64 = 6;
+const ELECTIONS_WITHOUT: u64 = 3;
+/// A sync of a busy server takes between this and a quarter of it.
+const BUSY_SYNC_MAX: u64 = 80 * MILLISECOND;
+const BUSY_PARTIAL_IO: u64 = 500_000;
+/// The chance of a reset each time that TCP sends again, if links are late and lose nothing.
+const RARE_RESETS: u64 = 2_000;
+
+pub(crate) struct Mixer {
+    file: &'static File,
+    /// The text of each built-in scenario, and what that is without the user's overrides.
+    builtins: BTreeMap<&'static str, (&'static str, OnceLock<Option<Scenario>>)>,
+}
+
+/// The mixing of one run.
+struct Mix<'a> {
+    file: &'static File,
+    /// The scenario with the user's overrides, and without.
+    given: &'a Scenario,
+    builtin: &'a Scenario,
+    drawn: &'a mut Scenario,
+    seed: u64,
+}
+
+impl Mixer {
+    pub(crate) fn new(file: &'static File, catalogue: &Catalogue) -> Self {
+        // `calm` is the run in which nothing goes wrong.
+        let mixed = catalogue.fitted.iter().filter(|(name, _)| *name != "calm");
+        Self {
+            file,
+            builtins: mixed.map(|(name, text)| (*name, (*text, OnceLock::new()))).collect(),
+        }
+    }
+
+    /// Changes what `seed` has drawn from a scenario, if that is a built-in one.
+    pub(crate) fn mix(&self, given: &Scenario, drawn: &mut Scenario, seed: u64) {
+        let Some((text, read)) = self.builtins.get(given.name.as_str()) else {
+            return;
+        };
+        let builtin = read.get_or_init(|| scenario::parse(&given.name, text, &[], &given.known).ok());
+        // A scenario of the user's may have the same name, and must run as it is written.
+        if let Some(builtin) = builtin.as_ref().filter(|builtin| builtin.about == given.about) {
+            let mix = Mix {
+                file: self.file,
+                given,
+                builtin,
+                drawn,
+                seed,
+            };
+            mix.apply();
+        }
+    }
+}
+
+impl Mix<'_> {
+    fn apply(mut self) {
+        let name = self.given.name.as_str();
+        // These have their own shapes, and the faults of a first boot leave no working cluster for an episode.
+        let has_own_shape = [KILLS.0, DEPLOYS.0, FIRST_BOOT.0, RACES.0].contains(&name) || self.given.swarm.is_some();
+        let is_cluster = self.file.nodes > 1;
+        let has_episodes = match name {
+            _ if name == FIRST_BOOT.0 => false,
+            _ if has_own_shape => self.has_share("episodes", 1, 3),
+            _ if is_cluster => self.has_share("episodes", 3, 4),
+            _ => self.has_share("episodes", 1, 2),
+        };
+        // Only long runs reach snapshots and slow timers.
+        if is_cluster && !has_own_shape && self.has_share("dense", 7, 8) {
+            self.make_dense(if has_episodes {
+                ELECTIONS_WITH_EPISODES
+            } else {
+                ELECTIONS_WITHOUT
+            });
+        }
+        if self.has_share("busy", 1, 4) {
+            self.make_busy();
+        }
+        if self.has_share("holds", 1, 10) {
+            self.set_if_free(&HOLDS, SettingValue::Flag(true));
+        }
+        if has_episodes && self.builtin.setting(&RESETS) == RESETS.default() && self.has_share("resets", 3, 4) {
+            self.set_if_free(&RESETS, SettingValue::Number(RARE_RESETS));
+        }
+        let may_crash = is_durable(self.drawn);
+        let aims_crashes = may_crash && self.has_share("aimed-crashes", 1, 3);
+        let restarts_all = may_crash && self.has_share("last-restart", 1, 4);
+        let mut episodes = Episodes {
+            file: self.file,
+            stream: self.open_stream("faults"),
+            may_crash,
+            scenario: self.drawn,
+        };
+        if has_episodes {
+            episodes.fill_fault_phase();
+        }
+        if aims_crashes {
+            episodes.aim_crashes();
+        }
+        if restarts_all {
+            episodes.restart_all();
+        }
+    }
+
+    /// Each scenario has its own draws, since a short sweep has only the first few seeds of all.
+    fn open_stream(&self, what: &str) -> Stream {
+        Stream::new(self.seed, &format!("mix/{}/{what}", self.given.name), 0)
+    }
+
+    /// Returns `true` for `share` of every `whole` seeds in a row, so that a few seeds already have both outcomes.
+    fn has_share(&self, what: &str, share: u64, whole: u64) -> bool {
+        let name = format!("mix/{}/{what}", self.given.name);
+        let first = Stream::new(self.seed / whole, &name, 0).below(whole);
+        (first + self.seed % whole) % whole < share
+    }
+
+    /// Returns whether neither the file nor an override has set the key at `path`, whose value `read` returns.
+    fn is_free<T: PartialEq>(&self, path: &str, read: impl Fn(&Scenario) -> T) -> bool {
+        let has_list = |scenario: &Scenario| scenario.alternatives.iter().any(|list| list.path == path);
+        let is_as_built = read(self.given) == read(self.builtin) && has_list(self.given) == has_list(self.builtin);
+        is_as_built && self.file.find_default(path).is_none()
+    }
+
+    fn set_if_free(&mut self, setting: &Setting, value: SettingValue) {
+        let read = |scenario: &Scenario| scenario.settings.get(&scenario.known, setting.name);
+        if self.is_free(&setting.path(), read) {
+            self.drawn.set(setting, value);
+        }
+    }
+
+    /// Shortens the fault phase, in which the scenario's own faults then begin soon and still strike twice.
+    fn make_dense(&mut self, elections: u64) {
+        let before = self.drawn.time.chaos_ns;
+        let chaos = before.min((elections * self.drawn.cluster.election.max_ns).max(elections * SECOND / 2));
+        if !self.is_free("time.chaos", |it| (it.time.chaos_ns, it.faults.clone())) {
+            return;
+        }
+        self.drawn.time.chaos_ns = chaos;
+        for fault in &mut self.drawn.faults {
+            for range in list_paces(fault) {
+                *range = stretch(*range, range.max_ns.min(chaos / 2));
+            }
+            if let When::Every(interval) = &mut fault.when {
+                interval.min_ns = round(interval.min_ns.min(interval.max_ns / 5));
+            }
+        }
+    }
+
+    /// Keeps requests in flight: syncs are slow, there are more clients, and reads and writes are partial.
+    fn make_busy(&mut self) {
+        // A cluster must still elect a leader, which takes some syncs in a row.
+        let of_election = self.drawn.cluster.election.min_ns / if self.file.nodes > 1 { 10 } else { 1 };
+        let longest = round(BUSY_SYNC_MAX.min(of_election));
+        if self.is_free("disk.sync", |it| (it.disk.sync, it.disk.slow_max_ns)) {
+            let disk = &mut self.drawn.disk;
+            disk.sync = stretch(millis(1, 4), longest);
+            disk.slow_max_ns = disk.slow_max_ns.max(longest);
+        }
+        if self.file.client.is_some() && self.is_free("workload.clients", |it| it.workload.clients.clone()) {
+            let factor = self.open_stream("clients").range(2, 3) as u32;
+            self.drawn.workload.clients = Choice::one(CLIENTS * factor);
+        }
+        self.set_if_free(&PARTIAL_IO, SettingValue::Number(BUSY_PARTIAL_IO));
+    }
+}
+
+/// Counts what a run has had beside the classes of faults, which count themselves. It must have outlasted its faults.
+pub(crate) fn count(scenario: &Scenario, counts: &mut Exposure) {
+    let DurationRange { min_ns, max_ns } = scenario.disk.sync;
+    let is_partial = scenario.setting(&PARTIAL_IO) == SettingValue::Number(BUSY_PARTIAL_IO);
+    if is_partial && min_ns > 0 && min_ns == round(max_ns / 4) {
+        Counter::Injected.add(counts, "busy-server", 1);
+    }
+    let mut groups: Vec<Group> = list_added(scenario)
+        .filter_map(|(_, group)| episodes::find_group(group))
+        .collect();
+    // Each node has a fault of its own for this.
+    groups.dedup_by(|one, other| (*one, *other) == (Group::LastRestart, Group::LastRestart));
+    for name in groups.into_iter().filter_map(Group::name) {
+        Counter::Injected.add(counts, name, 1);
+    }
+}
