@@ -110,6 +110,8 @@ pub(crate) struct Clock {
     /// How many more readings of this event the page may answer, and how many of those it has been allowed.
     readings_left: u64,
     readings_allowed: u64,
+    /// The readings of any clock in the running thread's stretch, but for the latest of the page.
+    stretch_readings: u64,
     /// How many nudges there have been since the last call. `None` if the clock has none.
     nudges: Option<u32>,
 }
@@ -125,6 +127,7 @@ impl Clock {
             spins: 0,
             readings_left: 0,
             readings_allowed: 0,
+            stretch_readings: 0,
             nudges: has_nudges.then_some(0),
         }
     }
@@ -242,13 +245,28 @@ impl Clock {
 
     /// Lets the page answer at most this many further readings.
     pub(crate) fn allow_readings(&mut self, page: &ClockPage, most: u64) {
+        self.stretch_readings = self.count_stretch_readings(page);
         self.readings_left = self.count_readings_left(page);
         self.readings_allowed = most.min(self.readings_left);
         page.allow_readings(self.readings_allowed);
     }
 
+    /// Counts the readings anew. Call it after [`renew_readings`](Self::renew_readings).
+    pub(crate) fn begin_stretch(&mut self) {
+        self.stretch_readings = 0;
+    }
+
+    /// Counts a reading at which a thread has stopped.
+    pub(crate) fn note_reading(&mut self) {
+        self.stretch_readings += 1;
+    }
+
+    pub(crate) fn count_stretch_readings(&self, page: &ClockPage) -> u64 {
+        self.stretch_readings + (self.readings_left - self.count_readings_left(page))
+    }
+
     /// Returns how many more readings of this event the page may answer.
-    pub(crate) fn count_readings_left(&self, page: &ClockPage) -> u64 {
+    fn count_readings_left(&self, page: &ClockPage) -> u64 {
         // A program can write to the page, so the number there may be any.
         let unused = page.count_readings_left().max(0).cast_unsigned();
         self.readings_left - self.readings_allowed.saturating_sub(unused)

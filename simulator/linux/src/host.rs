@@ -62,8 +62,8 @@ pub trait Host {
     /// Learns that something [drawn](crate::Kernel::draw_races) has struck.
     fn note_injection(&mut self, _injection: Injection) {}
 
-    /// Learns that the kernel begins or ends to examine a loop in single steps. That time is not the program's.
-    fn note_examining(&mut self, _is_examining: bool) {}
+    /// Learns that a thread still computes, and that the kernel's own limit is watching it.
+    fn note_computing(&mut self) {}
 
     /// Learns the real ID of the process that is about to run, or that none runs any more.
     fn note_running(&mut self, _process: Option<u32>) {}

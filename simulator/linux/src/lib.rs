@@ -66,7 +66,7 @@ pub use host::{Destination, End, Host, HypercallReply, Injection, Limit, Reached
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
-pub use loops::{Loop, Remedy};
+pub use loops::{Loop, LoopingThread, Remedy};
 pub use places::Races;
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor};

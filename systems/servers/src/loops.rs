@@ -3,16 +3,28 @@
 //! The kernel's `loops` says why. A run begins with no remedy, whatever earlier runs have met, so it is the same in any
 //! order of runs. Those only let the kernel recognise a loop sooner.
 
+use crate::endings::place_on;
 use simulator::Endpoint;
 use simulator::trace::{EventLine, HeldLines, TraceSink};
+use squall_base::names::PROCESS;
 use squall_engine::system::binding;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::watchdog;
 use squall_linux::{Kernel, Loop, Remedy};
 use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 /// Each thread with a loop costs one, and a server may start a new such thread for each request.
 const RESTARTS_MAX: usize = 64;
+
+/// In simulated time: a report names a loop that has lasted for the first, and a request must not stay in one for the
+/// second.
+const LASTING: Duration = Duration::from_secs(1);
+const UNANSWERED_MAX: Duration = Duration::from_secs(3);
+/// One loop may begin in another stretch in each run.
+const KNOWN_MAX: usize = 256;
 
 /// One of each loop that any run of this process has met.
 static KNOWN: Mutex<Vec<Loop>> = Mutex::new(Vec::new());
@@ -83,7 +95,7 @@ pub(crate) fn inform(kernel: &mut Kernel, boot: BootId) {
 /// Takes the loop that has ended a run. Unless it has a remedy, that end stands.
 pub(crate) fn note(boot: BootId, found: Loop) {
     let mut known = lock(&KNOWN);
-    if !known.iter().any(|earlier| found.is_recognised_by(earlier)) {
+    if known.len() < KNOWN_MAX && !known.iter().any(|earlier| found.is_recognised_by(earlier)) {
         known.push(found.clone());
     }
     drop(known);
@@ -104,6 +116,30 @@ pub(crate) fn note(boot: BootId, found: Loop) {
         }
         Some(())
     });
+}
+
+/// Returns the threads of a kernel that have been in a loop for long.
+pub(crate) fn list_lasting(kernel: &Kernel) -> Vec<String> {
+    let lasting = kernel
+        .list_looping_threads()
+        .into_iter()
+        .filter(|it| it.duration >= LASTING);
+    lasting.map(|it| it.description).collect()
+}
+
+/// Returns the failure of a thread that has read a request, and is still in a loop although the cluster has recovered.
+/// Its client has given up, which under faults fails no run.
+pub(crate) fn find_unanswered(kernel: &Kernel, machine: Endpoint) -> Option<Failure> {
+    let mut looping = kernel.list_looping_threads().into_iter();
+    let thread = looping.find(|it| it.has_received && it.duration >= UNANSWERED_MAX)?;
+    let message = format!(
+        "a thread on {machine} has read from a socket, and has been in a loop without a system call ever since: {}. If \
+         it only needs more than {:?} of processor time, raise the limit (--stuck-after)",
+        thread.description,
+        watchdog::limit()
+    );
+    let failure = Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message);
+    Some(place_on(failure, machine))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

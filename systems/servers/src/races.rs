@@ -1,5 +1,6 @@
 //! Turns on the holds and slow sites that a node's kernel draws, and says what they cannot reach.
 
+use crate::file::File;
 use crate::settings::HOLDS;
 use simulator::Exposure;
 use squall_engine::run::activity::Basis;
@@ -21,8 +22,9 @@ pub(crate) struct Reach {
     with_generated_code: BTreeSet<String>,
 }
 
-pub(crate) fn are_drawn(scenario: &Scenario) -> bool {
-    scenario.setting(&HOLDS) == SettingValue::Flag(true)
+/// The file wins over a capsule too, which was stored before the user turned holds off.
+pub(crate) fn are_drawn(file: &File, scenario: &Scenario) -> bool {
+    scenario.setting(&HOLDS) == SettingValue::Flag(true) && !file.forbids_holds()
 }
 
 pub(crate) fn begin(kernel: &mut Kernel, scenario: &Scenario, nodes: u16) {
@@ -42,8 +44,8 @@ pub(crate) fn name(injection: Injection) -> &'static str {
 }
 
 /// Adds a hint to the failure of a server that has chosen to stop, as one would that has noticed the breakpoints.
-pub(crate) fn add_hint(failure: &mut Failure, scenario: &Scenario) {
-    if failure.property == KEEPS_RUNNING && are_drawn(scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
+pub(crate) fn add_hint(failure: &mut Failure, file: &File, scenario: &Scenario) {
+    if failure.property == KEEPS_RUNNING && are_drawn(file, scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
         failure.details = format!("{}\n{MAY_CHECK_ITSELF}", failure.details).trim().to_owned();
     }
 }
@@ -59,8 +61,10 @@ impl Reach {
             .extend(kernel.list_processes_with_generated_code());
     }
 
-    pub(crate) fn count(&self, scenario: &Scenario, counts: &mut Exposure) {
-        if are_drawn(scenario) {
+    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Exposure) {
+        // Generated code is the better reason for a run without a hold.
+        let is_explained = !self.has_held && !self.with_generated_code.is_empty();
+        if (are_drawn(file, scenario) || scenario.name == "races") && !is_explained {
             Basis::Hold.count(counts, "the servers", self.has_held);
         }
         for name in &self.with_generated_code {

@@ -9,7 +9,7 @@ use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
 use simulator::{Endpoint, Exposure, NodeId};
-use squall_engine::run::activity::Counter;
+use squall_engine::run::activity::{Basis, Counter};
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::KEEPS_RUNNING;
@@ -45,6 +45,8 @@ pub(crate) struct Record {
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,
     pub reach_of_holds: Reach,
+    /// The threads that were still in a loop without calls at the end.
+    pub looping: BTreeSet<String>,
     pub watches: Watches,
     pub order: Order,
     pub dependencies: Dependencies,
@@ -182,6 +184,9 @@ impl Record {
         for (id, is_reached) in &self.assertions {
             Counter::Declared.add(counts, id, 1);
             Counter::Reached.add(counts, id, (*is_reached).into());
+        }
+        for thread in &self.looping {
+            Basis::LoopEnd.count(counts, thread, false);
         }
         self.incidents.count(counts);
     }

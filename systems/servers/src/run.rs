@@ -12,7 +12,7 @@ use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{secrets, verdict};
+use crate::{loops, secrets, verdict};
 use simulator::supervisor::Order;
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
@@ -77,6 +77,22 @@ impl Run {
         let mut record = self.setup.record();
         record.was_ready |= are_servers_ready;
         record.is_set_up |= record.was_ready && of_tests.as_ref().is_none_or(|it| it.tests.is_setup_over());
+    }
+
+    /// Judges the threads that are still in a loop when the cluster has recovered.
+    fn examine_loops(&self) {
+        for node in &self.nodes {
+            let Some(Servers { machine, .. }) = &*node.borrow() else {
+                continue;
+            };
+            let mut record = self.setup.record();
+            record.looping.extend(loops::list_lasting(&machine.kernel));
+            if let Some(failure) = loops::find_unanswered(&machine.kernel, machine.me)
+                && !record.incidents.admit(&failure, self.setup.scenario.known_failures())
+            {
+                record.doubt = Some(failure);
+            }
+        }
     }
 
     /// Returns whether all nodes are up, with all their processes ready. Do not call it in the event of a node.
@@ -208,7 +224,11 @@ impl HostedCluster for Run {
 
     fn list_victims(&self, node: NodeId, order: &Order) -> Vec<&'static str> {
         let servers = self.nodes[node.index()].borrow();
-        servers.as_ref().map(|it| it.list_victims(order)).unwrap_or_default()
+        let victims = servers.as_ref().map(|it| it.list_victims(order)).unwrap_or_default();
+        if victims.is_empty() && matches!(order, Order::HoldThread(_)) {
+            self.setup.record().watches.note_missed_hold();
+        }
+        victims
     }
 
     fn has_stopped_process(&self, node: NodeId) -> bool {
@@ -326,6 +346,7 @@ impl HostedCluster for Run {
             for node in &self.nodes {
                 node.borrow().iter().for_each(Servers::excuse_unready);
             }
+            self.examine_loops();
         }
         self.visit_machines(&mut Machine::note_code_files);
         verdict::find_doubt(&self.setup, self.are_servers_ready())
@@ -350,7 +371,9 @@ impl HostedCluster for Run {
             mix::count(&self.setup.scenario, counts);
         }
         record.coverage.count(self.setup.file, &self.setup.scenario, counts);
-        record.reach_of_holds.count(&self.setup.scenario, counts);
+        record
+            .reach_of_holds
+            .count(self.setup.file, &self.setup.scenario, counts);
     }
 }
 

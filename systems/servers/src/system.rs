@@ -164,6 +164,9 @@ impl HostedSystem for Described {
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        if scenario.name == "races" && self.file.forbids_holds() {
+            return false;
+        }
         settings::is_durable(scenario) || !self.restarting.contains(&scenario.name.as_str())
     }
 

@@ -3,10 +3,10 @@
 use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
 use crate::endings::TEST;
-use crate::races;
 use crate::servers::Servers;
 use crate::settings::{has_first_boot_faults, is_durable};
 use crate::setup::Setup;
+use crate::{loops, races};
 use simulator::{Duration, NodeId};
 use squall_base::plain;
 use squall_base::signatures::covers;
@@ -19,8 +19,6 @@ use squall_hosting::incidents::Excuse;
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
-
-const LOOPING_MIN: std::time::Duration = std::time::Duration::from_secs(1);
 
 const NOT_DURABLE: &str = "A process was restarted in this run. If it keeps its data only in memory, and may lose \
                            them, the test must allow for that.";
@@ -86,7 +84,7 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
         *failure = other;
     }
     if !setup.record().has_undefined_behaviour {
-        races::add_hint(failure, &setup.scenario);
+        races::add_hint(failure, setup.file, &setup.scenario);
     }
     let may_have_forgotten = setup.record().has_stopped_process && !is_durable(&setup.scenario);
     // Each node that is up asks.
@@ -159,7 +157,7 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
     if is_stalled || failure.property == TEST {
         add_unready(node, servers, &mut failure.details);
         let heading = format!("These threads of {node} have been in a loop without a system call for over a second");
-        let looping = servers.machine.kernel.list_looping_threads(LOOPING_MIN);
+        let looping = loops::list_lasting(&servers.machine.kernel);
         add_lines(&mut failure.details, &heading, &looping);
     }
     if is_stalled {

@@ -277,7 +277,9 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
     unfit.retain(|name| system.scenario(name).is_err());
     let mut unclaimed: Vec<&str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     unclaimed.retain(|name| subjects.iter().all(|subject| subject.name != *name));
+    let holding = unclaimed.extract_if(.., |name| *name == "races").collect();
     let groups = [
+        ("`system.holds` is off", holding),
         ("they need other nodes, a client or a system in Rust", unfit),
         ("they restart nodes, and `system.durable` is off", unclaimed),
     ];

@@ -100,8 +100,14 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
             "has matched no line",
             CHECK_PATTERN,
         ));
-        doubts.extend(list_never(Basis::Call, counts, "has not been called", CHECK_FUNCTION));
     }
+    doubts.extend(list_never(Basis::Call, counts, "has not been called", CHECK_FUNCTION));
+    doubts.extend(list_never(
+        Basis::LoopEnd,
+        counts,
+        "was still in a loop at the end",
+        MAY_NOT_WAIT,
+    ));
     doubts.extend(list_unknown_functions(counts));
     doubts.extend(list_never(Basis::Hold, counts, "had no thread held", NOTHING_TO_HOLD));
     doubts.extend(list_never(
@@ -125,10 +131,10 @@ const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";
 const CHECK_FUNCTION: &str = "Calls in the boot do not count, nor do those that the compiler has inlined";
-const NOTHING_TO_HOLD: &str =
-    "So no race between instructions was looked for. Their own code must run during the faults";
+const NOTHING_TO_HOLD: &str = "So no race between instructions was looked for. That needs `system.holds`, and their own code must run during the faults";
 const OF_NO_FILE: &str = "Code from a JIT compiler or the simulated disk is switched only at system calls, so its other \
                           races were not looked for";
+const MAY_NOT_WAIT: &str = "Squall took that for a wait. If the thread is not meant to poll, it is stuck";
 const CHECK_CLIENT: &str = "The servers may be called ready too early, or be too slow for the client. \
                             SQUALL_PRINT=all and `run --trace FILE` show the errors";
 

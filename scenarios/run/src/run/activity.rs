@@ -86,6 +86,8 @@ pub enum Basis {
     Hold,
     /// Such a run has found no generated code in a process. Only the processes that have some are counted.
     PlainCode,
+    /// A thread has left its loop without calls before the end of the run. Only those that have not are counted.
+    LoopEnd,
 }
 
 impl Basis {
@@ -102,6 +104,7 @@ impl Basis {
             Self::Function => "function/",
             Self::Service => "service/",
             Self::Hold => "hold/",
+            Self::LoopEnd => "loop-end/",
             Self::PlainCode => "plain-code/",
         }
     }

@@ -6,6 +6,7 @@
 
 use super::LoopPlace;
 use crate::abi::PAGE_BYTES;
+use crate::host::Host;
 use squall_base::clock::cpu_time_of;
 use squall_places::{Flow, Step, decode_step};
 use squall_tracer::{BREAKPOINT, Stop, Tracee};
@@ -21,6 +22,16 @@ const STEPS_MAX: usize = 400_000;
 const INSTRUCTION_BYTES_MAX: usize = 15;
 /// An address this near to the stack pointer is taken for a local variable.
 const FRAME_BYTES_MAX: u64 = 4_096;
+
+/// How far a field lies from the start of its structure.
+const FIELD_OFFSET_MAX: u32 = 256;
+
+/// For how much CPU time of its real process a thread runs at full speed, before it is taken to go nowhere else.
+#[derive(Clone, Copy)]
+pub(super) struct Patience {
+    pub process: u32,
+    pub cpu: Duration,
+}
 
 pub(super) enum Shape {
     /// The thread has made a call after all.
@@ -42,14 +53,16 @@ struct Seen {
     step: Step,
     /// The highest stack pointer with which it has run.
     stack: u64,
-    /// The address and the value that it has first read, if it reads any.
+    /// The address and the value that it has last read, if it reads any.
     operand: Option<(u64, [u8; 4])>,
     has_other_address: bool,
     has_other_value: bool,
+    /// Whether it has read where its last value pointed, as it does in a walk along a list.
+    follows_links: bool,
 }
 
-/// Examines the loop of a thread of `process`. A branch that it does not take for the CPU time `patience` is left out.
-pub(super) fn explore(tracee: &mut Tracee, process: u32, patience: Duration) -> io::Result<Shape> {
+/// Examines the loop of a thread. A branch that it does not take within the `patience` is left out.
+pub(super) fn explore(tracee: &mut Tracee, patience: Patience, host: &mut dyn Host) -> io::Result<Shape> {
     let mut seen = BTreeMap::new();
     let mut idle_steps = 0;
     for _ in 0..STEPS_MAX {
@@ -58,11 +71,18 @@ pub(super) fn explore(tracee: &mut Tracee, process: u32, patience: Duration) -> 
             return Ok(Shape::Unreadable);
         }
         idle_steps = if seen.len() > known { 0 } else { idle_steps + 1 };
+        let address = tracee.instruction_pointer();
+        host.note_computing();
         if tracee.single_step()?.is_some() {
             return Ok(Shape::Finite);
         }
+        // With the prefix `rep`, a step copies only one byte.
+        let step = seen[&address].step;
+        if tracee.instruction_pointer() == address && matches!(step.flow, Flow::Next) {
+            run_to(tracee, &[step.next], patience, host)?;
+        }
         if idle_steps > IDLE_STEPS_MAX {
-            match run_to(tracee, &list_exits(&seen), process, patience)? {
+            match run_to(tracee, &list_exits(&seen), patience, host)? {
                 Reached::Breakpoint => idle_steps = 0,
                 Reached::Stop(_) => return Ok(Shape::Finite),
                 Reached::Nothing => return Ok(classify(tracee, &seen)),
@@ -72,8 +92,13 @@ pub(super) fn explore(tracee: &mut Tracee, process: u32, patience: Duration) -> 
     Ok(Shape::Unreadable)
 }
 
-/// Runs a thread until it comes to one of the `addresses`, for at most the CPU time `patience`.
-pub(super) fn run_to(tracee: &mut Tracee, addresses: &[u64], process: u32, patience: Duration) -> io::Result<Reached> {
+/// Runs a thread until it comes to one of the `addresses`, or until the `patience` is used up.
+pub(super) fn run_to(
+    tracee: &mut Tracee,
+    addresses: &[u64],
+    patience: Patience,
+    host: &mut dyn Host,
+) -> io::Result<Reached> {
     let mut replaced = BTreeMap::new();
     for address in addresses {
         match tracee.memory().patch_byte(*address, BREAKPOINT) {
@@ -81,10 +106,10 @@ pub(super) fn run_to(tracee: &mut Tracee, addresses: &[u64], process: u32, patie
             Ok(byte) => _ = replaced.insert(*address, byte),
         }
     }
-    let until = cpu_time_of(process).unwrap_or_default() + patience;
+    let until = cpu_time_of(patience.process).unwrap_or_default() + patience.cpu;
     let reached = loop {
         match tracee.resume()? {
-            Stop::Computing if cpu_time_of(process).is_some_and(|cpu| cpu < until) => {}
+            Stop::Computing if cpu_time_of(patience.process).is_some_and(|cpu| cpu < until) => host.note_computing(),
             Stop::Computing => break Reached::Nothing,
             Stop::Fault(libc::SIGTRAP) if replaced.contains_key(&(tracee.instruction_pointer() - 1)) => {
                 tracee.rewind();
@@ -117,11 +142,15 @@ fn note_instruction(tracee: &Tracee, seen: &mut BTreeMap<u64, Seen>) -> bool {
         operand,
         has_other_address: false,
         has_other_value: false,
+        follows_links: false,
     });
     entry.stack = entry.stack.max(tracee.stack_pointer());
-    if let Some((first, now)) = entry.operand.zip(operand) {
-        entry.has_other_address |= first.0 != now.0;
-        entry.has_other_value |= first.1 != now.1;
+    if let Some(((last_address, last_value), (address, value))) = entry.operand.zip(operand) {
+        entry.has_other_address |= last_address != address;
+        entry.has_other_value |= last_value != value;
+        // Only the lower half of a pointer has been read.
+        entry.follows_links |= (address as u32).wrapping_sub(u32::from_ne_bytes(last_value)) < FIELD_OFFSET_MAX;
+        entry.operand = operand;
     }
     true
 }
@@ -159,7 +188,7 @@ fn list_exits(seen: &BTreeMap<u64, Seen>) -> Vec<u64> {
 }
 
 fn classify(tracee: &Tracee, seen: &BTreeMap<u64, Seen>) -> Shape {
-    let jumps_anywhere = seen.values().any(|it| matches!(it.step.flow, Flow::IndirectJump));
+    let jumps_anywhere = |it: &Seen| matches!(it.step.flow, Flow::IndirectJump);
     let reads_memory = seen.values().any(|it| it.step.reads_memory);
     let (address, stack) = choose_place(seen);
     let mut code = [0; 8];
@@ -170,8 +199,9 @@ fn classify(tracee: &Tracee, seen: &BTreeMap<u64, Seen>) -> Shape {
         address,
         code,
         depth: stack % PAGE_BYTES,
-        has_exit: reads_memory && (jumps_anywhere || !list_exits(seen).is_empty()),
+        has_exit: reads_memory && (seen.values().any(jumps_anywhere) || !list_exits(seen).is_empty()),
         polls: polls(seen),
+        is_interpreted: seen.values().any(|it| it.stack == stack && jumps_anywhere(it)),
     })
 }
 
@@ -202,13 +232,19 @@ fn measure_cycle(seen: &BTreeMap<u64, Seen>, start: u64) -> usize {
     0
 }
 
-/// Returns whether the loop keeps reading the same value at the same address.
+/// Returns whether the loop keeps reading a value that it does not change itself.
 fn polls(seen: &BTreeMap<u64, Seen>) -> bool {
-    // Unoptimised code that walks a list reads its arguments from the stack again and again.
-    let walks = seen.values().any(|it| it.has_other_address);
+    // A search through a list that has a cycle reads each entry, and its own arguments, again and again.
+    let walks = seen.values().any(|it| it.follows_links);
     seen.values().any(|it| {
-        let is_constant = !it.has_other_address && !it.has_other_value;
-        let is_local = |(address, _): (u64, _)| address.abs_diff(it.stack) < FRAME_BYTES_MAX;
-        is_constant && it.operand.is_some_and(|operand| !(walks && is_local(operand)))
+        let Some((address, _)) = it.operand.filter(|_| !it.follows_links) else {
+            return false;
+        };
+        if it.has_other_address {
+            // It may look at several queues in turn.
+            return !walks;
+        }
+        let is_argument = walks && address.abs_diff(it.stack) < FRAME_BYTES_MAX;
+        !it.has_other_value && !is_argument
     })
 }

@@ -1,11 +1,11 @@
 //! Applies the remedy of a known loop. Only counts decide here, so the thread gives way at the same pass in every run.
 
-use super::{LoopPlace, Remedy};
+use super::{LoopPlace, Loops, Remedy};
 use crate::clock::KernelTime;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
-use crate::thread::{State, ThreadId, Wait};
+use crate::thread::{State, Thread, ThreadId, Wait};
 use squall_tracer::{BREAKPOINT, Stop};
 use std::time::Duration;
 
@@ -20,10 +20,23 @@ const DOUBLINGS_MAX: u32 = 8;
 const OVERSHOOT_MAX: u32 = 128;
 /// A loop that has lasted this long, and has nothing that it could be waiting for, is a bug.
 const UNEXPLAINED_MAX: Duration = Duration::from_secs(5);
-/// The first reading of a slow clock takes this long, and each further one twice as long. After about a second the
+/// The first reading of a slow clock takes this long, and each further one four times as long. After about a second the
 /// series begins anew, with the longest reading at the other end of the program's measurement.
 const READING_TIME: Duration = Duration::from_micros(1);
-const READING_DOUBLINGS: u32 = 21;
+const READINGS_PER_SERIES: u32 = 11;
+/// A loop that goes on after this many such readings measures nothing.
+const SLOW_READINGS_MAX: u32 = 4 * READINGS_PER_SERIES;
+
+/// A thread that has made no call for some time, because it is in a loop.
+#[derive(Clone, Debug)]
+pub struct LoopingThread {
+    /// Its process, its name and its function.
+    pub description: String,
+    /// Whether its last call has read from a socket. It has not answered that.
+    pub has_received: bool,
+    /// For how long it has been in the loop.
+    pub duration: Duration,
+}
 
 /// What a thread keeps about its loops.
 #[derive(Clone, Default)]
@@ -37,6 +50,8 @@ pub(crate) struct Looping {
     waiting: Option<(KernelTime, LoopPlace)>,
     /// Its readings of the clock since that call, if they take time.
     slow_readings: Option<u32>,
+    /// Whether that call has read from a socket.
+    has_received: bool,
 }
 
 impl Looping {
@@ -60,11 +75,12 @@ impl Looping {
     pub(crate) fn time_reading(&mut self) -> Option<Duration> {
         let readings = self.slow_readings.as_mut()?;
         *readings += 1;
-        Some(READING_TIME * (1 << (*readings % READING_DOUBLINGS)))
+        Some(READING_TIME * 4_u32.pow(*readings % READINGS_PER_SERIES))
     }
 
     /// Notes a call that is not private, with which the thread has left its loop.
-    pub(crate) fn note_call(&mut self) {
+    pub(crate) fn note_call(&mut self, has_received: bool) {
+        self.has_received = has_received;
         self.passes = 0;
         self.waiting = None;
         self.slow_readings = None;
@@ -86,17 +102,40 @@ pub(crate) enum Progress {
 impl Kernel {
     /// Begins a stretch of a thread, after a call that is not private or at the start of its turn.
     pub(crate) fn begin_stretch(&mut self, id: ThreadId) {
-        let looping = &mut self.threads.get(id).looping;
+        let Thread { looping, pid, .. } = self.threads.get(id);
+        let Loops { expected, in_use, .. } = &mut self.loops;
         looping.stretch += 1;
-        let expected = self.loops.expected.iter();
-        for found in expected.filter(|it| it.thread == id && it.stretch == looping.stretch) {
-            match found.remedy {
-                Remedy::GiveWay => looping.places.extend(found.place),
-                Remedy::SlowClock => looping.slow_readings = Some(0),
-                Remedy::None | Remedy::Unknown => {}
+        // A server that starts a polling thread for each job would otherwise cost a restart for each.
+        for (index, (of, place)) in in_use.iter().enumerate().filter(|_| looping.stretch == 1) {
+            let is_common = in_use[..index].contains(&(*of, *place)) && !place.is_interpreted;
+            if of == pid && is_common && !looping.places.contains(place) {
+                looping.places.push(*place);
+            }
+        }
+        for found in expected
+            .iter()
+            .filter(|it| it.thread == id && it.stretch == looping.stretch)
+        {
+            match (found.remedy, found.place) {
+                (Remedy::GiveWay, Some(place)) => {
+                    looping.places.push(place);
+                    in_use.push((*pid, place));
+                }
+                (Remedy::SlowClock, _) => looping.slow_readings = Some(0),
+                _ => {}
             }
         }
         self.renew_readings(id);
+        self.clock.begin_stretch();
+    }
+
+    /// Ends the run if a thread keeps reading a slow clock, and nothing else could end its loop.
+    pub(crate) fn check_slow_clock(&self, id: ThreadId) -> Result<(), End> {
+        let readings = self.threads[id].looping.slow_readings;
+        if readings == Some(SLOW_READINGS_MAX) && !self.can_be_woken(id) {
+            return Err(self.report_loop(id, None, Remedy::None));
+        }
+        Ok(())
     }
 
     /// Lets the page of the clock answer a thread's next readings, unless those are to take time.
@@ -181,18 +220,20 @@ impl Kernel {
         Ok(Progress::Pause(now + PAUSE * (1 << (turns / 4).min(DOUBLINGS_MAX))))
     }
 
-    /// Says which threads have made no call for `least`, because they are in a loop.
-    pub fn list_looping_threads(&self, least: Duration) -> Vec<String> {
-        let mut lines = Vec::new();
+    /// Returns the threads that are giving way in a loop.
+    pub fn list_looping_threads(&self) -> Vec<LoopingThread> {
+        let mut all = Vec::new();
         for (id, thread) in self.threads.list() {
-            if let Some((since, place)) = thread.looping.waiting
-                && self.clock.now().since(since) >= least
-            {
+            if let Some((since, place)) = thread.looping.waiting {
                 let process = self.processes[thread.pid].name();
                 let function = crate::places::describe_address(&thread.tracee, place.address);
-                lines.push(format!("{process}: {}, in {function}", self.threads.describe(id)));
+                all.push(LoopingThread {
+                    description: format!("{process}, in {function} on {}", self.threads.describe(id)),
+                    has_received: thread.looping.has_received,
+                    duration: self.clock.now().since(since),
+                });
             }
         }
-        lines
+        all
     }
 }

@@ -11,31 +11,36 @@
 mod explore;
 mod give_way;
 
+pub use give_way::LoopingThread;
 pub(crate) use give_way::{Looping, Progress};
 
 use crate::fs::address_space::list_mappings;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
-use crate::process::Process;
+use crate::process::{Pid, Process};
 use crate::thread::ThreadId;
-use explore::Shape;
+use explore::{Patience, Shape};
 use squall_base::clock::cpu_time_of;
 use squall_tracer::{BREAKPOINT, Stop, Tracee};
 use std::time::Duration;
 
-/// A loop that an earlier run has found is recognised after this fraction of the limit on computing.
+/// A loop that an earlier run has met in the same stretch is recognised after this fraction of the limit on computing.
 const KNOWN_AFTER: u32 = 32;
+/// In another stretch it takes this fraction, since the same code may be there for a finite computation.
+const SIMILAR_AFTER: u32 = 8;
+/// A thread that has read the clock this often in one stretch is taken to measure its work.
+const CALIBRATION_READINGS_MIN: u64 = 16;
 /// A thread with this many places that is stuck again probably has a loop that never passes the same one twice.
 const PLACES_MAX: usize = 4;
-/// The signals by which a program usually ends a wait of its own.
-const WAKING: [i32; 6] = [
-    libc::SIGALRM,
-    libc::SIGUSR1,
-    libc::SIGUSR2,
-    libc::SIGCHLD,
-    libc::SIGHUP,
-    libc::SIGTERM,
+/// The signals that a thread causes by itself. Any other may be sent to end its wait.
+const OWN_SIGNALS: [i32; 6] = [
+    libc::SIGSEGV,
+    libc::SIGBUS,
+    libc::SIGFPE,
+    libc::SIGILL,
+    libc::SIGABRT,
+    libc::SIGPIPE,
 ];
 
 /// An endless loop that a run has met.
@@ -78,8 +83,10 @@ struct LoopPlace {
     depth: u64,
     /// Whether the loop has a way out, and reads any memory that could make it take that.
     has_exit: bool,
-    /// Whether the loop reads a value that stays the same, as one does that waits for another thread.
+    /// Whether the loop reads what another thread could be meant to change.
     polls: bool,
+    /// Whether the place is in an interpreter, which all its threads pass all the time.
+    is_interpreted: bool,
 }
 
 /// The loops that a kernel has been told of.
@@ -89,40 +96,22 @@ pub(crate) struct Loops {
     expected: Vec<Loop>,
     /// Those that any run has met.
     known: Vec<Loop>,
+    /// The places at which threads of a process have begun to give way. After the second time, all its new threads do.
+    in_use: Vec<(Pid, LoopPlace)>,
 }
 
-/// What the timer has seen since a thread last made a call. Readings of the clock do not count as calls.
-#[derive(Clone, Copy, Default)]
+/// What the timer has seen since a thread last stopped by itself.
+#[derive(Default)]
 pub(crate) struct Computation {
     cpu_at_start: Option<Duration>,
     /// The CPU time at which known loops were last looked for.
     looked_at: Duration,
-    /// The readings at which the thread has stopped.
-    readings: u64,
-    /// At the last look: that number, and how many readings the page had left.
-    last_counts: Option<(u64, u64)>,
-    /// The CPU time at which those have last changed.
-    read_clock_at: Duration,
-}
-
-impl Computation {
-    pub(crate) fn note_reading(&mut self) {
-        self.readings += 1;
-    }
-
-    pub(crate) fn readings(&self) -> u64 {
-        self.readings
-    }
 }
 
 impl Loop {
-    /// Returns whether a run that is told of `other` has no need to be told of this one.
+    /// Returns whether a run that is told of `other` recognises this one just as soon.
     pub fn is_recognised_by(&self, other: &Self) -> bool {
-        let is_same = match self.place {
-            Some(place) => other.place == Some(place),
-            None => other.place.is_none() && other.stretch == self.stretch,
-        };
-        is_same && self.program == other.program
+        (self.place, self.stretch, &self.program) == (other.place, other.stretch, &other.program)
     }
 }
 
@@ -141,7 +130,8 @@ impl LoopPlace {
 impl Kernel {
     /// Tells the kernel the loops that earlier tries of this run have met in this boot, and those of all runs.
     pub fn expect_loops(&mut self, expected: Vec<Loop>, known: Vec<Loop>) {
-        self.loops = Loops { expected, known };
+        self.loops.expected = expected;
+        self.loops.known = known;
     }
 
     /// Looks at a thread that the timer has interrupted. Returns a stop that the thread has come to meanwhile.
@@ -159,23 +149,31 @@ impl Kernel {
             return Ok(None);
         };
         let spent = cpu.saturating_sub(*seen.cpu_at_start.get_or_insert(cpu));
-        let counts = (seen.readings, self.clock.count_readings_left(&self.clock_page));
-        if seen.last_counts.replace(counts).is_some_and(|before| before != counts) {
-            seen.read_clock_at = spent;
-        }
-        // A loop that doubles its work between two readings has made its last one a good part of the way.
-        let is_calibrating = seen.read_clock_at > spent / 16 && !self.threads[id].looping.has_slow_clock();
+        let readings = self.clock.count_stretch_readings(&self.clock_page);
+        let is_calibrating = readings >= CALIBRATION_READINGS_MIN && !self.threads[id].looping.has_slow_clock();
         if spent > limit {
-            host.note_examining(true);
-            let end = self.examine_loop(id, is_calibrating, limit);
-            host.note_examining(false);
-            return Err(end?);
+            return Err(self.examine_loop(id, is_calibrating, limit, host)?);
         }
-        if spent > (limit / KNOWN_AFTER).max(2 * seen.looked_at) {
-            seen.looked_at = spent;
-            return self.recognise_loop(id, is_calibrating, limit);
+        // An earlier try has come further, so this computation ends.
+        if spent <= (limit / KNOWN_AFTER).max(2 * seen.looked_at) || self.expects_later_loop() {
+            return Ok(None);
         }
-        Ok(None)
+        seen.looked_at = spent;
+        let thread = &self.threads[id];
+        let program = &self.processes[thread.pid].program.path;
+        let is_candidate = |it: &&Loop| {
+            let is_alike = it.program == *program && (it.remedy == Remedy::SlowClock) == is_calibrating;
+            is_alike && (it.stretch == thread.looping.stretch() || it.place.is_some() && spent > limit / SIMILAR_AFTER)
+        };
+        let candidates: Vec<Loop> = self.loops.known.iter().filter(is_candidate).cloned().collect();
+        self.recognise_loop(id, &candidates, limit, host)
+    }
+
+    fn expects_later_loop(&self) -> bool {
+        self.loops.expected.iter().any(|it| {
+            let is_ahead = self.threads.has(it.thread) && self.threads[it.thread].looping.stretch() < it.stretch;
+            is_ahead || self.threads.is_to_come(it.thread)
+        })
     }
 
     fn find_real_process(&self, id: ThreadId) -> u32 {
@@ -184,13 +182,27 @@ impl Kernel {
     }
 
     /// Returns the end of a run whose thread has computed for the whole limit.
-    fn examine_loop(&mut self, id: ThreadId, is_calibrating: bool, limit: Duration) -> Result<End, End> {
+    fn examine_loop(
+        &mut self,
+        id: ThreadId,
+        is_calibrating: bool,
+        limit: Duration,
+        host: &mut dyn Host,
+    ) -> Result<End, End> {
         if is_calibrating {
             return Ok(self.report_loop(id, None, Remedy::SlowClock));
         }
         let process = self.find_real_process(id);
         let tracee = &mut self.threads.get(id).tracee;
-        let shape = explore::explore(tracee, process, limit / KNOWN_AFTER).map_err(lose_control)?;
+        let shape = explore::explore(
+            tracee,
+            Patience {
+                process,
+                cpu: limit / KNOWN_AFTER,
+            },
+            host,
+        )
+        .map_err(lose_control)?;
         Ok(match shape {
             Shape::Loop(place) => self.report_loop(id, Some(place), self.choose_remedy(id, place)),
             Shape::Unreadable if self.can_be_woken(id) => self.report_loop(id, None, Remedy::Unknown),
@@ -216,36 +228,43 @@ impl Kernel {
         let is_of_job = |other: &&Process| other.job == process.job;
         let has_peers = self.processes.list().filter(is_of_job).count() > 1;
         let has_timer = self.timers.signalling.keys().any(|(owner, _)| *owner == process.pid);
-        let has_handler = WAKING.iter().any(|signal| process.actions.get(*signal).has_handler());
+        let has_handler = (1..=libc::SIGRTMAX())
+            .any(|signal| !OWN_SIGNALS.contains(&signal) && process.actions.get(signal).has_handler());
         // The page of the clocks is one shared mapping.
         let mappings = list_mappings(&thread.tracee).into_iter();
         let shared = mappings.filter(|it| it.is_shared() && it.path.starts_with("/memfd:"));
         self.threads.list_of(thread.pid).count() > 1 || shared.count() > 1 || has_timer || has_peers && has_handler
     }
 
-    /// Ends the run if the thread is in a loop that an earlier run has met.
-    fn recognise_loop(&mut self, id: ThreadId, is_calibrating: bool, limit: Duration) -> Result<Option<Stop>, End> {
-        let thread = &self.threads[id];
-        let program = &self.processes[thread.pid].program.path;
-        let known = self.loops.known.iter().filter(|it| it.program == *program);
-        let mut places = Vec::new();
-        for earlier in known {
-            let is_alike = (earlier.remedy == Remedy::SlowClock) == is_calibrating;
-            match earlier.place {
-                Some(place) if !is_calibrating && place.is_mapped(&thread.tracee) => places.push(place),
-                None if is_alike && earlier.stretch == thread.looping.stretch() => {
-                    return Err(self.report_loop(id, None, earlier.remedy));
-                }
-                _ => {}
-            }
+    /// Ends the run if the thread is in one of these loops, which earlier runs have met.
+    fn recognise_loop(
+        &mut self,
+        id: ThreadId,
+        candidates: &[Loop],
+        limit: Duration,
+        host: &mut dyn Host,
+    ) -> Result<Option<Stop>, End> {
+        if let Some(earlier) = candidates.iter().find(|it| it.place.is_none()) {
+            return Err(self.report_loop(id, None, earlier.remedy));
         }
+        let places = candidates.iter().filter_map(|it| it.place);
+        let places: Vec<LoopPlace> = places.filter(|it| it.is_mapped(&self.threads[id].tracee)).collect();
         if places.is_empty() {
             return Ok(None);
         }
         let process = self.find_real_process(id);
         let addresses: Vec<u64> = places.iter().map(|place| place.address).collect();
         let tracee = &mut self.threads.get(id).tracee;
-        let reached = explore::run_to(tracee, &addresses, process, limit / KNOWN_AFTER).map_err(lose_control)?;
+        let reached = explore::run_to(
+            tracee,
+            &addresses,
+            Patience {
+                process,
+                cpu: limit / KNOWN_AFTER,
+            },
+            host,
+        )
+        .map_err(lose_control)?;
         let here = (tracee.instruction_pointer(), explore::measure_depth(tracee));
         match (reached, places.into_iter().find(|it| (it.address, it.depth) == here)) {
             (explore::Reached::Breakpoint, Some(place)) => {

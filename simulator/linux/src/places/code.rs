@@ -227,6 +227,11 @@ impl Kernel {
         places.filter(|place| self.places.files[place.file].is_own(place.offset))
     }
 
+    /// Returns the innermost of those.
+    pub(super) fn find_own_frame(&self, id: ThreadId) -> Option<Place> {
+        self.list_frames(id).next()
+    }
+
     pub(super) fn describe_place(&self, place: Place) -> String {
         plain::line(&self.places.files[place.file].executable.describe(place.offset)).to_string()
     }

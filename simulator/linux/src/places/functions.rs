@@ -1,7 +1,7 @@
 //! The functions of whose calls the host wants to hear, and the holds that it orders.
 
 use super::code::Place;
-use crate::host::{Host, Reached};
+use crate::host::{Host, Reached, disturb};
 use crate::job::JobId;
 use crate::kernel::Kernel;
 use crate::process::Pid;
@@ -112,6 +112,11 @@ impl Kernel {
         let now = self.clock.now();
         match (self.places.functions.order.take(), self.places.functions.last) {
             (Some(Order::Release), _) => {
+                if self.places.holds.is_any_in_force() {
+                    disturb(host, "holds-end", None, &|| {
+                        "lets its held threads go on, as the faults end".to_owned()
+                    });
+                }
                 self.places.holds.release(now);
                 self.threads.release_held(now);
             }

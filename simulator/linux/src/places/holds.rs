@@ -70,7 +70,7 @@ struct Hold {
     length: Duration,
     until: KernelTime,
     passes: u32,
-    /// The threads that have made a call meanwhile, each with the place of its last.
+    /// The threads that have run meanwhile, each with the place from which it first went on.
     overtakers: Vec<(ThreadId, Place)>,
 }
 
@@ -95,13 +95,21 @@ impl Holds {
         self.in_force.iter_mut().for_each(|hold| hold.until = now);
     }
 
-    /// Notes that a thread has moved data, by a call that the code at a place has led to.
-    pub(super) fn note_work(&mut self, id: ThreadId, place: Option<Place>, now: KernelTime) {
+    /// Notes that a thread has moved data.
+    pub(super) fn note_work(&mut self, id: ThreadId, now: KernelTime) {
         if self.worker.replace(id).is_some_and(|before| before != id) {
             self.changed_worker_at = Some(now);
         }
-        let Some(place) = place else { return };
-        for hold in &mut self.in_force {
+    }
+
+    /// Notes that a thread goes on from a call that the code at a place has led to.
+    pub(super) fn note_running(&mut self, id: ThreadId, place: Place) {
+        // A held thread that runs has taken a signal. Whatever it then does is told when that passes the place.
+        for hold in self
+            .in_force
+            .iter_mut()
+            .filter(|hold| hold.thread != id || hold.place != place)
+        {
             let has_room = hold.overtakers.len() < OVERTAKERS_MAX;
             if has_room && hold.overtakers.iter().all(|(other, _)| *other != id) {
                 hold.overtakers.push((id, place));
@@ -284,7 +292,7 @@ impl Kernel {
             disturb(host, "thread-overtakes", None, &|| {
                 let describe = |(other, place): &(ThreadId, Place)| {
                     format!(
-                        "{} has run {}",
+                        "{} has run on from {}",
                         self.threads.describe(*other),
                         self.describe_place(*place)
                     )

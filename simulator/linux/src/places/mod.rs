@@ -125,6 +125,11 @@ impl Kernel {
         if self.places.drawing.is_some() {
             self.reach_callers(id);
         }
+        if self.places.holds.is_any_in_force()
+            && let Some(place) = self.find_own_frame(id)
+        {
+            self.places.holds.note_running(id, place);
+        }
     }
 
     /// Takes a `SIGTRAP`.

@@ -85,13 +85,11 @@ impl Kernel {
         is_work: bool,
         host: &mut dyn Host,
     ) -> Option<KernelTime> {
-        if self.places.drawing.is_none() && !self.places.holds.is_any_in_force() {
-            return None;
-        }
-        let place = self.list_frames(id).next();
+        self.places.drawing.as_ref()?;
+        let place = self.find_own_frame(id);
         let now = self.clock.now();
         if is_work {
-            self.places.holds.note_work(id, place, now);
+            self.places.holds.note_work(id, now);
         }
         let site = self.identify_site(call, place);
         let sites = &mut self.places.sites;

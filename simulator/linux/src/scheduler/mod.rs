@@ -15,7 +15,6 @@ use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::fd::OpenFile;
 use crate::host::{Host, disturb};
-use crate::loops::Computation;
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use simulator::delays::{Delay, Delays, Moment};
@@ -111,8 +110,6 @@ pub(crate) struct Threads {
     delays: Delays,
     /// The real CPU time for which a thread may compute without a call.
     computing_max: Option<Duration>,
-    /// What the timer has seen of the running thread since its last call.
-    computation: Computation,
 }
 
 impl Threads {
@@ -130,7 +127,6 @@ impl Threads {
             next_delay: None,
             delays,
             computing_max: None,
-            computation: Computation::default(),
         }
     }
 
@@ -149,11 +145,6 @@ impl Threads {
 
     pub(crate) fn limit_computing(&mut self, most: Duration) {
         self.computing_max = Some(most);
-    }
-
-    /// Notes that the running thread has stopped only to read the clock, and so still computes.
-    pub(crate) fn note_clock_reading(&mut self) {
-        self.computation.note_reading();
     }
 
     /// Keeps a thread from running before a time, even if its wait ends earlier.
@@ -215,6 +206,11 @@ impl Threads {
 
     pub(crate) fn has(&self, id: ThreadId) -> bool {
         self.all.contains_key(&id)
+    }
+
+    /// Returns whether a thread is yet to start.
+    pub(crate) fn is_to_come(&self, id: ThreadId) -> bool {
+        id >= self.started
     }
 
     pub(crate) fn get(&mut self, id: ThreadId) -> &mut Thread {

@@ -2,7 +2,7 @@
 
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::loops::Progress;
+use crate::loops::{Computation, Progress};
 use crate::outcome::lose_control;
 use crate::places::Hit;
 use crate::thread::{Resumption, State, ThreadId};
@@ -55,6 +55,7 @@ impl Kernel {
         if self.threads.stops.is_multiple_of(STOPS_PER_MEASUREMENT) {
             self.check_memory()?;
         }
+        let mut computation = Computation::default();
         loop {
             let stop = self.threads.get(id).tracee.resume().map_err(lose_control)?;
             if !matches!(stop, Stop::Computing) {
@@ -65,10 +66,8 @@ impl Kernel {
             let Some(limit) = self.threads.computing_max else {
                 continue;
             };
-            let mut computation = self.threads.computation;
-            let stop = self.check_computing(id, limit, &mut computation, host)?;
-            self.threads.computation = computation;
-            if let Some(stop) = stop {
+            host.note_computing();
+            if let Some(stop) = self.check_computing(id, limit, &mut computation, host)? {
                 return Ok(stop);
             }
         }

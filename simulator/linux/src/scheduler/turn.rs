@@ -2,11 +2,12 @@
 
 use crate::clock::{KernelTime, Timeline};
 use crate::exit::Exit;
-use crate::fd::Poller;
+use crate::fd::table::Fd;
+use crate::fd::{File, Poller};
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::loops::Computation;
 use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer};
+use crate::process::Pid;
 use crate::signal::delivery::Signals;
 use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
@@ -64,7 +65,7 @@ impl Kernel {
         let schedule = &mut self.threads.get(id).schedule;
         schedule.is_at_hold = false;
         let mut last_spin = schedule.spin.take();
-        self.threads.computation = Computation::default();
+        self.check_slow_clock(id)?;
         self.begin_stretch(id);
         // A thread that has been killed or stopped must not carry out its call first.
         let mut next = self.take_signals(id, Signals::WithoutHandlers, resumption, host)?;
@@ -129,7 +130,7 @@ impl Kernel {
         self.threads.get(id).tracee.answer_counter(count);
         // The thread may be spinning until the counter moves, so a reading counts like a call.
         self.threads.calls += 1;
-        self.threads.note_clock_reading();
+        self.clock.note_reading();
         let of_slow_clock = self.threads.get(id).looping.time_reading();
         let Some(until) = of_slow_clock
             .map(|it| self.clock.after(it).at)
@@ -159,13 +160,10 @@ impl Kernel {
         let call = self.threads[id].call.expect("it has stopped at one");
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
-        let readings_before = self.threads.computation.readings();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
-        if self.threads.computation.readings() == readings_before {
-            self.threads.computation = Computation::default();
-        }
-        if effect != Effect::Private && self.threads.has(id) {
-            self.threads.get(id).looping.note_call();
+        if effect != Effect::Private && !reads_clock(call) && self.threads.has(id) {
+            let has_received = outcome.as_ref().is_ok_and(|len| *len > 0) && self.is_receiving(pid, call);
+            self.threads.get(id).looping.note_call(has_received);
             self.begin_stretch(id);
         }
         // A short write has no error number.
@@ -242,6 +240,18 @@ impl Kernel {
             }
         }
         Ok(self.answer(id, result))
+    }
+
+    /// Returns whether a call of a process reads from a socket.
+    fn is_receiving(&self, pid: Pid, call: Call) -> bool {
+        match call.number {
+            libc::SYS_recvfrom | libc::SYS_recvmsg => true,
+            libc::SYS_read | libc::SYS_readv => {
+                let found = self.processes[pid].descriptors.find(Fd(call.arguments[0] as i32));
+                found.is_some_and(|open| matches!(*open.file.borrow(), File::Socket(_)))
+            }
+            _ => false,
+        }
     }
 
     /// Ends a call that a signal has interrupted. The handler starts before the thread goes on.
@@ -344,6 +354,10 @@ impl Kernel {
             self.threads.make_ready(id, resumption);
         }
     }
+}
+
+fn reads_clock(call: Call) -> bool {
+    [libc::SYS_clock_gettime, libc::SYS_getrusage, libc::SYS_times].contains(&call.number)
 }
 
 /// Returns whether the call was work, and no part of waiting. A thread wakes another with up to eight bytes.

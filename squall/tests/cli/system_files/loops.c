@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -68,9 +69,29 @@ static void poll_in_new_code(void) {
     ((void (*)(volatile sig_atomic_t *, volatile long *))code)(&is_released, &rounds);
 }
 
+static void poll_and_copy(void) {
+    static char from[1 << 16], to[1 << 16];
+    static volatile size_t size = sizeof from;
+    for (; !is_released; rounds++) {
+        char *source = from, *target = to;
+        size_t left = size;
+        __asm__ volatile("rep movsb" : "+S"(source), "+D"(target), "+c"(left) : : "memory");
+    }
+}
+
+// It reads a request, and then waits for a flag that nobody sets.
+static void forget_request(void) {
+    static volatile int is_ready;
+    int ends[2];
+    char request;
+    if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends) || write(ends[0], "?", 1) < 1) return;
+    if (is("request") && read(ends[1], &request, 1) < 1) return;
+    while (!is_ready) rounds++;
+}
+
 static long read_clock(void) {
     struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
+    clock_gettime(is("cpu-time") ? CLOCK_THREAD_CPUTIME_ID : CLOCK_MONOTONIC, &now);
     return now.tv_sec * 1000000000L + now.tv_nsec;
 }
 
@@ -88,6 +109,8 @@ static void *work(void *unused) {
     if (is("mutex")) poll_under_mutex();
     if (is("spin-lock")) poll_under_spin_lock();
     if (is("backoff")) poll_with_backoff();
+    if (is("copy")) poll_and_copy();
+    if (is("request") || is("idle")) forget_request();
     if (is("endless")) count_for_ever();
     if (is("ring")) search_ring();
     if (is("new-code")) poll_in_new_code();
@@ -102,8 +125,12 @@ int main(int count, char **words) {
     setlinebuf(stdout);
     puts("ready");
     usleep(200000);
-    if (is("microsecond") || is("millisecond")) {
-        calibrate(is("microsecond") ? 1000 : 1000000);
+    if (is("microsecond") || is("millisecond") || is("cpu-time")) {
+        calibrate(is("microsecond") ? 1000 : 10000000);
+    } else if (is("clock")) {
+        for (;; read_clock()) {
+            for (volatile int step = 0; step < 1000000; step++) {}
+        }
     } else if (is("alarm") || is("alone")) {
         signal(SIGALRM, release);
         if (is("alarm")) alarm(1);
@@ -116,7 +143,7 @@ int main(int count, char **words) {
         is_released = 1;
         atomic_flag_clear(&spin_lock);
         pthread_mutex_unlock(&mutex);
-        pthread_join(worker, NULL);
+        if (!is("idle") && !is("request")) pthread_join(worker, NULL);
     }
     printf("done after %ld rounds\n", rounds);
     for (;;) pause();

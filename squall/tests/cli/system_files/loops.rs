@@ -53,6 +53,29 @@ fn a_thread_gives_way_in_the_outer_of_two_loops() {
 }
 
 #[test]
+fn a_thread_that_copies_memory_in_each_round_gives_way() {
+    assert_ends(&run(&lab("copy"), "1s"), 0, &["done after"]);
+}
+
+#[test]
+fn a_thread_that_polls_to_the_end_is_named_and_fails_the_run_if_it_has_a_request() {
+    let lab = lab("idle");
+    assert_ends(&run(&lab, "1s"), 0, &["on its thread 1 was still in a loop at the end"]);
+    lab.write("system.toml", &lab.read("system.toml").replace("idle", "request"));
+    assert_ends(&run(&lab, "1s"), 102, &["process/timeout", "has read from a socket"]);
+}
+
+#[test]
+fn an_endless_loop_that_reads_the_clock_is_no_calibration() {
+    assert_ends(&run(&lab("clock"), "1s"), 102, &["process/timeout"]);
+}
+
+#[test]
+fn a_calibration_against_cpu_time_ends() {
+    assert_ends(&run(&lab("cpu-time"), "1s"), 0, &["done after"]);
+}
+
+#[test]
 fn a_lone_thread_gives_way_to_its_timer() {
     assert_ends(&run(&lab("alarm"), "1s"), 0, &["done after"]);
 }

@@ -99,9 +99,15 @@ fn a_run_with_holds_is_the_same_from_a_copy_and_from_nothing() {
 fn a_program_that_checks_its_code_is_told_how_to_turn_holds_off() {
     let lab = lab("checks-itself", "", &["-O2"]);
     assert_ends(&lab.squall("run races --seed 0"), 100, &["set `system.holds = false`"]);
-    assert_ends(&lab.squall("list scenarios"), 0, &["races"]);
+    lab.squall("run races --seed 0 --capsule found.json");
     lab.describe(&describe("checks-itself", "holds = false"));
-    assert!(!lab.squall("list scenarios").out.contains("races"));
+    assert_ends(&lab.squall("run races --seed 0"), 0, &["had no thread held"]);
+    assert_ends(&lab.squall("replay found.json"), 97, &[]);
+    let sweep = lab.squall_unsaved("sweep --seeds 0..1");
+    assert!(
+        sweep.err.contains("left out, since `system.holds` is off: races"),
+        "{sweep:?}"
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::monitor::Monitor;
 use crate::endings::JobEnd;
 use serde_json::Value;
-use simulator::pulse::{Pulse, Stage};
+use simulator::pulse::Pulse;
 use simulator::{Endpoint, Stream};
 use squall_engine::real_files;
 use squall_fs::{Controller, Device};
@@ -151,14 +151,13 @@ impl Host for EventHost<'_> {
         self.owner.note_injection(injection);
     }
 
-    fn note_examining(&mut self, is_examining: bool) {
-        // The watchdog does not limit this stage.
-        let stage = if is_examining {
-            Stage::Concluding
-        } else {
-            Stage::Handling
-        };
-        Pulse::of_this_thread().enter(stage);
+    fn note_computing(&mut self) {
+        // The watchdog takes any change for progress. It would otherwise count the single steps through a loop, and on
+        // a loaded machine the wait for the thread, and end the run before the kernel can.
+        let pulse = Pulse::of_this_thread();
+        let mut beat = pulse.read();
+        beat.time.0 += 1;
+        pulse.show(beat);
     }
 
     fn note_running(&mut self, process: Option<u32>) {

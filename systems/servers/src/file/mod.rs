@@ -126,6 +126,11 @@ impl File {
         all.flat_map(|(place, process)| process.situations.functions.iter().map(move |it| (place, it)))
     }
 
+    /// Returns whether its programs must get no breakpoint.
+    pub(crate) fn forbids_holds(&self) -> bool {
+        self.find_default("system.holds") == Some(&false.into())
+    }
+
     pub(crate) fn has_upgrade(&self) -> bool {
         self.processes.iter().any(|process| process.upgrade.is_some())
     }

@@ -27,6 +27,8 @@ pub(crate) struct Watches {
     entered: BTreeSet<&'static str>,
     /// The programs and libraries that each process has loaded, on any node.
     code_files: BTreeMap<JobId, BTreeSet<String>>,
+    /// Whether a `hold-thread` has found no thread. In a capsule, only that shows that a fault has waited.
+    has_missed_hold: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -74,6 +76,10 @@ impl Watches {
         is_reported
     }
 
+    pub(crate) fn note_missed_hold(&mut self) {
+        self.has_missed_hold = true;
+    }
+
     pub(crate) fn note_code_files(&mut self, job: JobId, paths: Vec<String>) {
         self.code_files.entry(job).or_default().extend(paths);
     }
@@ -95,7 +101,11 @@ impl Watches {
 
     /// Returns why the run is no pass, if a fault has waited for a situation that could never be reached.
     pub(crate) fn find_doubt(&self, file: &File) -> Option<Failure> {
-        for (situation, _) in self.watches.iter().filter(|(_, watch)| watch.is_scripted) {
+        for (situation, _) in self
+            .watches
+            .iter()
+            .filter(|(_, it)| it.is_scripted || self.has_missed_hold)
+        {
             let own = file.list_functions().filter(|(_, it)| it.situation.name == *situation);
             let mistakes: Vec<String> = own
                 .filter_map(|(place, it)| self.find_mistake(file, place, it))

@@ -31,8 +31,11 @@ pub(super) fn describe(function: &str, process: &str, paths: &BTreeSet<String>) 
         if !executable.find_entries(function).is_empty() {
             return None;
         }
+        if is_runtime_library(path) {
+            continue;
+        }
         near.extend(executable.list_near_names(function));
-        if !executable.has_names() && !is_runtime_library(path) {
+        if !executable.has_names() {
             stripped.push(to_file_name(path));
         }
     }

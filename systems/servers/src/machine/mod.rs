@@ -175,7 +175,7 @@ impl Machine {
         self.ideal_disk = None;
         let delays = make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario);
         self.kernel.rewire(wiring, delays);
-        if races::are_drawn(cluster.scenario) {
+        if races::are_drawn(self.setup.file, cluster.scenario) {
             races::begin(&mut self.kernel, cluster.scenario, self.setup.file.nodes);
         }
         self.watch_functions();

@@ -170,10 +170,7 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
     };
     builtins.retain(|(name, _)| !UNFIT.contains(name));
     // They come right after `calm`.
-    builtins.splice(1..1, [KILLS, DEPLOYS]);
-    if file.find_default("system.holds") != Some(&false.into()) {
-        builtins.insert(3, RACES);
-    }
+    builtins.splice(1..1, [KILLS, DEPLOYS, RACES]);
     if !file.list_situations().is_empty() {
         builtins.push(SITUATIONS);
     }

@@ -130,7 +130,7 @@ impl Caller<'_> {
         if self.thread().looping.has_slow_clock() || self.kernel.clock.nudge(&self.kernel.clock_page) {
             // The page would have answered, had we not wanted to let time pass.
             self.effect.raise_to(Effect::Private);
-            self.kernel.threads.note_clock_reading();
+            self.kernel.clock.note_reading();
         } else {
             self.spin_on_clock();
         }
@@ -139,7 +139,10 @@ impl Caller<'_> {
     /// Returns when a reading of the clock is to return, if that takes time.
     pub(crate) fn find_end_of_reading(&mut self) -> Option<KernelTime> {
         match self.thread().looping.time_reading() {
-            Some(length) => Some(self.kernel.clock.after(length).at),
+            Some(length) => {
+                self.kernel.charge(self.id, length);
+                Some(self.kernel.clock.after(length).at)
+            }
             None => self.kernel.clock.find_excessive_lead(),
         }
     }
@@ -152,6 +155,7 @@ impl Caller<'_> {
 
     /// Lets the thread's CPU time move, so that a loop which waits for that ends.
     pub(crate) fn prepare_cpu_reading(&mut self) {
+        self.kernel.clock.note_reading();
         if self.kernel.threads.count_cpu_reading(self.id) > CPU_READINGS_MAX {
             self.spin_on_clock();
             self.kernel.clock.publish(&self.kernel.clock_page);
