@@ -12,6 +12,8 @@ use squall_engine::system::PlantedBug;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, RECOVERS};
 use squall_engine::watchdog;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 const WRONG_COPY: &str = "a run from a copy of the booted cluster differed from its run from nothing. That is Squall's \
                           fault, and no finding. From now on each run boots by itself";
@@ -27,6 +29,8 @@ pub(super) struct Jobs {
     each_first: bool,
     /// The seeds that get the conformance checks: costly ones, which notice even a harmless change of behaviour.
     conformance: Sample,
+    /// For each signature, the first job that has failed with it both from a snapshot and from nothing.
+    confirmed: Mutex<BTreeMap<String, u64>>,
 }
 
 impl Jobs {
@@ -39,6 +43,7 @@ impl Jobs {
             bug: sweep.bug,
             verify_every: sweep.verify_every,
             each_first: start.each_first,
+            confirmed: Mutex::default(),
         }
     }
 
@@ -50,6 +55,9 @@ impl Jobs {
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
+        if self.boots_servers(index) {
+            return self.is_first_repeat(index) || self.is_sampled(index, self.find_sample_of_servers(index));
+        }
         // Each scenario's sample is offset by its index. Otherwise a sweep that begins with seed 0 of every scenario
         // would make all those runs twice, and a slow system would have no time left for other seeds.
         let offset = if self.each_first {
@@ -63,6 +71,50 @@ impl Jobs {
             first: offset.wrapping_neg(),
         };
         self.is_sampled(index, sample)
+    }
+
+    /// Returns whether a job's runs boot real servers, or start from a snapshot of them.
+    fn boots_servers(&self, index: u64) -> bool {
+        let (scenario, _) = self.look_up(index);
+        find_sandbox(scenario).is_some_and(sandbox::Sandbox::keeps_boots)
+    }
+
+    /// Returns the seeds that are repeated in a job's scenario. Real servers get only a few seeds of each, so the
+    /// scenarios take turns: each one's sample begins one seed earlier than that of the scenario before it.
+    fn find_sample_of_servers(&self, index: u64) -> Sample {
+        let scenario = self.schedule.look_up(index).scenario as u64;
+        // The conformance sample begins at the first seed of the whole sweep, so all shards agree on this one too.
+        let second = self.conformance.first.wrapping_add(1);
+        Sample {
+            every: self.verify_every,
+            // A whole period is subtracted, since `Sample` is exact only from its first seed on.
+            first: second.wrapping_sub(scenario).wrapping_sub(self.verify_every),
+        }
+    }
+
+    /// Returns whether this is the job that even the shortest sweep of real servers repeats. That is the second if
+    /// there is one, since it can start from the snapshot that the first has left.
+    fn is_first_repeat(&self, index: u64) -> bool {
+        let has_one_job = self.scenarios.len() == 1 && self.seeds.count() == 1;
+        let is_first_shard = self.seeds.number(0) == self.conformance.first;
+        self.verify_every > 1 && is_first_shard && index == u64::from(!has_one_job) && self.boots_servers(index)
+    }
+
+    fn lock_confirmed(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether an earlier job has shown that this failure needs no snapshot. A later job does not count,
+    /// because the report has the first failure of each signature.
+    fn is_confirmed(&self, index: u64, failure: &Failure) -> bool {
+        let first = self.lock_confirmed().get(&failure.signature).copied();
+        first.is_some_and(|first| first < index)
+    }
+
+    fn confirm(&self, index: u64, failure: &Failure) {
+        let mut confirmed = self.lock_confirmed();
+        let first = confirmed.entry(failure.signature.clone()).or_insert(index);
+        *first = index.min(*first);
     }
 
     fn is_sampled(&self, index: u64, sample: Sample) -> bool {
@@ -84,6 +136,10 @@ impl Jobs {
         };
         // A screened run leaves out costly checks, and is repeated with all of them if it fails.
         let mut report = screen(scenario, seed, options, conformance);
+        if self.is_first_repeat(index) && report.failure.is_none() && !sandbox::has_copied() {
+            // This thread had no snapshot yet, and has one now. Every sweep compares one with a run from nothing.
+            report = screen(scenario, seed, options, conformance);
+        }
         let failed = report.failure.as_ref();
         let judged = expectation::judged(scenario, report.failure.clone());
         // An endless run has used up all the work that one event allows, and a program's stall has waited for minutes.
@@ -93,8 +149,9 @@ impl Jobs {
         });
         let is_verified = self.runs_twice(index) && !is_costly;
         let mut difference = None;
-        // What a copy of a booted cluster has found must happen without one too.
-        if is_verified || failed.is_some() && sandbox::has_copied() {
+        // What a copy of a booted cluster has found must happen without one too. Once for each signature is enough.
+        let is_in_doubt = sandbox::has_copied() && failed.is_some_and(|failure| !self.is_confirmed(index, failure));
+        if is_verified || is_in_doubt {
             let has_copied = sandbox::has_copied();
             // The report of a failure comes from a run with all checks. `guarded` makes that run at once, where
             // `screen` would make two.
@@ -119,6 +176,9 @@ impl Jobs {
                 report = again;
             } else {
                 difference = divergence::compare_reports(scenario, self.bug, &report, &again);
+                if let (None, Some(failure)) = (&difference, failed) {
+                    self.confirm(index, failure);
+                }
             }
         }
         let failure = difference.or_else(|| expectation::judged(scenario, report.failure.clone()));

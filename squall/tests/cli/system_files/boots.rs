@@ -34,16 +34,50 @@ fn a_run_from_a_copy_is_the_run_from_nothing() {
 }
 
 #[test]
-fn a_failure_of_a_copy_is_confirmed_from_nothing() {
+fn a_failure_of_a_copy_is_confirmed_from_nothing_once() {
     let lab = describe_cluster();
     lab.write(
         "system.toml",
         &(lab.read("system.toml") + &TEST.replace("true", "false")),
     );
-    let sweep = "sweep calm --seeds 16..18 -j1 --max-fail 0 --shrink off --verify-determinism off";
+    let sweep = "sweep calm --seeds 16..20 -j1 --max-fail 0 --shrink off --verify-determinism off";
     let (found, boots) = count_boots(&lab, sweep);
-    assert_ends(&found, 100, &["2 of 2 runs failed", "test/any"]);
-    assert_eq!(boots, 2);
+    assert_ends(&found, 100, &["4 of 4 runs failed", "test/any"]);
+    assert_eq!(boots, 2, "the second run is confirmed, and the others fail as it did");
+}
+
+#[test]
+fn one_run_in_twenty_is_repeated_whatever_the_number_of_scenarios() {
+    let lab = describe_cluster();
+    let sweep = "sweep calm crashes pauses --seeds 160..180 -j1 --format json";
+    let (swept, boots) = count_boots(&lab, sweep);
+    let json = swept.json();
+    assert_eq!(json["total"]["verified"], 3, "{swept:?}");
+    assert_eq!(boots, 1 + 3);
+    // Seed 160 is a multiple of 20, and still is not repeated in each scenario.
+    let (opening, _) = count_boots(&lab, &sweep.replace("180", "161"));
+    assert_eq!(opening.json()["total"]["verified"], 1, "{opening:?}");
+}
+
+#[test]
+fn a_sweep_of_one_run_compares_a_copy_with_a_run_from_nothing() {
+    let (swept, boots) = count_boots(&describe_cluster(), "sweep calm --seeds 7..8");
+    assert_ends(&swept, 0, &["PASS 1 run of 1 scenario, 1 repeated"]);
+    let first_line = swept.err.lines().find(|line| line.starts_with("n0 t=")).unwrap();
+    let runs = swept.err.lines().filter(|line| *line == first_line).count();
+    assert_eq!((runs, boots), (3, 2));
+}
+
+#[test]
+fn runs_with_offset_clocks_leave_the_shared_boot_in_the_cache() {
+    let lab = describe_cluster();
+    for (name, offset) in [("a", "0s"), ("b", "5s"), ("c", "9s"), ("d", "0s")] {
+        let scenario = format!("schema = 'squall-scenario/1'\nname = '{name}'\nclock.offset = '{offset}'\n");
+        lab.write(&format!("{name}.toml"), &scenario);
+    }
+    let sweep = "sweep a.toml b.toml c.toml d.toml --seeds 0..1 -j1 --verify-determinism off";
+    let (swept, boots) = count_boots(&lab, sweep);
+    assert_eq!((swept.code, boots), (Some(0), 3), "{swept:?}");
 }
 
 #[test]

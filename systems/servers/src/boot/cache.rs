@@ -94,6 +94,10 @@ impl Key {
                 .collect(),
         }
     }
+
+    fn has_offsets(&self) -> bool {
+        self.offsets.iter().any(|offset| *offset != LocalTime::ZERO)
+    }
 }
 
 /// Returns a copy of the cluster with this key, if there is one. Its nodes get the run's `volumes` as their disks.
@@ -131,7 +135,10 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
     }
     KEPT.with_borrow_mut(|all| {
         if all.len() == KEPT_MAX {
-            all.remove(0);
+            // Each run draws its own offsets, so such a cluster serves only the repeats of that run. It must not push
+            // out the one that the other scenarios share.
+            let of_one_run = all.iter().position(|kept| kept.key.has_offsets());
+            all.remove(of_one_run.unwrap_or(0));
         }
         let volumes: Vec<Volume> = cluster.nodes.iter().map(|_| Volume::default()).collect();
         let memory = launcher.save_memory();
