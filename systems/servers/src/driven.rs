@@ -21,6 +21,7 @@ use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
 use squall_linux::JobId;
+use std::sync::Once;
 
 pub(crate) const JOB: JobId = 0;
 const NAME: &str = "client";
@@ -32,6 +33,8 @@ const FALSE_STARTS_MAX: u32 = 3;
 const LATE_EXITS_MAX: u32 = 15;
 const EXITS: &str = "the [client] has exited, so the outcome of its request is unknown. If that is not meant, see why \
                      with SQUALL_PRINT=all, and answer with error 13 instead";
+/// After this many restarts of one silent client in a run, the user is warned of their cost.
+const SILENCES_MAX: u32 = 3;
 const ERROR_CHARS_MAX: usize = 300;
 
 #[derive(Clone)]
@@ -44,6 +47,8 @@ pub(crate) struct Driven {
     /// How many calls in a row have had no result, and why the latest had none.
     errors: u32,
     last_error: String,
+    /// How often it was restarted for being silent.
+    silences: u32,
     exits: u32,
     /// How often it has exited since the faults ended, and since its last result.
     late_exits: u32,
@@ -69,6 +74,7 @@ impl Driven {
             busy: None,
             errors: 0,
             last_error: String::new(),
+            silences: 0,
             exits: 0,
             late_exits: 0,
             has_crashed: false,
@@ -115,6 +121,11 @@ impl Driven {
             machine.setup.record().incidents.excuse(NAME, Excuse::ClientSilent);
             machine.kill(JOB, context);
             self.busy = None;
+            self.silences += 1;
+            // A client that has never had a result may only fail to flush its replies, and gets other advice.
+            if self.silences >= SILENCES_MAX && machine.setup.record().has_served {
+                warn_of_restarts(Duration(machine.setup.scenario.workload.timeout_ns));
+            }
         }
         let Some(call) = self.call.as_mut().filter(|_| self.busy.is_none()) else {
             return false;
@@ -237,6 +248,20 @@ impl Driven {
     pub(crate) fn find_lasting_error(&self) -> Option<String> {
         (self.errors > 1).then(|| self.last_error.clone())
     }
+}
+
+/// Warns that the client waits for longer than Squall does. `timeout` is `workload.timeout`.
+fn warn_of_restarts(timeout: Duration) {
+    // Scenarios may differ in their timeouts, and one warning is enough.
+    static WARNED: Once = Once::new();
+    let limit = Duration(2 * timeout.0);
+    WARNED.call_once(|| {
+        binding::warn_once(&format!(
+            "the [client] is restarted again and again, which makes runs costly: its own timeout is longer than \
+             {limit}, which is twice `workload.timeout` ({timeout}). Have it answer with error 13 within {timeout}, or \
+             raise `workload.timeout` to the client's own timeout"
+        ));
+    });
 }
 
 fn blame_client(mistake: &str, details: String) -> Failure {

@@ -121,3 +121,25 @@ fn a_run_waits_for_the_last_restart() {
     );
     assert_ends(&lab.squall(run), 0, &["excused app was not ready again at the end"]);
 }
+
+#[test]
+fn a_client_that_outwaits_the_workload_is_warned_of_with_both_timeouts() {
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
+    lab.write(
+        "pause.toml",
+        r#"schema = "squall-scenario/1"
+name = "pause"
+time.chaos = "4s"
+workload = { clients = 1, operations = 100, think = "20ms" }
+fault = [{ kind = "pause", target = "n0", at = "500ms", for = "3s" }]
+"#,
+    );
+    // The client gives up after 400 ms.
+    let hasty = lab.squall("sweep pause.toml --seeds 0..2 --set workload.timeout=100ms");
+    let warning = "its own timeout is longer than 200ms, which is twice `workload.timeout` (100ms)";
+    assert_ends(&hasty, 0, &[warning]);
+    assert_eq!(hasty.err.matches("again and again").count(), 1, "{hasty:?}");
+    let patient = lab.squall("sweep pause.toml --seeds 0..2 --set workload.timeout=500ms");
+    assert_ends(&patient, 0, &["PASS"]);
+    assert!(!patient.err.contains("again and again"), "{patient:?}");
+}
