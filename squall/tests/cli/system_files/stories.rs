@@ -141,7 +141,7 @@ fn a_sweep_begins_with_each_kind_of_fault() {
     ));
     let swept = lab.squall_unsaved("sweep --seeds 0..1 --verify-determinism off --set time.chaos=2s --format json");
     let swept = swept.json();
-    let first = swept["scenarios"].as_array().unwrap().iter().take(10);
+    let first = swept["scenarios"].as_array().unwrap().iter().take(11);
     let ran: Vec<&str> = first.map(|scenario| scenario["name"].as_str().unwrap()).collect();
     for name in ["crashes", "power-loss", "partitions", "pauses"] {
         assert!(ran.contains(&name), "{ran:?}");

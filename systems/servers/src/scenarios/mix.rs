@@ -19,6 +19,8 @@ use std::sync::OnceLock;
 /// The fault phase of a cluster's dense run, in its longest election timeouts: with episodes, and without.
 const ELECTIONS_WITH_EPISODES: u64 = 6;
 const ELECTIONS_WITHOUT: u64 = 3;
+/// The length of the lists in `kills` and `deploys`.
+const STOPS_SHAPES: u64 = 5;
 /// A sync of a busy server takes between this and a quarter of it.
 const BUSY_SYNC_MAX: u64 = 80 * MILLISECOND;
 const BUSY_PARTIAL_IO: u64 = 500_000;
@@ -74,9 +76,18 @@ impl Mixer {
 impl Mix<'_> {
     fn apply(mut self) {
         let name = self.given.name.as_str();
-        // These have their own shapes, and the faults of a first boot leave no working cluster for an episode.
-        let has_own_shape = [KILLS.0, DEPLOYS.0, FIRST_BOOT.0, RACES.0].contains(&name) || self.given.swarm.is_some();
         let is_cluster = self.file.nodes > 1;
+        // A lone server gets many runs, so each scenario first runs as it is written, which gives the simplest story.
+        // The first seeds of these two each have an outage of another length, which no other fault must cut short.
+        let is_of_stops = [KILLS.0, DEPLOYS.0].contains(&name);
+        if !is_cluster && self.seed == 0 || is_of_stops && self.seed < STOPS_SHAPES {
+            return;
+        }
+        if is_cluster && name == RACES.0 {
+            self.make_dense(ELECTIONS_WITHOUT);
+        }
+        // The faults of a first boot leave no working cluster for an episode.
+        let has_own_shape = is_of_stops || [FIRST_BOOT.0, RACES.0].contains(&name) || self.given.swarm.is_some();
         let has_episodes = match name {
             _ if name == FIRST_BOOT.0 => false,
             _ if has_own_shape => self.has_share("episodes", 1, 3),
