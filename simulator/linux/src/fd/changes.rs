@@ -1,5 +1,6 @@
 //! Records when something has happened to a file. `epoll` finds its edges by that, and the order of its events.
 
+use super::epoll::Sleepers;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Wake, Waker};
@@ -12,18 +13,29 @@ pub(super) fn make_stamp() -> u64 {
 }
 
 /// The stamps of the changes in one direction.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Edges {
     /// The first change since an `epoll` has looked, or 0.
     first: AtomicU64,
     last: AtomicU64,
+    /// Both directions share them.
+    sleepers: Arc<Sleepers>,
 }
 
 impl Edges {
-    fn copy(&self) -> Self {
+    fn new(sleepers: &Arc<Sleepers>) -> Self {
+        Self {
+            first: 0.into(),
+            last: 0.into(),
+            sleepers: Arc::clone(sleepers),
+        }
+    }
+
+    fn copy(&self, sleepers: &Arc<Sleepers>) -> Self {
         Self {
             first: self.first.load(Relaxed).into(),
             last: self.last().into(),
+            sleepers: Arc::clone(sleepers),
         }
     }
 
@@ -33,6 +45,7 @@ impl Edges {
         if self.first.load(Relaxed) == 0 {
             self.first.store(stamp, Relaxed);
         }
+        self.sleepers.wake();
     }
 
     pub(super) fn last(&self) -> u64 {
@@ -48,18 +61,34 @@ impl Edges {
 }
 
 /// The changes of a file. As on Linux, new input is no edge for a writer, and new room is none for a reader.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Changes {
     pub(super) input: Arc<Edges>,
     pub(super) room: Arc<Edges>,
 }
 
+impl Default for Changes {
+    fn default() -> Self {
+        let sleepers = Arc::default();
+        Self {
+            input: Arc::new(Edges::new(&sleepers)),
+            room: Arc::new(Edges::new(&sleepers)),
+        }
+    }
+}
+
 impl Changes {
     pub(crate) fn copy(&self) -> Self {
+        // All interests of a copied `epoll` begin awake.
+        let sleepers = Arc::default();
         Self {
-            input: Arc::new(self.input.copy()),
-            room: Arc::new(self.room.copy()),
+            input: Arc::new(self.input.copy(&sleepers)),
+            room: Arc::new(self.room.copy(&sleepers)),
         }
+    }
+
+    pub(super) fn sleepers(&self) -> &Sleepers {
+        &self.input.sleepers
     }
 
     /// Notes a change that concerns both readers and writers.

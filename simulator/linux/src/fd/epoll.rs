@@ -2,6 +2,9 @@
 //!
 //! Linux keeps a list of ready interests, to which each is appended by its first event. Here an interest has a stamp
 //! for its place in that list, which follows from the stamps of its file's changes.
+//!
+//! A wait polls only the interests that are *awake*. One that cannot become ready without a change of its file sleeps
+//! until that change. This only saves time: polling it would have found nothing, and had no effect.
 
 use super::changes::make_stamp;
 use super::table::Fd;
@@ -11,16 +14,48 @@ use crate::copy::Copier;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::rc::{Rc, Weak};
+use std::sync::{self, Arc, Mutex, MutexGuard, PoisonError};
 
 /// An interest is in a descriptor together with the ID of its file. It lasts as long as that, even if `Fd` is closed.
 type Key = (Fd, u64);
 
+/// The keys of the interests that are awake. A `Waker` adds to them, and must be `Sync`. No lock is ever contended.
+type Awake = Mutex<BTreeSet<Key>>;
+
+/// The interests that sleep until one file changes.
+#[derive(Debug, Default)]
+pub(super) struct Sleepers(Mutex<Vec<(sync::Weak<Awake>, Key)>>);
+
+impl Sleepers {
+    fn add(&self, awake: &Arc<Awake>, key: Key) {
+        let mut sleepers = lock(&self.0);
+        let awake = Arc::downgrade(awake);
+        // `epoll_ctl` wakes an interest and leaves its entry here. So does closing the `epoll`.
+        sleepers.retain(|(other, other_key)| other.strong_count() > 0 && !(other.ptr_eq(&awake) && *other_key == key));
+        sleepers.push((awake, key));
+    }
+
+    pub(super) fn wake(&self) {
+        for (awake, key) in lock(&self.0).drain(..) {
+            if let Some(awake) = awake.upgrade() {
+                lock(&awake).insert(key);
+            }
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 #[derive(Default)]
 pub(crate) struct Epoll {
     interests: BTreeMap<Key, Interest>,
+    /// It may also have keys of interests that have been removed.
+    awake: Arc<Awake>,
     /// The descriptor that was reported last. With simple sockets, the next report begins after it.
     last: Cell<i32>,
 }
@@ -72,16 +107,29 @@ impl Interest {
         self.wanted.events & flag as u32 != 0
     }
 
+    /// Returns whether it may be reported for input, and whether for room, if its file has these `edges`.
+    fn find_news(&self, edges: Option<[u64; 2]>) -> [bool; 2] {
+        // epoll(7): an edge-triggered interest is reported again only after a change. One with `EPOLLONESHOT` needs
+        // `EPOLL_CTL_MOD` first.
+        match edges.zip(self.edges.get()) {
+            _ if self.has_flag(libc::EPOLLONESHOT) && self.is_reported.get() => [false; 2],
+            Some((now, before)) if self.has_flag(libc::EPOLLET) => [now[0] != before[0], now[1] != before[1]],
+            _ => [true; 2],
+        }
+    }
+
+    /// Returns whether an interest that has just been found not ready stays so until its file changes.
+    fn can_sleep(&self, file: &OpenFile, poller: &mut Poller<'_>) -> bool {
+        // The edges of a signalfd are no changes of the file.
+        let awaits_edge = self.find_news(poller.find_edges(file)) == [false; 2];
+        awaits_edge && !matches!(*file.file.borrow(), File::Signalfd(_)) || poller.announces_events(file)
+    }
+
     fn find_ready(&self, poller: &mut Poller<'_>) -> Option<Ready> {
         let file = self.file.upgrade()?;
         let edges = poller.find_edges(&file);
-        // epoll(7): an edge-triggered interest is reported again only after a change. One with `EPOLLONESHOT` needs
-        // `EPOLL_CTL_MOD` first.
-        let [has_input_edge, has_room_edge] = match edges.zip(self.edges.get()) {
-            Some((now, before)) if self.has_flag(libc::EPOLLET) => [now[0] != before[0], now[1] != before[1]],
-            _ => [true; 2],
-        };
-        if !has_input_edge && !has_room_edge || self.has_flag(libc::EPOLLONESHOT) && self.is_reported.get() {
+        let [has_input_edge, has_room_edge] = self.find_news(edges);
+        if !has_input_edge && !has_room_edge {
             return None;
         }
         let events = poller.find_events(&file, self.wanted.events);
@@ -135,6 +183,7 @@ impl Epoll {
             interests.insert(*key, copy);
         }
         Self {
+            awake: Arc::new(Mutex::new(interests.keys().copied().collect())),
             interests,
             last: self.last.clone(),
         }
@@ -150,6 +199,7 @@ impl Epoll {
         require(!self.interests.contains_key(&(fd, file.id)), Errno::EXIST)?;
         self.interests
             .insert((fd, file.id), Interest::new(file, wanted, None, poller));
+        lock(&self.awake).insert((fd, file.id));
         Ok(())
     }
 
@@ -164,16 +214,24 @@ impl Epoll {
             return fail(Errno::NOENT);
         };
         *interest = Interest::new(file, wanted, interest.find_place(), poller);
+        lock(&self.awake).insert((fd, file.id));
         Ok(())
     }
 
     pub(crate) fn remove(&mut self, fd: Fd, file: &OpenFile) -> Outcome<()> {
+        lock(&self.awake).remove(&(fd, file.id));
         require(self.interests.remove(&(fd, file.id)).is_some(), Errno::NOENT)
     }
 
     /// Forgets the interests in files that have been closed.
     pub(crate) fn prune(&mut self) {
-        self.interests.retain(|_, interest| interest.file.strong_count() > 0);
+        lock(&self.awake).retain(|key| {
+            let is_open = self.interests.get(key).is_some_and(|it| it.file.strong_count() > 0);
+            if !is_open {
+                self.interests.remove(key);
+            }
+            is_open
+        });
     }
 
     /// Returns whether it watches `other`, directly or through further epolls.
@@ -183,7 +241,9 @@ impl Epoll {
     }
 
     pub(super) fn has_events(&self, poller: &mut Poller<'_>) -> bool {
-        self.interests.values().any(|it| it.find_ready(poller).is_some())
+        let awake = lock(&self.awake);
+        let mut interests = awake.iter().filter_map(|key| self.interests.get(key));
+        interests.any(|it| it.find_ready(poller).is_some())
     }
 
     /// Returns up to `most` events, which count as reported from now on.
@@ -193,16 +253,24 @@ impl Epoll {
         }
         let now = make_stamp();
         let mut list = Vec::new();
-        for interest in self.interests.values() {
+        lock(&self.awake).retain(|key| {
+            let Some(interest) = self.interests.get(key) else {
+                return false;
+            };
             if let Some(ready) = interest.find_ready(poller) {
                 // What changes without a stamp, such as a signalfd or another epoll, comes last.
                 let place = interest.find_place().unwrap_or(now);
                 interest.place.set(Place::Listed(place));
                 list.push((place, interest, ready));
-            } else {
-                interest.unlist(now);
+                return true;
             }
-        }
+            interest.unlist(now);
+            let Some(file) = interest.file.upgrade().filter(|file| interest.can_sleep(file, poller)) else {
+                return true;
+            };
+            file.changes.sleepers().add(&self.awake, *key);
+            false
+        });
         list.sort_by_key(|(place, ..)| *place);
         list.iter()
             .take(most)

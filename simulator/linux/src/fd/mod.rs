@@ -25,7 +25,7 @@ use epoll::Epoll;
 use eventfd::Eventfd;
 use inotify::Inotify;
 use pipe::PipeEnd;
-use socket::Socket;
+use socket::{Protocol, Socket};
 use squall_net::sockets::Sockets;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -135,6 +135,11 @@ impl OpenFile {
         })
     }
 
+    /// Has each `epoll` look at the file again. Call it if the program may change the file's events without an edge.
+    pub(crate) fn wake_interests(&self) {
+        self.changes.sleepers().wake();
+    }
+
     pub(crate) fn has_flag(&self, flag: i32) -> bool {
         self.flags.get() & flag != 0
     }
@@ -155,6 +160,8 @@ impl OpenFile {
 impl Drop for OpenFile {
     /// Closing a file needs the kernel. The last reference may be anywhere, even in a message that nobody has read.
     fn drop(&mut self) {
+        // An `epoll` forgets only those closed files whose interests are awake.
+        self.wake_interests();
         let closed = ClosedFile {
             id: self.id,
             file: self.file.replace(File::Blank),
@@ -254,6 +261,23 @@ impl<'a> Poller<'a> {
             File::Epoll(_) => None,
             File::Signalfd(_) => Some([self.processes.signals_sent; 2]),
             _ => Some([open.changes.input.last(), open.changes.room.last()]),
+        }
+    }
+
+    /// Returns whether a file that has just been polled announces each new event, so that polling it again is of no use
+    /// until then. If in doubt it does not.
+    fn announces_events(&mut self, open: &OpenFile) -> bool {
+        match &*open.file.borrow() {
+            File::Eventfd(_) | File::Timerfd(_) => true,
+            // A FIFO that is open in both directions hears only what concerns readers.
+            File::Pipe(_) => !open.is_writable(),
+            // Polling a connection that may run out of room asks its peer for a notice, and sets a retry timer.
+            File::Socket(socket) if let Protocol::Tcp(tcp) = &socket.protocol => tcp.key().is_some_and(|key| {
+                let connection = self.sockets.get(key);
+                let has_room = connection.measure_unsent() == 0 && connection.options().send_bytes > 0;
+                has_room && !connection.is_connecting && !connection.is_window_full()
+            }),
+            _ => false,
         }
     }
 

@@ -34,6 +34,7 @@ pub(super) fn find_socket(caller: &mut Caller<'_>, fd: Fd) -> Outcome<Rc<OpenFil
 /// Returns the socket of a file that [`find_socket`] has given. No path may be looked up meanwhile, since that can
 /// lead to this very file.
 pub(super) fn borrow_socket(open: &OpenFile) -> RefMut<'_, Socket> {
+    open.wake_interests();
     RefMut::map(open.file.borrow_mut(), |file| match file {
         File::Socket(socket) => &mut **socket,
         _ => unreachable!("it was found as a socket"),

@@ -234,10 +234,33 @@ static void epoll_directions(void) {
     show_next("counter after a read", epoll, 0);
 }
 
+/* A descriptor on which several waits have found nothing is still reported once something happens to it. */
+static void epoll_after_idling(void) {
+    struct pair sent = tcp_pair(), ended = tcp_pair(), shut = tcp_pair();
+    struct pipe written = make_pipe(0), closed = make_pipe(0);
+    int counter = MUST(eventfd(0, 0)), changed = MUST(eventfd(0, 0));
+    const int idle[] = {sent.server, ended.server, shut.server, written.reader, closed.reader, counter, changed};
+    int epoll = MUST(epoll_create1(0));
+    for (size_t i = 0; i < COUNT(idle); i++) MUST(watch(epoll, EPOLL_CTL_ADD, idle[i], EPOLLIN));
+    for (size_t i = 0; i < COUNT(idle); i++) {
+        show_next("idle", epoll, 0);
+        show_next("still idle", epoll, 1);
+        if (idle[i] == sent.server) put(sent.client, "x");
+        else if (idle[i] == ended.server) close(ended.client);
+        else if (idle[i] == shut.server) MUST(shutdown(shut.server, SHUT_RD));
+        else if (idle[i] == written.reader) put(written.writer, "x");
+        else if (idle[i] == closed.reader) close(closed.writer);
+        else if (idle[i] == counter) MUST(eventfd_write(counter, 1));
+        else MUST(watch(epoll, EPOLL_CTL_MOD, changed, EPOLLOUT));
+        show_next("woken", epoll, -1);
+        MUST(watch(epoll, EPOLL_CTL_DEL, idle[i], 0));
+    }
+}
+
 static const struct test_case cases[] = {
     CASE(poll_entries), CASE(poll_rdnorm), CASE(select_time_left), CASE(select_closed), CASE(temporary_masks),
     CASE(epoll_errors), CASE(epoll_level), CASE(epoll_edge), CASE(epoll_oneshot), CASE(epoll_nested),
-    CASE(epoll_closed), CASE(epoll_order), CASE(epoll_directions),
+    CASE(epoll_closed), CASE(epoll_order), CASE(epoll_directions), CASE(epoll_after_idling),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

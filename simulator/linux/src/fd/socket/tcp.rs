@@ -283,6 +283,7 @@ impl Tcp {
         let Some(key) = self.key() else {
             return fail(Errno::PIPE);
         };
+        open.wake_interests();
         let connection = network.sockets.touch(key);
         if !connection.has_failed && (connection.is_connecting || !connection.is_writable()) {
             connection.wait_for_room(&open.wakers.room);
