@@ -7,6 +7,7 @@
 //! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one.
 
 mod resume;
+mod throttle;
 mod turn;
 
 pub(crate) use turn::Next;
@@ -102,6 +103,7 @@ pub(crate) struct Threads {
     /// The calls in the current event, and apart from those the ones that concern only their caller.
     calls: u64,
     private_calls: u64,
+    overruns: throttle::Overruns,
     /// All stops since the boot, those that depend on the real machine too.
     stops: u64,
     /// A delay that has been drawn for whichever thread it hits.
@@ -123,6 +125,7 @@ impl Threads {
             has_progressed: false,
             calls: 0,
             private_calls: 0,
+            overruns: throttle::Overruns::default(),
             stops: 0,
             next_delay: None,
             delays,

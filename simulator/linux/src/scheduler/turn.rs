@@ -1,5 +1,6 @@
 //! Runs one thread, and answers its calls, until it waits or gives way. Also finds the threads whose waits are over.
 
+use super::throttle::{BUSY_TIME, CALLS_MAX};
 use crate::clock::{KernelTime, Timeline};
 use crate::exit::Exit;
 use crate::fd::table::Fd;
@@ -17,19 +18,11 @@ use squall_tracer::{Call, Stop};
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
-/// After this many calls in one event, a node is taken to be busy for a while. Otherwise threads that keep each other
-/// busy would stop the time.
-const CALLS_MAX: u64 = 20_000;
-const BUSY_TIME: Duration = Duration::from_millis(1);
-/// So this is what a call takes.
+/// What a call takes on a node that is not throttled.
 const CALL_TIME: Duration = BUSY_TIME.checked_div(CALLS_MAX as u32).unwrap();
 /// The clocks show that time once a thread has made this many calls that others could notice, and has not waited.
 /// Before that they stand still, so that a short piece of work is one instant whatever else the C library calls.
 const INSTANT_CALLS_MAX: u32 = 32;
-/// A thread that is that busy this often in a row probably loops for ever, and its run would take hours. From then on
-/// it makes this many times fewer calls, and each pause is this many times longer.
-const OVERRUNS_MAX: u32 = 16;
-const THROTTLE: u32 = 32;
 /// How often in a row a thread may look in vain whether something has changed, before time passes.
 const IDLE_CALLS_MAX: u32 = 32;
 /// It first waits for this time, and then twice as long each time, up to this many times.
@@ -286,22 +279,6 @@ impl Kernel {
         let thread = self.threads.get(id);
         thread.cpu_time += time;
         self.processes.get(thread.pid).cpu_time += time;
-    }
-
-    /// Returns until when a thread must pause, if its node has made too many calls in this event.
-    fn find_throttle(&mut self, id: ThreadId) -> Option<KernelTime> {
-        let calls = self.threads.calls;
-        let thread = self.threads.get(id);
-        let factor = if thread.schedule.overruns < OVERRUNS_MAX {
-            1
-        } else {
-            THROTTLE
-        };
-        if calls <= CALLS_MAX / u64::from(factor) {
-            return None;
-        }
-        thread.schedule.overruns = thread.schedule.overruns.saturating_add(1);
-        Some(self.clock.now() + BUSY_TIME * factor)
     }
 
     fn hold(&mut self, id: ThreadId, until: KernelTime, result: Answer) -> Next {

@@ -17,6 +17,7 @@ const EPISODES_MAX: usize = 12;
 /// has just been logged is still under way.
 const OPERATIONS_MAX: u32 = 20;
 const OPERATIONS_FEW: u32 = 5;
+const NEW_LEADER: &str = "leader:new";
 const HALF: u32 = 500_000;
 /// A lone server has no peer to catch up with, so a longer outage would only waste the run.
 const OUTAGE_SHORT: DurationRange = millis(10, 200);
@@ -59,6 +60,9 @@ pub(super) struct Episodes<'a> {
 
 impl Episodes<'_> {
     pub(super) fn fill_fault_phase(&mut self) {
+        if self.file.nodes > 1 && self.knows_leader() && self.stream.below(2) == 0 {
+            return self.chase_leaders();
+        }
         // A cluster needs a moment for its first requests, and a fault at the very end would not last.
         let mut at = self.draw_elections(5, 25);
         let end = self.scenario.time.chaos_ns.saturating_sub(self.count_elections(60));
@@ -71,6 +75,43 @@ impl Episodes<'_> {
             } else {
                 self.add_to_lone_server(at) + self.draw_elections(100, 300)
             };
+        }
+    }
+
+    /// Takes each leader away soon after its election, and only until there is another. No time is spent waiting.
+    fn chase_leaders(&mut self) {
+        let lasts = exactly(self.count_elections(200));
+        let pauses = self.stream.below(3) == 0;
+        let reign = DurationRange {
+            min_ns: self.count_elections(5),
+            max_ns: self.count_elections(30),
+        };
+        let after_election = When::Reached(Trigger {
+            situation: NEW_LEADER,
+            probability_ppm: 2 * HALF,
+            after: reign,
+            limit: 2 * EPISODES_MAX as u32,
+        });
+        let first = When::At {
+            ns: self.draw_elections(5, 25).min(self.scenario.time.chaos_ns / 2),
+        };
+        for (when, target, group) in [
+            (first, Target::Leader, Group::Plain),
+            (after_election, Target::Observed, Group::Chain),
+        ] {
+            let fault = Fault {
+                when,
+                kind: if pauses {
+                    FaultKind::Pause { target, lasts }
+                } else {
+                    isolate(target, lasts)
+                },
+                fires: Fires::Off,
+                until: Some(NEW_LEADER),
+            };
+            if reign.min_ns < self.scenario.time.chaos_ns {
+                add_fault(self.scenario, group as u32, fault, None);
+            }
         }
     }
 
