@@ -60,11 +60,17 @@ pub(super) struct Episodes<'a> {
 
 impl Episodes<'_> {
     pub(super) fn fill_fault_phase(&mut self) {
-        if self.file.nodes > 1 && self.knows_leader() && self.stream.below(2) == 0 {
-            return self.chase_leaders();
-        }
         // A cluster needs a moment for its first requests, and a fault at the very end would not last.
         let mut at = self.draw_elections(5, 25);
+        match self.stream.below(8) {
+            0..4 if self.file.nodes > 1 && self.knows_leader() => return self.chase_leaders(),
+            // Only at the start is the cluster sure to be healthy, and the stall to have its full length.
+            6.. => {
+                let victim = self.draw_victim();
+                at += self.add_long_stall(at, victim);
+            }
+            _ => {}
+        }
         let end = self.scenario.time.chaos_ns.saturating_sub(self.count_elections(60));
         for _ in 0..EPISODES_MAX {
             if at >= end {
@@ -121,12 +127,12 @@ impl Episodes<'_> {
         let length = self.draw_elections(85, 130);
         let lasts = exactly(length);
         match self.stream.below(16) {
-            0..3 => return self.add_long_stall(at, target),
-            3..5 => return self.add_late_link_and_pause(at, target),
+            0..2 => return self.add_long_stall(at, target),
+            2..5 => return self.add_late_link_and_pause(at, target),
             5..7 => return self.add_absence_and_failover(at),
             7..9 => return self.add_failover_twice(at, target),
-            9..11 => self.add(Group::Plain, at, FaultKind::Pause { target, lasts }),
-            11..13 if self.may_crash => self.add(Group::Plain, at, crash_at_disk(target, lasts, OPERATIONS_FEW)),
+            9 => self.add(Group::Plain, at, FaultKind::Pause { target, lasts }),
+            10..13 if self.may_crash => self.add(Group::Plain, at, crash_at_disk(target, lasts, OPERATIONS_FEW)),
             13 if self.may_crash => self.add_stop(Group::Plain, at, target, lasts),
             _ => self.add(Group::Plain, at, isolate(target, lasts)),
         }
@@ -147,9 +153,9 @@ impl Episodes<'_> {
 
     /// Stalls a disk or a process for several election timeouts, so that leases and sessions end too.
     fn add_long_stall(&mut self, at: u64, target: Target) -> u64 {
-        let length = self.draw_elections(180, 360);
+        let length = self.draw_elections(180, 320);
         let lasts = exactly(length);
-        let kind = match self.stream.below(3) {
+        let kind = match self.stream.below(4) {
             0 => FaultKind::Pause { target, lasts },
             _ => FaultKind::Disk(DiskKind::Stall { target, lasts }),
         };

@@ -78,8 +78,11 @@ impl Mix<'_> {
         let name = self.given.name.as_str();
         let is_cluster = self.file.nodes > 1;
         // A lone server gets many runs, so each scenario first runs as it is written, which gives the simplest story.
-        // The first seeds of these two each have an outage of another length, which no other fault must cut short.
-        let is_of_stops = [KILLS.0, DEPLOYS.0].contains(&name);
+        // The first seeds of `kills` and `deploys` have long outages for the timers of an application, which no other
+        // fault must cut short. A cluster that only serves a client would be idle in those.
+        let has_timers =
+            !is_cluster || !self.file.tests.is_empty() || self.file.processes.iter().any(|it| it.is_dependency);
+        let is_of_stops = (has_timers || self.file.has_upgrade()) && [KILLS.0, DEPLOYS.0].contains(&name);
         if !is_cluster && self.seed == 0 || is_of_stops && self.seed < STOPS_SHAPES {
             return;
         }
@@ -91,7 +94,7 @@ impl Mix<'_> {
         let has_episodes = match name {
             _ if name == FIRST_BOOT.0 => false,
             _ if has_own_shape => self.has_share("episodes", 1, 3),
-            _ if is_cluster => self.has_share("episodes", 3, 4),
+            _ if is_cluster => self.has_share("episodes", 7, 8),
             _ => self.has_share("episodes", 1, 2),
         };
         // Only long runs reach snapshots and slow timers.
