@@ -72,9 +72,6 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     );
     register_processes(&file.name, list_processes(file).leak());
     let catalogue = scenarios::fit(file);
-    let mixer = Mixer::new(file, &catalogue);
-    let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| mixer.mix(given, drawn, seed);
-    register_mixer(&file.name, Box::leak(Box::new(mix)));
     let described = Described {
         file,
         description: Description {
@@ -93,6 +90,10 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
         names: list_host_names(file).leak(),
     };
     let info = hosted::register(described, &OnLastingThread);
+    let builtins: Vec<_> = info.scenarios.iter().map(|it| (it.name, it.text)).collect();
+    let mixer = Mixer::new(file, &builtins);
+    let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| mixer.mix(given, drawn, seed);
+    register_mixer(&file.name, Box::leak(Box::new(mix)));
     let empty = format!("schema = \"{}\"\nname = \"defaults\"\n", scenario::SCHEMA);
     match scenario::parse(path, &empty, &defaults, &info.known) {
         Ok(_) => Ok(info),

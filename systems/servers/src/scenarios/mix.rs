@@ -4,7 +4,7 @@
 //! server, and most have `episodes` beside the scenario's own faults. A key that the user has set is left alone.
 
 use super::episodes::{self, Episodes, Group};
-use super::{CLIENTS, Catalogue, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, millis, round, stretch};
+use super::{CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, millis, round, stretch};
 use crate::file::File;
 use crate::settings::{HOLDS, PARTIAL_IO, is_durable};
 use simulator::{Exposure, Stream};
@@ -44,9 +44,10 @@ struct Mix<'a> {
 }
 
 impl Mixer {
-    pub(crate) fn new(file: &'static File, catalogue: &Catalogue) -> Self {
+    /// `builtins` has the name and the text of each scenario, as the engine has fitted it to the size of the cluster.
+    pub(crate) fn new(file: &'static File, builtins: &[(&'static str, &'static str)]) -> Self {
         // `calm` is the run in which nothing goes wrong.
-        let mixed = catalogue.fitted.iter().filter(|(name, _)| *name != "calm");
+        let mixed = builtins.iter().filter(|(name, _)| *name != "calm");
         Self {
             file,
             builtins: mixed.map(|(name, text)| (*name, (*text, OnceLock::new()))).collect(),
@@ -168,6 +169,11 @@ impl Mix<'_> {
             return;
         }
         self.drawn.time.chaos_ns = chaos;
+        if self.drawn.workload.think.max_ns > 0 && self.is_free("workload.think", |it| it.workload.think) {
+            // Clients spend much of such a run waiting for a leader, and must get their work done in between.
+            let think = &mut self.drawn.workload.think;
+            *think = stretch(*think, think.max_ns / 2);
+        }
         for fault in &mut self.drawn.faults {
             for range in list_paces(fault) {
                 *range = stretch(*range, range.max_ns.min(chaos / 2));
