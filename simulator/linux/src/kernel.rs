@@ -205,6 +205,11 @@ impl Kernel {
         self.threads.set_delays(delays);
     }
 
+    /// Lets a program bind a port that old connections still occupy, as it can in a new container.
+    pub fn free_lingering_ports(&mut self) {
+        self.network.ignore_connections_at_bind();
+    }
+
     /// Changes the source of the bytes that its programs take for random from now on.
     pub fn reseed(&mut self, random: Stream) {
         self.random = random;

@@ -476,3 +476,14 @@ fn a_wrong_stop_is_refused_with_its_place() {
         &["faults.toml:5", "needs the processes of a system file"],
     );
 }
+
+#[test]
+fn a_lingering_port_fails_only_a_server_that_claims_to_survive_restarts() {
+    let lab = Lab::new(&format!(
+        "[[process]]\nname = 'app'\ncommand = '\"{{here}}/rebinds\"'\n{TEST}"
+    ));
+    lab.compile("rebinds", &[]);
+    assert_ends(&lab.squall("run kills --seed 0"), 0, &["sigkill"]);
+    let durable = lab.squall("run kills --seed 0 --set system.durable=true");
+    assert_ends(&durable, 100, &["keeps-running/stops/app", "exited with code 1"]);
+}

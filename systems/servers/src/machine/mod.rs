@@ -9,6 +9,7 @@ use crate::disk::IdealDisk;
 use crate::file::{Command, Names, Process, Readiness};
 use crate::loops::{self, BootId};
 use crate::races;
+use crate::settings::is_durable;
 use crate::setup::Setup;
 use output::{EventOwner, Job};
 use simulator::delays::Delays;
@@ -175,6 +176,11 @@ impl Machine {
         self.ideal_disk = None;
         let delays = make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario);
         self.kernel.rewire(wiring, delays);
+        // A server that makes no claim about restarts is not failed for the lack of `SO_REUSEADDR`, unless the user's
+        // own scenario asks for them.
+        if cluster.scenario.is_generic() && !is_durable(cluster.scenario) {
+            self.kernel.free_lingering_ports();
+        }
         if races::are_drawn(self.setup.file, cluster.scenario) {
             races::begin(&mut self.kernel, cluster.scenario, self.setup.file.nodes);
         }

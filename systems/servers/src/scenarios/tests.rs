@@ -182,7 +182,10 @@ fn count_added(scenario: &Scenario) -> usize {
 
 #[test]
 fn every_mixed_scenario_can_be_written_and_read_again() {
-    for keys in [DURABLE, &format!("{CLUSTER}{DURABLE}cluster.election = '150ms..300ms'")] {
+    for keys in [
+        DURABLE,
+        "cluster = { nodes = 5, election = '150ms..300ms' }\nsystem.durable = true",
+    ] {
         for name in list_names(&fit_to(keys)) {
             for mixed in mix_seeds(keys, name, &[]).into_iter().take(8) {
                 let text = mixed.to_toml();

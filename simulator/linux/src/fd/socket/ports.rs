@@ -82,6 +82,8 @@ pub(super) struct Ports {
     /// By their IDs, each with whether it receives: a TCP socket does so only once it listens.
     bindings: BTreeMap<u64, (Binding, bool)>,
     made: u64,
+    /// Whether a port can be bound although connections still have it.
+    ignores_connections: bool,
 }
 
 impl Ports {
@@ -98,8 +100,13 @@ impl Network {
     fn is_free(&self, wanted: Binding) -> bool {
         let mut bound = self.ports.bindings.values();
         let mut connections = self.sockets.summarize(Some(wanted.address.port()));
+        let is_lenient = self.sockets.is_simple || self.ports.ignores_connections && wanted.has_chosen_port;
         bound.all(|(other, receives)| wanted.tolerates(*other, *receives))
-            && (self.sockets.is_simple || connections.all(|it| wanted.tolerates(Binding::of_connection(it), false)))
+            && (is_lenient || connections.all(|it| wanted.tolerates(Binding::of_connection(it), false)))
+    }
+
+    pub(crate) fn ignore_connections_at_bind(&mut self) {
+        self.ports.ignores_connections = true;
     }
 
     /// Follows `SO_REUSEADDR` and `SO_REUSEPORT`, which a program may still change after `bind`.
