@@ -30,7 +30,7 @@ const KNOWN_AFTER: u32 = 32;
 /// In another stretch it takes this fraction, since the same code may be there for a finite computation.
 const SIMILAR_AFTER: u32 = 8;
 /// A thread that has read the clock this often in one stretch is taken to measure its work.
-const CALIBRATION_READINGS_MIN: u64 = 16;
+const CALIBRATION_READINGS_MIN: u64 = 10;
 /// A thread with this many places that is stuck again probably has a loop that never passes the same one twice.
 const PLACES_MAX: usize = 4;
 /// The signals that a thread causes by itself. Any other may be sent to end its wait.
