@@ -21,7 +21,7 @@ pub type Mixer = dyn Fn(&Scenario, &mut Scenario, u64) + Sync;
 
 static MIXERS: RwLock<BTreeMap<&'static str, &'static Mixer>> = RwLock::new(BTreeMap::new());
 
-/// Gives a system a mixer. Applied to its own result with the same seed, that must change no setting again.
+/// Gives a system a mixer. A trace stores its result and resolves that again, so the mixer must leave it alone then.
 pub fn register_mixer(system: &'static str, mixer: &'static Mixer) {
     MIXERS
         .write()
@@ -31,14 +31,23 @@ pub fn register_mixer(system: &'static str, mixer: &'static Mixer) {
 
 pub(crate) fn find_mixer(given: &Scenario) -> Option<&'static Mixer> {
     let mixers = MIXERS.read().unwrap_or_else(PoisonError::into_inner);
-    let mixer = mixers.get(given.known.system).copied();
-    // A scenario that has been drawn may be resolved again.
-    mixer.filter(|_| list_added(given).next().is_none())
+    mixers.get(given.known.system).copied()
 }
 
 pub(crate) fn mix(mixer: &Mixer, given: &Scenario, drawn: &mut Scenario, seed: u64) {
     mixer(given, drawn, seed);
     raise_bounds(drawn);
+}
+
+/// Returns whether an override has set the key at a dotted path, even if to the value that it had.
+pub fn is_overridden(scenario: &Scenario, path: &str) -> bool {
+    scenario
+        .settings
+        .extensions
+        .source
+        .overridden
+        .iter()
+        .any(|it| it == path)
 }
 
 /// Adds a fault of a group, which is any small number. With a signal, a `crash` becomes a `stop`.

@@ -131,7 +131,8 @@ const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";
 const CHECK_FUNCTION: &str = "Calls in the boot do not count, nor do those that the compiler has inlined";
-const NOTHING_TO_HOLD: &str = "So no race between instructions was looked for. That needs `system.holds`, and their own code must run during the faults";
+const NOTHING_TO_HOLD: &str = "So no race between instructions was looked for. That needs `system.holds`, and their \
+                               own code must run during the faults";
 const OF_NO_FILE: &str = "Code from a JIT compiler or the simulated disk is switched only at system calls, so its other \
                           races were not looked for";
 const MAY_NOT_WAIT: &str = "Squall took that for a wait. If the thread is not meant to poll, it is stuck";

@@ -28,12 +28,14 @@ pub struct RealFile {
     pub blake3: String,
 }
 
-/// Where a scenario keeps both. They take no part in comparisons: two scenarios are equal if they give the same runs,
-/// and one that is written as TOML and read again has lost them.
+/// Where a scenario keeps both, and what has been overridden. They take no part in comparisons, since a scenario
+/// that is written as TOML and read again has lost them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SourceSlot {
     pub scenario: Option<Arc<ScenarioSource>>,
     pub real_files: Option<Arc<[RealFile]>>,
+    /// The paths of the overrides with which it was read.
+    pub overridden: Arc<[String]>,
 }
 
 impl PartialEq for SourceSlot {

@@ -274,7 +274,9 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
         return describe_without_swarm(base, drawn);
     }
     let before = base.to_toml();
-    let after = drawn.to_toml();
+    // A mixer marks its result there.
+    let about = base.about.clone();
+    let after = Scenario { about, ..drawn.clone() }.to_toml();
     let own: Vec<(&str, &str)> = lines(&before);
     let is_new = |line: &(&str, &str)| line.0 == FAULT || !own.contains(line);
     let mut said = describe_lines(lines(&after).into_iter().filter(is_new).collect());

@@ -1,6 +1,6 @@
 //! Names the function at an address of a real process, so that two crashes of one program can be told apart.
 
-use crate::fs::address_space::list_mappings;
+use crate::fs::address_space::{Mapping, list_mappings};
 use squall_places::Executable;
 use squall_tracer::Tracee;
 
@@ -16,8 +16,7 @@ pub(super) fn list_files(tracee: &Tracee) -> Vec<String> {
 /// C library it returns the caller, if the `stack` shows one.
 pub(super) fn name_function(tracee: &Tracee, address: u64, stack: u64) -> String {
     let mut code = list_mappings(tracee);
-    // Code from a compiler at run time has no file, and a program on the simulated disk has none that we could open.
-    code.retain(|it| it.access.contains('x') && it.path.starts_with('/') && !it.path.starts_with("/memfd:"));
+    code.retain(Mapping::is_code_of_file);
     let find = |address: u64| Some((code.iter().find(|it| it.addresses.contains(&address))?, address));
     let Some(innermost) = find(address) else {
         return "unknown".to_owned();

@@ -55,6 +55,12 @@ impl Mapping {
         self.access.ends_with('s')
     }
 
+    /// Returns whether it is code from a real file. That of a JIT compiler has none, and a program on the simulated
+    /// disk has none that we could open.
+    pub(crate) fn is_code_of_file(&self) -> bool {
+        self.access.ends_with("xp") && self.path.starts_with('/') && !self.path.starts_with("/memfd:")
+    }
+
     /// Returns whether a shared one has no file. That is how Linux names it then.
     pub(crate) fn is_anonymous(&self) -> bool {
         self.path.starts_with("/dev/zero")

@@ -111,7 +111,8 @@ pub(crate) struct Computation {
 impl Loop {
     /// Returns whether a run that is told of `other` recognises this one just as soon.
     pub fn is_recognised_by(&self, other: &Self) -> bool {
-        (self.place, self.stretch, &self.program) == (other.place, other.stretch, &other.program)
+        let is_same = (self.place, self.stretch, &self.program) == (other.place, other.stretch, &other.program);
+        is_same && (self.place.is_some() || self.thread == other.thread)
     }
 }
 
@@ -163,7 +164,12 @@ impl Kernel {
         let program = &self.processes[thread.pid].program.path;
         let is_candidate = |it: &&Loop| {
             let is_alike = it.program == *program && (it.remedy == Remedy::SlowClock) == is_calibrating;
-            is_alike && (it.stretch == thread.looping.stretch() || it.place.is_some() && spent > limit / SIMILAR_AFTER)
+            let is_same_stretch = it.stretch == thread.looping.stretch();
+            match it.place {
+                Some(_) => is_alike && (is_same_stretch || spent > limit / SIMILAR_AFTER),
+                // Without a place to look for, this is only a guess. So it must not lead to a violation.
+                None => is_alike && is_same_stretch && it.thread == id && it.remedy != Remedy::None,
+            }
         };
         let candidates: Vec<Loop> = self.loops.known.iter().filter(is_candidate).cloned().collect();
         self.recognise_loop(id, &candidates, limit, host)
@@ -181,6 +187,13 @@ impl Kernel {
         self.threads[leader].tracee.id()
     }
 
+    fn make_patience(&self, id: ThreadId, limit: Duration) -> Patience {
+        Patience {
+            process: self.find_real_process(id),
+            cpu: limit / KNOWN_AFTER,
+        }
+    }
+
     /// Returns the end of a run whose thread has computed for the whole limit.
     fn examine_loop(
         &mut self,
@@ -192,17 +205,8 @@ impl Kernel {
         if is_calibrating {
             return Ok(self.report_loop(id, None, Remedy::SlowClock));
         }
-        let process = self.find_real_process(id);
-        let tracee = &mut self.threads.get(id).tracee;
-        let shape = explore::explore(
-            tracee,
-            Patience {
-                process,
-                cpu: limit / KNOWN_AFTER,
-            },
-            host,
-        )
-        .map_err(lose_control)?;
+        let patience = self.make_patience(id, limit);
+        let shape = explore::explore(&mut self.threads.get(id).tracee, patience, host).map_err(lose_control)?;
         Ok(match shape {
             Shape::Loop(place) => self.report_loop(id, Some(place), self.choose_remedy(id, place)),
             Shape::Unreadable if self.can_be_woken(id) => self.report_loop(id, None, Remedy::Unknown),
@@ -252,19 +256,10 @@ impl Kernel {
         if places.is_empty() {
             return Ok(None);
         }
-        let process = self.find_real_process(id);
+        let patience = self.make_patience(id, limit);
         let addresses: Vec<u64> = places.iter().map(|place| place.address).collect();
         let tracee = &mut self.threads.get(id).tracee;
-        let reached = explore::run_to(
-            tracee,
-            &addresses,
-            Patience {
-                process,
-                cpu: limit / KNOWN_AFTER,
-            },
-            host,
-        )
-        .map_err(lose_control)?;
+        let reached = explore::run_to(tracee, &addresses, patience, host).map_err(lose_control)?;
         let here = (tracee.instruction_pointer(), explore::measure_depth(tracee));
         match (reached, places.into_iter().find(|it| (it.address, it.depth) == here)) {
             (explore::Reached::Breakpoint, Some(place)) => {

@@ -127,11 +127,6 @@ fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
     one.start < other.end && other.start < one.end
 }
 
-/// Returns whether a mapping is code from a real file. A program on the simulated disk has none that we could open.
-fn is_code_of_file(mapping: &Mapping) -> bool {
-    mapping.access.ends_with("xp") && mapping.path.starts_with('/') && !mapping.path.starts_with("/memfd:")
-}
-
 impl Kernel {
     /// Gives the code that a thread's process has mapped since the last call its breakpoints.
     pub(super) fn find_new_code(&mut self, id: ThreadId) {
@@ -144,7 +139,7 @@ impl Kernel {
         space.code.borrow_mut().is_complete = true;
         for mapping in list_mappings(&self.threads[id].tracee)
             .into_iter()
-            .filter(is_code_of_file)
+            .filter(Mapping::is_code_of_file)
         {
             let Some(file) = self.find_code_file(&mapping.path) else {
                 continue;
@@ -238,7 +233,8 @@ impl Kernel {
 
     /// Returns the names of the processes with code that is in no real file, as that of a JIT compiler is.
     pub fn list_processes_with_generated_code(&self) -> Vec<String> {
-        let is_generated = |it: &Mapping| it.access.contains('x') && !is_code_of_file(it) && !it.path.starts_with("[v");
+        let is_generated =
+            |it: &Mapping| it.access.contains('x') && !it.is_code_of_file() && !it.path.starts_with("[v");
         let mut names = Vec::new();
         for process in self.processes.list().filter(|it| it.program.content.is_some()) {
             let mappings = list_mappings(&self.threads[process.leader].tracee);
@@ -268,7 +264,7 @@ pub(crate) fn name_function_at(tracee: &Tracee, address: u64) -> String {
 }
 
 fn look_up(tracee: &Tracee, address: u64, describe: fn(&Executable, u64) -> String) -> String {
-    let mut mappings = list_mappings(tracee).into_iter().filter(is_code_of_file);
+    let mut mappings = list_mappings(tracee).into_iter().filter(Mapping::is_code_of_file);
     let found = mappings.find(|it| it.addresses.contains(&address)).and_then(|it| {
         let offset = it.offset + (address - it.addresses.start);
         Some(describe(&*Executable::open(&it.path)?, offset))

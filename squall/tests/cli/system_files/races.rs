@@ -117,3 +117,14 @@ fn the_report_names_code_that_holds_cannot_reach() {
     lab.describe(&describe("locked", ""));
     assert!(!lab.squall("run races --seed 0").out.contains("without holds"));
 }
+
+#[test]
+fn the_trace_of_a_mixed_run_replays_as_the_same_run() {
+    let lab = lab("locked", "", &["-O2"]);
+    for seed in 1..7 {
+        let run = lab.squall(&format!(
+            "run swarm --seed {seed} --set system.holds=false --trace trace.jsonl"
+        ));
+        assert_eq!(find_digest(&run), find_digest(&lab.squall("replay trace.jsonl")));
+    }
+}

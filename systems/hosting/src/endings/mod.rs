@@ -210,7 +210,8 @@ fn describe_loop(name: &str, found: &Loop) -> Failure {
         watchdog::limit()
     );
     if found.remedy == Remedy::None {
-        let message = format!("{what}. It waits for nothing that could end that, so it may loop for ever. {slow}");
+        let message =
+            format!("{what}. Squall sees nothing that it could be waiting for, so it may loop for ever. {slow}");
         return Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message);
     }
     let message = format!(

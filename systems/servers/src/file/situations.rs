@@ -80,7 +80,7 @@ fn read_function(situation: &str, table: &Section<'_>, file: &File) -> Result<Fu
         let what = "`function` must be the name of one function".to_owned();
         return table.refuse("function", what, "write it as in function = \"WAL.Save\"");
     }
-    if file.find_default("system.holds") == Some(&false.into()) {
+    if file.forbids_holds() {
         let what = format!("`{situation}` needs a breakpoint in the program, but `system.holds` is false");
         let remedy = "remove `holds = false`, or make the situation a pattern of a line that the process prints";
         return table.refuse("function", what, remedy);

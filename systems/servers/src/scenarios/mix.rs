@@ -12,7 +12,7 @@ use squall_engine::run::activity::Counter;
 use squall_engine::scenario::{self, Choice, DurationRange, Scenario, Setting, SettingValue, When};
 use squall_hosting::settings::RESETS;
 use squall_scenario::fitting::list_paces;
-use squall_scenario::mixing::list_added;
+use squall_scenario::mixing::{is_overridden, list_added};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -70,6 +70,8 @@ impl Mixer {
                 seed,
             };
             mix.apply();
+            // A trace stores the drawn scenario, and its replay must not mix that a second time.
+            drawn.about += " This is what one seed has drawn from it.";
         }
     }
 }
@@ -151,7 +153,7 @@ impl Mix<'_> {
     fn is_free<T: PartialEq>(&self, path: &str, read: impl Fn(&Scenario) -> T) -> bool {
         let has_list = |scenario: &Scenario| scenario.alternatives.iter().any(|list| list.path == path);
         let is_as_built = read(self.given) == read(self.builtin) && has_list(self.given) == has_list(self.builtin);
-        is_as_built && self.file.find_default(path).is_none()
+        is_as_built && !is_overridden(self.given, path) && self.file.find_default(path).is_none()
     }
 
     fn set_if_free(&mut self, setting: &Setting, value: SettingValue) {

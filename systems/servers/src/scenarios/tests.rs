@@ -242,3 +242,14 @@ fn a_scenario_of_the_user_is_not_mixed_even_with_a_built_in_name() {
     let own = mix_seeds(CLUSTER, "pauses", &[("about", "Mine.")]);
     assert!(own.iter().all(|mixed| count_added(mixed) == 0));
 }
+
+#[test]
+fn an_override_holds_even_if_it_has_the_default_value() {
+    let has_holds = |mixed: &Scenario| crate::races::are_drawn(&read_valid(SERVER), mixed);
+    assert!(mix_seeds("", "pauses", &[]).iter().any(has_holds));
+    assert!(
+        !mix_seeds("", "pauses", &[("system.holds", "false")])
+            .iter()
+            .any(has_holds)
+    );
+}
