@@ -265,7 +265,7 @@ await test("a run that passed opens where something happened, and tells what; cl
   const told = await page.locator("#story button").allTextContents();
   assert.deepEqual(told.map((text) => text.replace(/^[\d.]+ s/, "")), ["world: the network is cut: c0 c1 c2 ∥ n1, until the end", "n0: becomes leader (term 2) for 898 ms", "n0: crashes, until the end"]);
   assert.notEqual(await heading(), "No event selected");
-  await page.waitForFunction(() => Number(/w=-?\d+-(\d+)/.exec(location.hash)[1]) > 5e9);
+  await page.waitForFunction(() => Number(/w=-?\d+-(\d+)/.exec(location.hash)?.[1]) > 5e9);
 });
 await test("can be read and heard: contrasts, names of all controls, events said; nothing is cut off on small screens", async () => {
   for (const colorScheme of ["dark", "light"]) {
