@@ -16,7 +16,7 @@ pub(crate) fn begin_run(file: &File) {
 pub(crate) fn note(observation: &Observation) {
     real_files::with_view(|view| {
         // A script may test whether a password is the name of a file.
-        let entry = view.enter(&secrets::mask(&observation.seen), &observation.real);
+        let entry = view.enter(&secrets::mask_declared(&observation.seen), &observation.real);
         let seen = &mut entry.seen;
         match &observation.fact {
             // What one machine is not shown, another may see.

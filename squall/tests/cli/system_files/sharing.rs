@@ -157,3 +157,43 @@ fn a_changed_secret_is_noticed_also_in_a_capsule_that_has_the_text() {
         assert_ends(&replay(name), 0, &["system.toml has changed since this was recorded"]);
     }
 }
+
+#[test]
+fn a_password_in_a_command_reaches_no_report_and_no_name() {
+    let program = script("sleep 1; echo \"cannot log in with $2\"; exit 3");
+    let lab = Lab::new(&program.replacen("'./app'", "'./app --password made-up-pw'", 1));
+    let swept = lab.squall("sweep calm --seeds 0..1 --out found --junit report.xml --step-summary summary.md");
+    assert_ends(&swept, 100, &["cannot log in with <command.secret>"]);
+    assert_no_secret("the output", &(swept.out + &swept.err));
+    assert_no_secret_below(&lab.0);
+}
+
+#[test]
+fn an_error_in_a_command_does_not_quote_its_password() {
+    for command in ["no-such-program --requirepass made-up-pw", "false -token made-up-pw"] {
+        let called = Lab::new(&format!("[[process]]\nname = 'db'\ncommand = '{command}'\n")).run_calm();
+        assert_ends(&called, 3, &[]);
+        assert_no_secret("the error", &(called.out + &called.err));
+    }
+}
+
+#[test]
+fn a_password_that_only_the_client_knows_is_masked_once_it_has_logged_in() {
+    let login = "sh -c 'exec bash {here}/login.sh'";
+    let lab = Lab::new(&format!(
+        "{SERVER}[[test]]\nname = 'login'\nphase = 'end'\ncommand = \"{login}\"\n"
+    ));
+    let send = r"printf '*2\r\n$4\r\nAUTH\r\n$10\r\n%s\r\n' $word >/dev/tcp/n0/7000";
+    lab.write(
+        "login.sh",
+        &format!("word=made-up-pw; {send}; sleep 1; echo FAIL with $word; exit 1"),
+    );
+    let swept = lab.squall("sweep calm --seeds 0..1 --out found --junit found/report.xml");
+    assert_ends(
+        &swept,
+        100,
+        &["FAIL with <credential>", "test/login/exit/fail-with-credential"],
+    );
+    assert_no_secret("the output", &(swept.out + &swept.err));
+    assert_no_secret_below(&lab.0.join("found"));
+}

@@ -5,6 +5,7 @@ use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::disk::IdealDisk;
 use crate::file::{Process, Readiness};
+use crate::secrets;
 use crate::setup::Setup;
 use crate::{races, real_view};
 use regex_lite::Regex;
@@ -205,6 +206,7 @@ impl EventOwner<'_> {
 impl Owner for EventOwner<'_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         *self.sent += 1;
+        secrets::learn_from_packet(&packet);
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
             self.setup.record().coverage.datagrams -= 1;
         }

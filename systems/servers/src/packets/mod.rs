@@ -49,7 +49,7 @@ fn read(bytes: &[u8]) -> String {
         .or_else(|| redis::read(bytes))
         .or_else(|| postgres::read(bytes))
         .unwrap_or_else(|| read_lines(bytes));
-    shorten(&messages.join("\n"), SHOWN_BYTES_MAX)
+    shorten(&secrets::mask_messages(&messages.join("\n")), SHOWN_BYTES_MAX)
 }
 
 /// Reads a protocol of text, in which each line is a message, or finds the strings in any other.

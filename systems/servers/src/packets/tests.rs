@@ -124,8 +124,25 @@ fn a_secret_is_masked_before_it_is_taken_apart() {
     secrets::learn("[client.env]\nA_PASSWORD = 'Tr0ub  4dor'\nB_PASSWORD = 'hunter2-ä-secret9'");
     assert_eq!(read(b"SET job-7 Tr0ub  4dor\r\n"), "SET job-7 <env.A_PASSWORD>");
     let encoded = format!("{{\"value\":\"{}\"}}", STANDARD.encode("Tr0ub  4dor"));
-    assert_eq!(read(encoded.as_bytes()), "{\"value\":base64(\"<env.A_PASSWORD>\")}");
+    assert_eq!(read(encoded.as_bytes()), "{\"value\":\"<env.A_PASSWORD>I=\"}");
     assert_eq!(read("\x01\x02hunter2-ä-secret9\x03".as_bytes()), "<env.B_PASSWORD>");
+}
+
+#[test]
+fn no_login_shows_its_credentials_however_short() {
+    let cases: [(&[u8], &str); 8] = [
+        (b"*2\r\n$4\r\nAUTH\r\n$3\r\na b\r\n*1\r\n$4\r\nPING\r\n", "AUTH #\nPING"),
+        (b"auth abc\r\n", "auth #"),
+        (b"HELLO 3 AUTH ann abc\r\n", "HELLO 3 AUTH #"),
+        (b"ACL SETUSER ann on >abc\r\n", "ACL SETUSER ann on >#"),
+        (b"*2\r\n$11\r\nrequirepass\r\n$3\r\nabc\r\n", "requirepass #"),
+        (b"Host: n0\r\nCookie: id=abc\r\n\r\n", "Host: n0\nCookie: #"),
+        (b"CONNECT {\"user\":\"ann\",\"pass\":\"abc\"}\r\n", "CONNECT {\"user\":\"ann\",\"pass\":\"#\"}"),
+        (&frame(b'Q', b"CREATE ROLE ann PASSWORD 'abc'\0"), "CREATE ROLE ann PASSWORD '#'"),
+    ];
+    for (packet, shown) in cases {
+        assert_eq!(read(packet), shown.replace('#', "<credential>"));
+    }
 }
 
 #[test]

@@ -1,0 +1,223 @@
+//! Finds the secrets in the text of a system file.
+//!
+//! Nothing marks a value as secret, and to mask `true`, a path or the lines of a script would make a report useless. So
+//! a secret is one of these:
+//!
+//! - the value of a variable, an option or a file of one line whose name says so, as `DB_PASSWORD`, `--requirepass` and
+//!   `tls.key` do;
+//! - any other such value that is one long word, and no path, address, option, number or plain word;
+//! - within any value: what is assigned to a name like `password`, the password of a URL, and a long word of letters
+//!   and digits, such as a line of a PEM file.
+
+use super::known::{KnownSecrets, PART_BYTES};
+use super::compile;
+use regex_lite::Regex;
+use std::sync::LazyLock;
+
+/// The fewest bytes of a secret if no name says that it is one.
+const UNNAMED_BYTES_MIN: usize = 10;
+/// How deep commands within commands, as in `sh -c '…'`, are followed.
+const DEPTH_MAX: usize = 3;
+
+/// The short options that take a password, each with the beginnings of the names of the programs that have it.
+const SHORT_OPTIONS: [(&str, &[&str]); 3] = [
+    ("-a", &["redis-", "valkey-", "keydb-"]),
+    ("-p", &["mysql", "mariadb", "mongo", "sshpass", "cqlsh"]),
+    ("-P", &["mosquitto_", "sqlcmd"]),
+];
+
+/// The ends of the names of secrets. A bare `key` is not among them, because it means something else in most scripts.
+const SECRET_NAME: &str = "(?i:pass|password|passwd|passphrase|pwd?|secret|token|credentials?|auth|salt|cookie|\
+                           (?:api|access|private|secret|encryption|signing|master|license)[_.-]?key(?:_base)?)";
+
+/// Matches the name of a variable or a file that holds a secret.
+static IS_SECRET_NAME: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"(?:{SECRET_NAME}|(?i:key))(?:\.\w+)?$")));
+
+/// Matches the name of a long option that takes a secret.
+static IS_SECRET_OPTION: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"^-[\w.-]*{SECRET_NAME}$")));
+
+/// Matches a value that is never a secret as a whole: a path, a switch, a round number, or a number with a unit.
+static IS_NEVER_SECRET: LazyLock<Regex> = LazyLock::new(|| {
+    let kinds = [
+        r"(?:\.{0,2}|~|\{here\})/[\w./:{}@-]*",
+        r"(?i:false|enabled|disabled|required)",
+        r"\d{1,4}000|\d{1,7}[a-zA-Z]{1,3}",
+    ];
+    compile(&format!("^(?:{})$", kinds.join("|")))
+});
+
+/// Matches a value that is ordinary unless its name says otherwise.
+static IS_ORDINARY: LazyLock<Regex> = LazyLock::new(|| {
+    let kinds = [
+        // Several words, an option, a URL, or settings such as `app=debug`. The padding of Base64 is no setting.
+        r".*\s.*|-.*|.*://.*|.*=[^=].*",
+        // One word, a constant, or a number or date.
+        r"[A-Z]?[a-z_]+|[A-Z_]+|[\d.,:TZ-]+[a-zA-Z]{0,3}",
+        // Hosts, files, versions or relative paths: lower-case names with a dot, a port or a slash.
+        r"[a-z\d_{}\[\]-]*[.:/,][a-z\d_{}\[\].:/,-]*",
+        // A locale or a time zone.
+        r"[a-z]{2}_[A-Z]{2}\..*|[A-Z][a-z]+/[A-Za-z_/]+",
+    ];
+    compile(&format!("^(?:{})$", kinds.join("|")))
+});
+
+/// Each finds a secret within a line, as its first group.
+static WITHIN_LINE: LazyLock<[Regex; 6]> = LazyLock::new(|| {
+    // `$`, `(` and `[` would make it code that finds a secret.
+    let word = r#"([^\s"'$(\[,;&]+)"#;
+    [
+        // A line of a configuration, such as `requirepass VALUE` or `password: VALUE`.
+        format!(r"^[\s-]*[\w.-]*{SECRET_NAME}[\s:=]+{word}[,;\s]*(?:#.*)?$"),
+        format!(r#"{SECRET_NAME}["']?\s*[:=\s]\s*["']([^"'$]+)["']"#),
+        format!(r#"{SECRET_NAME}={word}(?:[\s"',;&]|$)"#),
+        r"://[^\s/:@]*:([^\s/@$]+)@".to_owned(),
+        // The address of a database, as Go's driver for MySQL takes it.
+        r"\w:([^\s/:@$]+)@(?:tcp|unix)\(".to_owned(),
+        format!(r#"(?:Bearer|Basic) {word}(?:["']|$)"#),
+    ]
+    .map(|pattern| compile(&pattern))
+});
+
+/// Matches a word that is as long as a key in hexadecimal or Base64.
+static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile(r"[A-Za-z\d+/_-]{20,}=*"));
+
+/// Matches a `{name}`. What stands for it is no secret.
+static NAME_IN_BRACES: LazyLock<Regex> = LazyLock::new(|| compile(r"\{\w+\}"));
+
+/// Adds the secrets of a system file. Text that is not TOML has none.
+pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
+    let file: toml::Table = text.parse().unwrap_or_default();
+    // `[[process]]` and `[[test]]` are lists of tables, and `[client]` is one table.
+    let mut sections = Vec::new();
+    for value in file.values() {
+        sections.extend(value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+    }
+    for section in &sections {
+        for key in ["env", "files"] {
+            for (name, value) in section.get(key).and_then(toml::Value::as_table).into_iter().flatten() {
+                let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+                let mask = format!("<{key}.{name}>");
+                for secret in list_in_value(name, &value) {
+                    add(secret, &mask, known);
+                }
+                // A script holds commands.
+                for line in value.lines().filter(|_| value.starts_with("#!")) {
+                    for secret in list_in_command(line, 1) {
+                        add(&secret, &mask, known);
+                    }
+                }
+            }
+        }
+    }
+    // These come last, because a secret keeps its first mask, and the name of a variable says more.
+    for section in &sections {
+        for key in ["command", "upgrade"] {
+            let line = section.get(key).and_then(toml::Value::as_str).unwrap_or_default();
+            for secret in list_in_command(line, 0) {
+                add(&secret, &format!("<{key}.secret>"), known);
+            }
+        }
+    }
+}
+
+fn add(secret: &str, mask: &str, known: &mut KnownSecrets) {
+    if may_be_secret(secret) {
+        for piece in NAME_IN_BRACES.split(secret) {
+            known.add(piece, mask);
+        }
+    }
+}
+
+/// Returns the secrets in the value of a variable or a file.
+fn list_in_value<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+    let mut secrets = Vec::new();
+    let whole = value.trim();
+    let is_named = IS_SECRET_NAME.is_match(name);
+    if !whole.contains('\n') && (is_named || whole.len() >= UNNAMED_BYTES_MIN && !IS_ORDINARY.is_match(whole)) {
+        secrets.push(whole);
+    }
+    for line in whole.lines().map(str::trim) {
+        // The last line of a key may be short. The lines around it only say what kind of key it is.
+        if is_named && !line.contains(char::is_whitespace) && !line.starts_with('#') {
+            secrets.push(line);
+        }
+        secrets.extend(list_within(line));
+    }
+    secrets
+}
+
+/// Returns the secrets in a command line.
+fn list_in_command(line: &str, depth: usize) -> Vec<String> {
+    let words = shlex::split(line).unwrap_or_default();
+    let mut secrets = Vec::new();
+    for (place, word) in words.iter().enumerate() {
+        secrets.extend(list_in_argument(&words[..place], word).into_iter().map(str::to_owned));
+        if word.contains(char::is_whitespace) && depth < DEPTH_MAX {
+            secrets.extend(list_in_command(word, depth + 1));
+        }
+    }
+    secrets
+}
+
+/// Returns the secrets in the word of a command that follows the words `before`.
+fn list_in_argument<'a>(before: &[String], word: &'a str) -> Vec<&'a str> {
+    let mut secrets = list_within(word);
+    let (option, value) = match word.split_once('=') {
+        Some((option, value)) if option.starts_with('-') => (option, value),
+        _ if word.starts_with('-') => word.split_at_checked(2).unwrap_or_default(),
+        _ => (before.last().map_or("", String::as_str), word),
+    };
+    // In a script, this is the name of a variable or a command that gives the secret.
+    if value.starts_with(['$', '`']) {
+        return secrets;
+    }
+    // In a script, `;` may stick to a command's last word.
+    let value = value.trim_end_matches(';');
+    if matches!(option, "-u" | "--user") {
+        secrets.extend(value.split_once(':').map(|(_, password)| password));
+    }
+    // Most long arguments are the names of classes, modules and files. So one that no option marks must look random.
+    let is_unnamed = value.len() >= UNNAMED_BYTES_MIN && !IS_ORDINARY.is_match(value) && looks_random(value);
+    if takes_secret(option, before) || is_unnamed {
+        secrets.push(value);
+    }
+    secrets
+}
+
+fn takes_secret(option: &str, before: &[String]) -> bool {
+    let Some((_, programs)) = SHORT_OPTIONS.iter().find(|(short, _)| *short == option) else {
+        // `--no-password` has no value.
+        return IS_SECRET_OPTION.is_match(option) && !option.starts_with("--no-");
+    };
+    let mut names = before.iter().filter_map(|word| word.rsplit('/').next());
+    names.any(|name| programs.iter().any(|program| name.starts_with(program)))
+}
+
+/// Returns the secrets that are part of a line.
+fn list_within(line: &str) -> Vec<&str> {
+    let mut secrets = Vec::new();
+    for pattern in &*WITHIN_LINE {
+        let found = pattern.captures_iter(line).filter_map(|groups| groups.get(1));
+        secrets.extend(found.map(|it| it.as_str()));
+    }
+    let words = LONG_WORD.find_iter(line).map(|it| it.as_str());
+    secrets.extend(words.filter(|word| looks_random(word)));
+    secrets
+}
+
+fn may_be_secret(value: &str) -> bool {
+    // Base64 may begin with a slash, as a path does.
+    !IS_NEVER_SECRET.is_match(value) || value.len() > PART_BYTES && looks_random(value)
+}
+
+/// Returns whether a word changes between digits, capitals and small letters far more often than a name or a path does.
+fn looks_random(word: &str) -> bool {
+    let is_change = |pair: &&[u8]| {
+        let (before, after) = (pair[0], pair[1]);
+        let is_within_word = before.is_ascii_alphanumeric() && after.is_ascii_alphanumeric();
+        is_within_word && before.is_ascii_digit() != after.is_ascii_digit()
+            || before.is_ascii_lowercase() && after.is_ascii_uppercase()
+    };
+    let changes = word.as_bytes().windows(2).filter(is_change).count();
+    word.contains(|it: char| it.is_ascii_digit()) && changes * 5 >= word.len()
+}
