@@ -86,7 +86,7 @@ test-programs: ## the tests of `--program`, which compile wasmtime (needs python
 
 programs: test-programs ## those, the examples in Go and Python, the guide's chapter and two Raft libraries (needs Go, and Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
 	examples/programs/test $(PROGRAMS_SQUALL) target/programs/examples
-	tools/released/run-nodes $(PROGRAMS_SQUALL) target/programs/released
+	tools/run-released-nodes $(PROGRAMS_SQUALL) target/programs/released
 	$(PROGRAMS) --test guide -- --ignored programs
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
@@ -132,9 +132,6 @@ server-outputs: ## rewrite the output of real servers in README and the guide (n
 test-guide: ## test README and the pages of the guide that need Redis, jq, python3, or the program of examples/my-store
 	$(TEST) --no-run --test simulation
 	$(TEST) --test guide -- --ignored --skip fleets --skip programs --skip tokio
-
-released: ## check that programs written against a release still compile (needs the git history; ARGS=--help for options)
-	tools/released/check $(ARGS)
 
 outside: ## test a crate outside the workspace, and the mutation tool
 	cargo clippy --manifest-path examples/outside/Cargo.toml --target-dir target/apart --all-targets -- -D warnings

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # The check of released programs takes them from the history.
+          # The check of released nodes takes them from the history.
           fetch-depth: 0
       - name: Rust, protoc and Node.js
         run: |

@@ -327,10 +327,6 @@ fn comments_keep_within_the_width_of_the_code() {
     let mut wide = Vec::new();
     while let Some(path) = paths.pop() {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        // The lists of released items are generated, with a signature on each line.
-        if path.ends_with("tools/released/items") {
-            continue;
-        }
         if path.is_dir() && name != "target" && !name.starts_with('.') && !path.join("CACHEDIR.TAG").exists() {
             paths.extend(std::fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         } else if name.ends_with(".rs") {

@@ -11,6 +11,7 @@ mod catch_up;
 mod claims;
 mod cues;
 mod disks;
+mod documented_names;
 mod editions;
 #[path = "../support/environment.rs"]
 mod environment;

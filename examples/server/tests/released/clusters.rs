@@ -8,7 +8,7 @@
 // Neither a formatter nor a new lint may change a frozen file.
 #[rustfmt::skip]
 #[allow(warnings, reason = "the file is frozen")]
-#[path = "../../../../tools/released/generated/99978be/machine/src/lib.rs"]
+#[path = "../../../../squall/tests/released/99978be/machine-crate/lib.rs"]
 mod shop;
 
 use crate::Cluster;

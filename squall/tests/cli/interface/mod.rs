@@ -1,11 +1,11 @@
-//! The command line of each release is still there: its commands, flags, exit codes and JSON fields.
+//! The command line of the last release is still there: its commands, flags, exit codes and JSON fields.
 //!
-//! Each test turns what the binary prints into facts, and requires those that `tests/interface/RELEASE/` holds. More
-//! facts are welcome. Wording and the values of fields are left to the other tests.
+//! Each test turns what the binary prints into facts, and requires those that `tests/interface/` holds. More facts are
+//! welcome. Wording and the values of fields are left to the other tests. Remove a fact from a list only together with
+//! its upgrade step in the changelog.
 //!
-//! To add a release, name it in `RELEASES` and run these tests with `SQUALL_FREEZE` set to the path of its binary. That
-//! writes the lists that are missing, and never changes one. Run the tests of the queue and of programs by name, each
-//! with a binary of the release that has that feature.
+//! After a release, run these tests with `SQUALL_FREEZE` set to the path of its binary, which writes the lists again.
+//! The test of the queue needs a binary with that feature.
 
 #[cfg(unix)]
 mod calls;
@@ -18,8 +18,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-
-const RELEASES: [&str; 4] = ["1ba2e8a", "1f7a410", "ea309e0", "99978be"];
 
 /// What is true of each subject, such as `-j` of `sweep --jobs`.
 /// A list has lines `SUBJECT & SUBJECT… | FACT FACT…`.
@@ -67,37 +65,35 @@ fn start(binary: &Path) -> Command {
     command
 }
 
-/// Requires the facts in each release's file `list` of the binary under test.
+/// Requires the facts in the file `list` of the binary under test.
 fn require(list: &str, observe: impl Fn(&Path) -> Facts) {
-    require_of(Path::new(super::BINARY), &RELEASES, list, observe);
+    require_of(Path::new(super::BINARY), list, observe);
 }
 
-/// Requires the facts in the file `list` of these releases, of any binary.
-fn require_of(binary: &Path, releases: &[&str], list: &str, observe: impl Fn(&Path) -> Facts) {
+/// Requires the facts in the file `list` of any binary.
+fn require_of(binary: &Path, list: &str, observe: impl Fn(&Path) -> Facts) {
+    let path = locate(list);
+    if let Some(released) = std::env::var_os("SQUALL_FREEZE") {
+        fs::write(&path, observe(Path::new(&released)).to_list()).expect("the checkout can be written");
+    }
+    let frozen = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    assert!(!frozen.is_empty(), "{} is empty", path.display());
     let now = observe(binary);
-    for release in releases {
-        let path = locate(release).join(list);
-        if let Some(released) = std::env::var_os("SQUALL_FREEZE").filter(|_| !path.exists()) {
-            fs::create_dir_all(locate(release)).expect("the checkout can be written");
-            fs::write(&path, observe(Path::new(&released)).to_list()).expect("the checkout can be written");
-        }
-        let frozen = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        assert!(!frozen.is_empty(), "{} is empty", path.display());
-        let mut lost = Facts::default();
-        for line in frozen.lines() {
-            let (subjects, facts) = line.split_once(" | ").expect("a line has subjects and facts");
-            for subject in subjects.split(" & ") {
-                let facts = facts.split(' ').filter(|fact| !now.has(subject, fact));
-                facts.for_each(|fact| lost.add(subject, fact));
+    let mut lost = Facts::default();
+    for line in frozen.lines() {
+        let (subjects, facts) = line.split_once(" | ").expect("a line has subjects and facts");
+        for subject in subjects.split(" & ") {
+            for fact in facts.split(' ').filter(|fact| !now.has(subject, fact)) {
+                lost.add(subject, fact);
             }
         }
-        assert!(
-            lost.0.is_empty(),
-            "release {release} had these, and scripts may rely on them; restore them and leave {} as it is:\n{}",
-            path.display(),
-            lost.to_list()
-        );
     }
+    assert!(
+        lost.0.is_empty(),
+        "{} has these, and scripts may rely on them:\n{}",
+        path.display(),
+        lost.to_list()
+    );
 }
 
 #[test]

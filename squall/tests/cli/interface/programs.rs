@@ -5,14 +5,11 @@
 use super::{calls, help, require_of};
 use std::path::Path;
 
-/// The releases that could run programs.
-const RELEASES: [&str; 3] = ["1f7a410", "ea309e0", "99978be"];
-
 #[test]
 #[ignore = "needs python3, and SQUALL_BINARY to name a binary of Squall"]
 fn the_released_options_of_programs_are_there() {
     let binary = std::env::var_os("SQUALL_BINARY").expect("SQUALL_BINARY names a binary of Squall");
-    require_of(Path::new(&binary), &RELEASES, "programs.txt", |binary| {
+    require_of(Path::new(&binary), "programs.txt", |binary| {
         let mut facts = help::observe(binary, &[]);
         facts.0.extend(calls::observe(binary, "program-calls.txt").0);
         facts

@@ -1,1 +1,0 @@
-pub use squall_tokio::*;
