@@ -229,7 +229,7 @@ impl CorpusRow {
         let found = hit.filter(|hit| hit.attempt.capsule().is_none());
         Self {
             now: Some(match hit {
-                None => "passes".to_owned(),
+                None => retry.find_doubt().map_or("passes".to_owned(), |doubt| doubt.signature),
                 Some(_) if is_expected => "fails as expected".to_owned(),
                 Some(hit) => hit.failure.signature.clone(),
             }),
@@ -375,6 +375,9 @@ fn describe_differences(capsule: &Capsule, is_run_same: Option<bool>) -> Vec<Str
 
 /// Returns how a capsule has missed what it expects. With `same`, its events must also be the recorded ones.
 fn find_miss(entry: &CorpusEntry, retry: &Retry, same: bool) -> Option<Miss> {
+    if let Some(doubt) = retry.find_doubt() {
+        return Some(Miss::Failed(doubt));
+    }
     let failure = retry.outcome.hit().map(|hit| &hit.failure);
     let missed = match (entry.capsule.outcome.verdict, &retry.outcome) {
         (Expectation::Pass, _) => failure.cloned().map(Miss::Failed),

@@ -245,6 +245,23 @@ pub struct Retry {
     pub also: Option<Hit>,
 }
 
+impl Retry {
+    /// Returns why a retry in which no run has failed is no pass.
+    pub fn find_doubt(&self) -> Option<Failure> {
+        if !matches!(self.outcome, Outcome::Passes) || !self.tried.is_mostly_excused() {
+            return None;
+        }
+        let message =
+            "a failure of `expect.known` may have hidden the capsule's failure in most runs. Fix that one first";
+        Some(Failure::new(
+            FailureKind::Inconclusive,
+            NOT_EXERCISED,
+            "known-outage",
+            message.to_owned(),
+        ))
+    }
+}
+
 /// Makes one run of a retry. The caller chooses how to guard against a run that does not end.
 pub type Runner<'a> = &'a mut dyn FnMut(&Attempt) -> Result<EndedAttempt, Cut>;
 

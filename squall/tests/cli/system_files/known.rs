@@ -238,6 +238,23 @@ fn a_finding_that_a_known_outage_hides_stays_open() {
 }
 
 #[test]
+fn a_capsule_whose_failure_a_known_outage_hides_is_neither_fixed_nor_pruned() {
+    let text = format!("{}time.settle = '8s'\n{CLIENT}", know("keeps-running/stops/app"));
+    let lab = Lab::new(&format!("{text}{}", SERVER.replace("serve sync", "serve nosync")));
+    assert_ends(
+        &lab.squall("sweep crashes --shrink first --out found"),
+        100,
+        &["g-set/lost"],
+    );
+    let add = "corpus add found/failures/g-set--lost/capsule.json";
+    assert_ends(&lab.squall(add), 0, &["added"]);
+    lab.describe(&format!("{text}{}", refusing_store("nosync")));
+    assert_ends(&lab.squall(&format!("{add} --expect-pass")), 3, &["may have hidden"]);
+    assert_ends(&lab.squall("corpus prune"), 0, &[]);
+    assert_ends(&lab.squall("corpus verify"), 98, &["not-exercised/known-outage"]);
+}
+
+#[test]
 fn a_test_that_is_excused_in_some_runs_is_warned_of() {
     let fill = "[[test]]\nname = 'fill'\nphase = 'setup'\ncommand = '{here}/store add 7'\n";
     let tests = format!("{fill}{}", test("audit", "\"{here}/store\" has 7"));
