@@ -73,7 +73,7 @@ impl fmt::Display for Note {
 
 /// An unknown field that may mean something. It may say that the operations that it singles out did not end as
 /// recorded, or be a part of the key. A refusal rests on it meaning nothing unless it also holds
-/// [without those outcomes](super::History::without_outcomes), and [with that key](super::History::split_by).
+/// without those outcomes, and [with that key](super::History::split_by).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Doubt {

@@ -122,14 +122,6 @@ impl History {
         Some(history)
     }
 
-    /// Returns a copy in which the outcomes of `ids` are unknown.
-    #[must_use]
-    pub fn without_outcomes(&self, ids: &[OperationId]) -> History {
-        let mut history = self.clone();
-        ids.iter().for_each(|&id| history.replace_op(id, self.operation(id).op));
-        history
-    }
-
     /// Returns a copy in which the field of `doubt` is a part of each key, if it behaves as one.
     pub fn split_by(&self, doubt: &super::Doubt) -> Option<History> {
         let mut history = (!doubt.parts.is_empty()).then(|| self.clone())?;

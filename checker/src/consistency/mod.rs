@@ -195,32 +195,11 @@ pub fn decide_sequential<M: Model>(
     })
 }
 
-/// Runs [`check_sequential_until`] against the model named `model`, with the initial state from `options`.
-///
-/// # Errors
-///
-/// Fails if the model does not exist, the initial state is invalid for it, or an operation does not fit it.
-pub fn check_sequential_history(
-    history: &History,
-    model: &str,
-    options: &Options,
-    should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Result<SequentialVerdict, ModelMismatch>, ModelError> {
-    struct Check<'a>(&'a History, &'a Options, Option<&'a dyn Fn() -> bool>);
-    impl Visitor for Check<'_> {
-        type Output = Result<SequentialVerdict, ModelMismatch>;
-        fn visit<M: Model>(self, model: &M) -> Self::Output {
-            check_sequential_until(self.0, model, self.1, self.2)
-        }
-    }
-    models::visit(model, options.initial.as_ref(), Check(history, options, should_stop))
-}
-
 /// Runs [`decide_sequential`] against the model named `model`, with the initial state from `options`.
 ///
 /// # Errors
 ///
-/// See [`check_sequential_history`].
+/// Fails if the model does not exist, the initial state is invalid for it, or an operation does not fit it.
 pub fn decide_sequential_history(
     history: &History,
     model: &str,

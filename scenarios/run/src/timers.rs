@@ -22,17 +22,12 @@
 
 use litemap::LiteMap;
 use simulator::{Context, LocalTime, Process};
-use std::panic::{RefUnwindSafe, UnwindSafe};
 
 /// A set of timers and their deadlines, in the node's local time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timers<K> {
     due: LiteMap<K, LocalTime>,
 }
-
-// Released programs may rely on these bounds, which are those of a `BTreeMap` and not of a `LiteMap`.
-impl<K> Unpin for Timers<K> {}
-impl<K: RefUnwindSafe> UnwindSafe for Timers<K> {}
 
 /// For [`System::inspect`](crate::system::System::inspect): each timer's deadline, as in `1.250000 s`.
 impl<K: serde::Serialize> serde::Serialize for Timers<K> {

@@ -247,13 +247,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.digester.digest()
     }
 
-    /// Starts or stops tracing. To include the first boots, use [`crate::WorldConfig::trace`].
-    pub fn record_trace(&mut self, on: bool) {
-        if on != self.kernel.trace.on {
-            self.kernel.trace.switch(on);
-        }
-    }
-
     /// Returns whether a trace is being recorded that keeps remarks, so that [`World::show_state`] has an effect.
     #[inline]
     pub fn keeps_remarks(&self) -> bool {

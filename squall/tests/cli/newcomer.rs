@@ -43,7 +43,7 @@ fn mistakes_get_a_remedy() {
     for (line, remedy) in [
         ("run --bug HalfQourum", "did you mean 'HalfQuorum'?"),
         ("corpus verify", "corpus verify DIR"),
-        ("sweep --rerun-failed", "results.json"),
+        ("sweep --failed", "results.json"),
     ] {
         let called = typed(&folder, line);
         assert!(called.err.contains(remedy), "{called:?}");

@@ -120,7 +120,6 @@ const LAYERS: [(&str, &[&str]); 37] = [
     ("squall-image", &["squall-base", "squall-fs", "squall-places"]),
     ("squall-net", &["simulator"]),
     ("squall-fs", &["simulator"]),
-    ("squall-files", &["squall-fs", "squall-libc", "squall-net"]),
     ("squall-places", &[]),
     ("squall-tracer", &[]),
     (
@@ -135,7 +134,10 @@ const LAYERS: [(&str, &[&str]); 37] = [
         ],
     ),
     ("squall-libc", &[]),
-    ("squall-tokio-core", &["squall-files", "simulator"]),
+    (
+        "squall-tokio-core",
+        &["squall-fs", "squall-libc", "squall-net", "simulator"],
+    ),
     (
         "squall-tokio",
         &[
@@ -264,7 +266,6 @@ fn the_tests_build_no_database_and_no_compiler() {
     let apart = [
         "squall-queue",
         "squall-program",
-        "squall-files",
         "squall-tokio",
         "squall-libc",
         "squall-tokio-core",

@@ -48,17 +48,6 @@ pub fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
     read_known_events(source, Syntax::Edn, Keys::None)
 }
 
-/// Reads a history from a log, one line at a time. An event is a process, type, function and value, separated by tabs
-/// or spaces, after the logger's name; other lines are skipped. In old logs (`INFO  jepsen.util - 0 :ok …`), a failed
-/// compare-and-set without an error means a mismatch, and a read of `nil` means no value.
-///
-/// # Errors
-///
-/// Returns the first [`HistoryError`] encountered.
-pub fn read_log(source: &mut impl BufRead) -> Result<History, HistoryError> {
-    read_known_events(source, Syntax::Log, Keys::None)
-}
-
 /// Looks up the keyword `name` in the EDN map `text`, such as Jepsen's `results.edn` or `test.edn`. Nested maps become
 /// lists of pairs.
 pub fn field(text: &str, name: &str) -> Option<OwnedValue> {

@@ -249,12 +249,6 @@ pub(crate) fn processors() -> usize {
 
 /// Parses the name of a strategy.
 pub(crate) fn parse_strategy(text: &str) -> Result<Strategy, String> {
-    // Scripts written for the first release name the searches that `branch` replaced.
-    if matches!(text, "coverage" | "pct") {
-        let replaced = format!("--strategy {text} was replaced by branch, which is used instead");
-        output::warn(&CliError::Usage(replaced));
-        return Ok(Strategy::Branch);
-    }
     let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
     named.ok_or_else(|| "write branch or random".to_owned())
 }

@@ -91,7 +91,6 @@ pub(crate) struct SweepArgs {
     /// Each gets its seed, its capsule and a small search near them. Only a retry closes a failure.
     #[arg(
         long,
-        visible_alias = "rerun-failed",
         conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism", "conformance"]
     )]
     failed: bool,

@@ -29,16 +29,6 @@ pub fn losses<S: System>(
     .draw(fallen, lasting, seed)
 }
 
-/// Returns those of the `given` losses that the cluster can do without. Like [`losses`], this knows no scenario.
-pub fn affordable<S: System>(system: &S, world: &WorldOf<S>, given: &[FaultAction]) -> Vec<FaultAction> {
-    LossChooser {
-        system,
-        world,
-        quorums: None,
-    }
-    .keep_affordable(given)
-}
-
 /// Chooses permanent losses in a world whose faults have ended.
 pub(crate) struct LossChooser<'a, S: System> {
     system: &'a S,

@@ -19,7 +19,7 @@ mod unanswered;
 pub use crate::system::quorums::keeps_majority;
 pub(crate) use losses::LossChooser;
 pub(crate) use losses::collect_nodes;
-pub use losses::{affordable, losses};
+pub use losses::losses;
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 
 use crate::system::{Cluster, Obstacle, Survivors, System};

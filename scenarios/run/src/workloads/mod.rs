@@ -308,11 +308,6 @@ impl<S: System> Actor<S> {
         Self::new(system, kind)
     }
 
-    /// Creates an operator that issues one scripted command.
-    pub fn scripted_of(system: &'static S, order: &ScriptedOrder, faults_end: Time) -> Self {
-        Self::scripted_among(system, order, &[], faults_end)
-    }
-
     /// Creates an operator that issues the scripted command `order`. It looks at `all` the commands of the scenario to
     /// see whether another races with it.
     pub(crate) fn scripted_among(

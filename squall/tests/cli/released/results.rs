@@ -81,14 +81,3 @@ fn the_log_settings_in_draw_keep_their_units() {
     assert_eq!(draw["lease_drift_ppm"], 10_000);
     assert_eq!(draw["quiesce_ns"], 2_000_000_000);
 }
-
-#[test]
-fn a_strategy_of_the_first_release_runs_its_successor_and_says_so() {
-    let stored = Stored::copy(FIRST);
-    for strategy in ["coverage", "pct"] {
-        let line = format!("explore scenarios/small.toml --runs 1 --strategy {strategy} --format json");
-        let explored = stored.run(&line, 0);
-        assert_eq!(explored.json()["strategy"], "branch");
-        assert!(explored.err.contains("was replaced by branch"), "{explored:?}");
-    }
-}

@@ -53,7 +53,3 @@ impl<T> PerKey<T> {
         &self.values
     }
 }
-
-// As for a `BTreeMap`. The public types that hold one must have these traits whatever their model's state is.
-impl<T> Unpin for PerKey<T> {}
-impl<T: std::panic::RefUnwindSafe> std::panic::UnwindSafe for PerKey<T> {}
