@@ -1,7 +1,4 @@
 //! The unsafe traits of Tokio's sockets and files, for the types that take their place in a crate without `unsafe`.
-//!
-//! `squall-tokio-core` gets the macro through `squall-files`, since the patch of release ea309e0 does not depend on
-//! this crate.
 
 /// Implements `FromRawFd`, or its like on Windows, with a function that takes a `TcpStream` or a `File` of `std`.
 #[macro_export]

@@ -4,7 +4,7 @@ use super::refused::{REAL_DISK, require_real};
 use super::{Metadata, ROOT, reported};
 use crate::machine::{Machine, find_current};
 use crate::net::Either;
-use squall_files::{Directory, Entry, FileError};
+use squall_fs::{Directory, Entry, FileError};
 use std::ffi::OsString;
 use std::future::poll_fn;
 use std::io;
@@ -38,7 +38,7 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
             return Err(FileError::NotADirectory.into());
         };
         let mut entries = Vec::new();
-        for squall_files::Listed { name, status, .. } in files.list(directory, 0, usize::MAX) {
+        for squall_fs::Listed { name, status, .. } in files.list(directory, 0, usize::MAX) {
             entries.push(DirEntry(Either::Simulated(Listed {
                 machine: machine.clone(),
                 directory,

@@ -163,7 +163,7 @@ async fn set_times(real: &tokio::fs::File, times: FileTimes) -> io::Result<()> {
     tokio::task::spawn_blocking(move || file.set_times(times.0)).await?
 }
 
-squall_files::from_raw!(file File, Self::from_std);
+squall_libc::from_raw!(file File, Self::from_std);
 
 impl From<tokio::fs::File> for File {
     fn from(real: tokio::fs::File) -> Self {

@@ -9,7 +9,7 @@ use super::is_first_edition;
 use super::refused::NO_BIRTH;
 use crate::machine::{refuse_call, with_current};
 use crate::net::Either;
-use squall_files::{FileTime, Status};
+use squall_fs::{FileTime, Status};
 use std::fs::Permissions;
 use std::io::{self, Error, ErrorKind};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -203,7 +203,7 @@ mod unix {
             nlink -> u64 = |it| it.status.links.into();
             mode -> u32 = |it| it.status.mode;
             size -> u64 = |it| it.status.len;
-            blksize -> u64 = |_| squall_files::PAGE_BYTES;
+            blksize -> u64 = |_| squall_fs::PAGE_BYTES;
             blocks -> u64 = |it| it.status.allocated / 512;
             atime -> i64 = |it| it.date(it.status.accessed).as_secs() as i64;
             atime_nsec -> i64 = |it| it.date(it.status.accessed).subsec_nanos().into();

@@ -32,7 +32,7 @@ pub use tokio::fs::FileTimes;
 use crate::machine::disk::Ticket;
 use crate::machine::file_failure::Failure;
 use crate::machine::find_current;
-use squall_files::{Directory, Entry, FileError, Files, Renaming, normalize};
+use squall_fs::{Directory, Entry, FileError, Files, Renaming, normalize};
 use std::fs::Permissions;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use crate::machine::Machine;
 use crate::machine::disk::{BackgroundWrite, Ticket};
 use crate::machine::file_failure::Failure;
 use serde_json::json;
-use squall_files::{Entry, Extent, FileError, FileTime, Handle};
+use squall_fs::{Entry, Extent, FileError, FileTime, Handle};
 use std::io::{self, Error, IoSlice, SeekFrom};
 use std::pin::Pin;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use super::open_file::{Access, OpenFile};
 use super::{File, ROOT, to_text};
 use crate::machine::{find_current, refuse_call};
-use squall_files::{Entry, FileError, Opening};
+use squall_fs::{Entry, FileError, Opening};
 use std::io::{self, Error, ErrorKind};
 use std::path::Path;
 
@@ -56,7 +56,7 @@ impl OpenOptions {
     #[cfg(unix)]
     pub fn mode(&mut self, mode: u32) -> &mut Self {
         self.real.mode(mode);
-        self.mode = Some(squall_files::REGULAR | mode & 0o7777 & !super::UMASK);
+        self.mode = Some(squall_fs::REGULAR | mode & 0o7777 & !super::UMASK);
         self
     }
 

@@ -10,7 +10,7 @@ use super::Machine;
 use crate::machine::file_failure::Failure;
 use serde_json::json;
 use simulator::{Context, Process, Ratio, Stream, SyncToken, Topic};
-use squall_files::{Controller, Device, FileError, Files, Volume};
+use squall_fs::{Controller, Device, FileError, Files, Volume};
 use std::collections::VecDeque;
 use std::io::{self, Error, ErrorKind};
 use std::pin::Pin;

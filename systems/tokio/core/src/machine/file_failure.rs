@@ -1,6 +1,6 @@
 //! Why a file operation fails, and the error that the program gets for it.
 
-use squall_files::FileError;
+use squall_fs::FileError;
 use std::io::{Error, ErrorKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,7 +13,7 @@ pub mod task_name;
 pub mod task_panics;
 
 // This crate may name no further one, so `squall-net` comes through one that it has always had.
-pub use squall_files::net::{Environment, addresses, chance, connection, packet, readiness, sockets};
+pub use squall_net::{Environment, addresses, chance, connection, packet, readiness, sockets};
 
 use chance::Cuts;
 use clock::Clock;

@@ -88,7 +88,7 @@ impl TcpSocket {
 
 ip_options!(TcpSocket);
 descriptor!(TcpSocket);
-squall_files::from_raw!(socket TcpSocket, Self::from_std_stream);
+squall_libc::from_raw!(socket TcpSocket, Self::from_std_stream);
 
 impl From<tokio::net::TcpSocket> for TcpSocket {
     fn from(real: tokio::net::TcpSocket) -> Self {
