@@ -167,7 +167,11 @@ fn verify(mut entry: CorpusEntry, existing: &[CorpusEntry], patience: Patience<'
     let still_failing = existing
         .iter()
         .filter(|kept| kept.expects_failure() && kept.is_reproduced());
-    let Retry { outcome, tried, .. } = entry.retry(still_failing, patience)?;
+    let retry = entry.retry(still_failing, patience)?;
+    if let Some(doubt) = retry.find_doubt() {
+        return refuse(&entry, &doubt.message);
+    }
+    let Retry { outcome, tried, .. } = retry;
     let mut remarks = Vec::new();
     match (&outcome, entry.capsule.outcome.verdict) {
         (Outcome::Fails(hit), Expectation::Fail) if hit.attempt.capsule().is_some() => {}
@@ -352,10 +356,12 @@ pub fn remove_needless(entries: &[CorpusEntry], patience: Patience<'_>) -> Resul
             staying.push(entry);
             continue;
         }
-        match entry.retry(entries, patience)?.outcome {
+        let retry = entry.retry(entries, patience)?;
+        match &retry.outcome {
             Outcome::Fails(hit) if hit.attempt.capsule().is_some() => staying.push(entry),
             // That another program passes says nothing about the one that failed.
             Outcome::Passes if entry.is_of_other_program() => {}
+            Outcome::Passes if retry.find_doubt().is_some() => {}
             Outcome::Passes => reasons[number] = Some("its failure is gone".to_owned()),
             // The bug is still near it. Or another failure, such as a panic at the start, may only hide it.
             _ => {}

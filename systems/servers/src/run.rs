@@ -12,7 +12,7 @@ use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{loops, shown, verdict};
+use crate::{loops, secrets, shown, verdict};
 use simulator::supervisor::Order;
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
@@ -38,6 +38,7 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) fn new(file: &'static File, names: &'static [(String, Endpoint)], cluster: &Cluster<'_>) -> Self {
+        secrets::restore_sent(secrets::SentCredentials::default());
         Self {
             nodes: (0..cluster.nodes()).map(|_| RefCell::default()).collect(),
             clients: (0..cluster.clients()).map(|_| RefCell::default()).collect(),

@@ -54,12 +54,14 @@ struct Described {
 
 /// Reads a system file and registers its system. A process can hold several, if their names differ.
 pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> {
-    let file: &'static File = Box::leak(Box::new(file::read(path, text)?));
+    secrets::learn(text);
+    // An error quotes a line of the file, and may end up in the log of CI.
+    let file = file::read(path, text).map_err(|error| secrets::mask(&error).into_owned())?;
+    let file: &'static File = Box::leak(Box::new(file));
     if system::find(&file.name).is_ok() {
         let what = format!("Squall has a system \"{}\" of its own", file.name);
         return Err(file.locate("name", what, "choose another name"));
     }
-    secrets::learn(text);
     // The first call asks the real processor, which is slow on a thread that traces.
     squall_linux::describe_processor();
     let defaults = scenarios::list_defaults(file).into_iter();

@@ -6,6 +6,7 @@
 use super::Booted;
 use crate::real_view;
 use crate::record::Record;
+use crate::secrets::{self, SentCredentials};
 use crate::setup::Setup;
 use simulator::LocalTime;
 use squall_engine::machine::DATE;
@@ -50,6 +51,7 @@ struct Kept {
     launcher: Rc<Launcher>,
     memory: SavedMemory,
     record: Record,
+    credentials: SentCredentials,
     connections: u64,
     head_start: u64,
 }
@@ -124,6 +126,7 @@ pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<(
         real_view::note(observation);
     }
     *setup.record() = kept.record.clone();
+    secrets::restore_sent(kept.credentials.clone());
     let report = kept.report.clone();
     KEPT.with_borrow_mut(|all| all.push(kept));
     HAS_COPIED.set(true);
@@ -154,6 +157,7 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
                 launcher: Rc::clone(launcher),
                 memory,
                 record: setup.record().clone(),
+                credentials: secrets::save_sent(),
                 connections: setup.network.count_connections(),
                 head_start: setup.head_start.get(),
             }),
