@@ -52,6 +52,9 @@ pub struct RunResult {
     /// The properties that were left out.
     #[serde(skip_serializing_if = "Unchecked::is_empty")]
     unchecked: Unchecked,
+    /// The levels of isolation that transactions were held to, if the workload has any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    isolation: Option<String>,
     /// The command line that replays the run.
     pub replay: String,
     /// The warnings that were printed before the run, and then the `doubts`.
@@ -185,6 +188,7 @@ impl RunResult {
             failure,
             expected,
             unchecked: Unchecked::new([&subject.scenario]),
+            isolation: Unchecked::new([&subject.scenario]).isolation(),
             replay,
             warnings: [&subject.warnings[..], &doubts].concat(),
             doubts,

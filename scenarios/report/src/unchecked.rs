@@ -1,6 +1,7 @@
-//! The properties that runs left out, which every verdict names.
+//! The properties that runs left out, and the isolation that they were held to. Every verdict names both.
 
 use serde::{Serialize, Serializer};
+use squall_engine::run::find_own_workload;
 use squall_engine::scenario::Scenario;
 
 /// The properties of a system that at least one of some scenarios does not check. In JSON, their names.
@@ -11,6 +12,8 @@ pub struct Unchecked {
     checked: Vec<&'static str>,
     /// Whether the scenarios differ in what they check.
     is_mixed: bool,
+    /// The levels that transactions were held to. A weak one leaves anomalies unchecked.
+    levels: Vec<&'static str>,
 }
 
 impl Unchecked {
@@ -18,6 +21,8 @@ impl Unchecked {
     pub fn new<'a>(scenarios: impl IntoIterator<Item = &'a Scenario>) -> Self {
         let mut all = Self::default();
         for (number, scenario) in scenarios.into_iter().enumerate() {
+            let level = find_own_workload(scenario).and_then(|own| own.find_isolation());
+            all.levels.extend(level.filter(|level| !all.levels.contains(level)));
             let names = scenario.unchecked_properties();
             all.is_mixed |= number > 0 && names != all.names;
             let new: Vec<_> = names.into_iter().filter(|name| !all.names.contains(name)).collect();
@@ -33,8 +38,19 @@ impl Unchecked {
         self.names.is_empty()
     }
 
-    /// Returns the clause that ends a verdict, with its semicolon, or nothing. It lists the shorter side.
+    /// Returns the levels of isolation, if any scenario has transactions.
+    pub fn isolation(&self) -> Option<String> {
+        (!self.levels.is_empty()).then(|| self.levels.join(" or "))
+    }
+
+    /// Returns the clauses that end a verdict, each with its semicolon, or nothing.
     pub fn clause(&self) -> String {
+        let isolation = self.isolation().map(|levels| format!("; isolation: {levels}"));
+        isolation.unwrap_or_default() + &self.describe_properties()
+    }
+
+    /// Lists the shorter side.
+    fn describe_properties(&self) -> String {
         let (names, checked) = (self.names.join(", "), self.checked.join(", "));
         match self.names.len() {
             0 => String::new(),

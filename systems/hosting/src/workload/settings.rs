@@ -3,6 +3,7 @@
 use super::{Service, describe_unknown, levels};
 use squall_engine::prelude::{Duration, Setting, SettingValue, Time};
 use squall_engine::scenario::Scenario;
+use squall_engine::system::binding::Origin;
 use std::fmt;
 
 const SECOND: u64 = 1_000_000_000;
@@ -17,9 +18,10 @@ pub const WORKLOAD: Setting = Setting::text(
      txn-list-append or kafka",
 );
 /// The levels by which transactions are judged.
-pub const ISOLATION: Setting = Setting::text(
+pub const ISOLATION: Setting = Setting::text_or(
     "isolation",
-    "the levels that transactions must have; if empty, read-committed for registers and strict-serializable for lists",
+    "strict-serializable",
+    "the levels that transactions must have, such as read-committed for a weaker store",
 );
 /// The wait before the final reads.
 pub const CONVERGE: Setting = Setting::duration(
@@ -130,6 +132,7 @@ impl Settings {
                 .ok_or(SettingsError::UnknownWorkload(name))?,
         };
         let isolation = match read_word(scenario, &ISOLATION) {
+            // Only a run that an earlier release has stored names no level. These were the defaults then.
             "" if service == Service::TxnRegister => "read-committed",
             "" => "strict-serializable",
             names => names,
@@ -148,6 +151,11 @@ impl Settings {
         })
     }
 
+    /// Returns the levels of isolation that the history is held to, if it has transactions.
+    pub fn find_isolation(&self) -> Option<&'static str> {
+        matches!(self.service, Service::TxnRegister | Service::TxnList).then_some(self.isolation)
+    }
+
     /// Returns how long the clients wait after the faults, before their last requests.
     pub fn wait(&self) -> Duration {
         if self.service.is_eventual() {
@@ -155,6 +163,13 @@ impl Settings {
         } else {
             Duration::ZERO
         }
+    }
+}
+
+/// Gives a new run the default level in place of an empty one, as a scenario has that was copied from an old trace.
+pub fn bind(scenario: &mut Scenario, origin: Origin) {
+    if origin == Origin::Scenario && read_word(scenario, &ISOLATION).is_empty() {
+        scenario.set(&ISOLATION, ISOLATION.default());
     }
 }
 
