@@ -25,7 +25,7 @@ fn find_option(arguments: &[String]) -> Option<&str> {
             None => (argument.as_str(), arguments.get(index + 1).map(String::as_str)),
         };
         let is_missing = match option {
-            "--program" | "--bin" | "--native" => true,
+            "--program" | "--bin" | "--native" | "--unconfined" => true,
             // Any other name gets the parser's own error, which lists the systems.
             "--system" => value.is_some_and(|system| system == "program" || is_file(system)),
             _ => false,

@@ -1,6 +1,6 @@
 //! The keys of `[system]`, and how `--program` and `--workload` get into a scenario.
 
-use crate::guest::Limits;
+use crate::guest::{Limits, confinement};
 use crate::maelstrom::{TOPOLOGIES, exercises};
 use crate::source::{self, Source};
 use simulator::Endpoint;
@@ -28,6 +28,15 @@ const NATIVE: Setting = Setting::flag(
     "native",
     false,
     "run the program, which may be any executable, on the simulated Linux",
+)
+.fixed()
+.added_later()
+.with_option("");
+/// A scenario has it only so that its replay lines do. Whether a node is confined depends on the command line alone.
+const UNCONFINED: Setting = Setting::flag(
+    confinement::UNCONFINED,
+    false,
+    "let the program use your real files, sockets and variables; with --native, only read your files",
 )
 .fixed()
 .added_later()
@@ -107,9 +116,10 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
 }
 
-pub(crate) const ALL: [Setting; 25] = [
+pub(crate) const ALL: [Setting; 26] = [
     PROGRAM,
     NATIVE,
+    UNCONFINED,
     WORKLOAD,
     SHA256,
     ISOLATION,
@@ -272,6 +282,11 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     if binding::find_given(NATIVE.name).is_some() {
         scenario.set(&NATIVE, SettingValue::Flag(true));
     }
+    if scenario.setting(&UNCONFINED) == SettingValue::Flag(true) && !confinement::is_lifted() {
+        binding::warn_once("`system.unconfined` is ignored: only the option --unconfined lifts a node's confinement");
+    }
+    scenario.set(&UNCONFINED, SettingValue::Flag(confinement::is_lifted()));
+    workload::settings::bind(scenario, origin);
     let Settings { program, is_native, .. } = Settings::read(scenario)?;
     let recorded = read_word(scenario, &SHA256);
     let draw = Parameters::new(scenario, 0);

@@ -1,10 +1,10 @@
 //! Finds out what `--program` names, and makes it ready to be started many times.
 //!
-//! A module runs in a sandbox, so any file may name one. A command has all the rights of the user, so it runs only if
+//! A module runs in a sandbox, so any file may name one. A command can read the user's project, so it runs only if
 //! the user has named it on the command line.
 
 use crate::guest::wrapped::{self, Finding, Invocation};
-use crate::guest::{BUILD, Boot, Guest, NATIVE, lockstep, native, wasm};
+use crate::guest::{BUILD, Boot, Guest, NATIVE, confinement, lockstep, native, wasm};
 use sha2::{Digest as _, Sha256};
 use squall_base::shell::quote;
 use squall_base::{originals, plain};
@@ -91,13 +91,8 @@ impl Source {
         }
         // A command that comes from a scenario or a stored run, and not from the command line, is not trusted.
         if binding::find_given("program") != Some(text) {
-            let risk = if is_native {
-                "could read your files"
-            } else {
-                "would run outside any sandbox"
-            };
             return Err(format!(
-                "this is a command and no WASI module, so it {risk}; to allow that, add --program {}",
+                "this is a command and no WASI module, so it could read your files; to allow that, add --program {}",
                 plain::line(&quote(text))
             ));
         }
@@ -135,7 +130,7 @@ impl Source {
         note_files(&words);
         let form = match &self.first.form {
             Form::Module(module) => Form::Module(module.with_arguments(&words[1..])),
-            Form::Command(_) => Form::Command(lockstep::Pool::untried(to_command(&words))),
+            Form::Command(_) => Form::Command(lockstep::Pool::untried(resolve(to_command(&words))?)),
             Form::Wrapped(_) => Form::Wrapped(wrapped::open_untried(&to_command(&words))?),
             Form::Native(_) => Form::Native(native::Program::open(&to_command(&words))?),
         };
@@ -185,15 +180,24 @@ fn to_command(words: &[String]) -> Vec<String> {
 
 /// Chooses how to run a command. An ordinary node in Python or JavaScript gets a wrapper that simulates its clocks. Any
 /// other must speak lock-step: it is told the time with each line, and says when it is done with it.
-///
-/// Only a wrapper guards the user's files, so Python and JavaScript run without one only after an answer in lock-step.
 fn open_command(command: Vec<String>, machine: &Identity) -> Result<Form, String> {
-    if let Some(invocation) = Invocation::recognise(&command)
-        && let Finding::Ordinary(program) = wrapped::examine(&invocation, machine)?
-    {
-        return Ok(Form::Wrapped(program));
+    confinement::require()?;
+    let Some(invocation) = Invocation::recognise(&command) else {
+        return lockstep::Pool::open(command).map(Form::Command);
+    };
+    let invocation = invocation.resolve()?;
+    match wrapped::examine(&invocation, machine)? {
+        Finding::Ordinary(program) => Ok(Form::Wrapped(program)),
+        Finding::Lockstep => lockstep::Pool::open(invocation.to_words()).map(Form::Command),
     }
-    lockstep::Pool::open(command).map(Form::Command)
+}
+
+/// Returns a command in lock-step as [`open_command`] starts it.
+fn resolve(command: Vec<String>) -> Result<Vec<String>, String> {
+    match Invocation::recognise(&command) {
+        Some(invocation) => Ok(invocation.resolve()?.to_words()),
+        None => Ok(command),
+    }
 }
 
 /// Splits a program into words as a shell would, unless all of it is the name of a file.

@@ -17,6 +17,7 @@ pub use view::{NotedPath, NotedView};
 
 use serde::{Deserialize, Serialize};
 use squall_base::plain;
+use squall_run::binding;
 use squall_scenario::harness::{RealFile, RealView};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,9 @@ use std::sync::{Mutex, PoisonError};
 
 /// How the note on a file that is not declared begins.
 const NOTE_START: &str = "note: a node has read the real file ";
+
+/// How the warning of a file that a node may not read begins.
+const HIDDEN_START: &str = "a node was kept from the real ";
 
 static IS_MUTED: AtomicBool = AtomicBool::new(false);
 
@@ -114,9 +118,28 @@ impl FilesRead {
     }
 }
 
+/// Warns that a node may not read a real file or folder. A link beside `place` would declare it.
+pub fn warn_of_hidden(path: &str, place: &str) {
+    let path = plain::line(path);
+    binding::warn_once(&format!(
+        "{HIDDEN_START}{path}. If it needs that, link to it beside {place}"
+    ));
+}
+
+/// Takes a warning of a worker process. Its parent has shown all but those of hidden files, which only a run can find.
+pub fn tell_parent(warning: &str) {
+    if warning.starts_with(HIDDEN_START) {
+        print_once(warning);
+    }
+}
+
 /// Prints a line of a child's standard error if it is the note on a file, and returns whether it is. This is for a
 /// parent that hides the rest of what its child prints.
 pub fn pass_on_note(line: &str) -> bool {
+    if line.starts_with(HIDDEN_START) {
+        binding::warn_once(line);
+        return true;
+    }
     let is_note = line.starts_with(NOTE_START);
     if is_note {
         print_once(line);

@@ -2,7 +2,7 @@
 //!
 //! A program needs its libraries, certificates and time zones, so it sees the system's folders, and those that its test
 //! declares. It must never find the folder in which the real program keeps its data. So elsewhere it sees only plain
-//! files, of which the host is told that they were not declared.
+//! files, of which the host is told that they were not declared. A confined node does not see those either.
 //!
 //! A path here is the one that the node sees, unless it is called real. `mounts` translates between the two.
 
@@ -24,11 +24,20 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 const SYSTEM: [&str; 9] = ["usr", "lib", "lib32", "lib64", "bin", "sbin", "etc", "nix", "gnu"];
 /// What lies in these would show the real machine, or is none of a node's business.
 const HIDDEN: [&str; 4] = ["proc", "sys", "dev", "run"];
+
+/// Returns the entry of the user's home folder that a real path lies in, if its name begins with a dot. Keys and tokens
+/// are kept in those.
+fn find_private(real: &str) -> Option<&str> {
+    static HOME: LazyLock<Option<PathBuf>> = LazyLock::new(|| std::env::home_dir()?.canonicalize().ok());
+    let below = real.strip_prefix(HOME.as_ref()?.to_str()?)?.strip_prefix("/.")?;
+    let rest = below.find('/').map_or(0, |end| below.len() - end);
+    Some(&real[..real.len() - rest])
+}
 
 fn find_top(path: &str) -> &str {
     path.split('/').nth(1).unwrap_or_default()
@@ -123,7 +132,10 @@ impl RealFiles {
     }
 
     fn classify_real(&self, path: &str, real: &str) -> Visibility {
-        let mut declared = self.declared.iter();
+        // A script in the home folder declares that folder, and does not mean `.ssh`.
+        let private = find_private(real).filter(|_| self.is_confined);
+        let declared = self.declared.iter();
+        let mut declared = declared.filter(|(it, _)| private.is_none_or(|entry| strip_folder(it, entry).is_some()));
         // A project may lie in `/run/media` or `/dev/shm`.
         if HIDDEN.contains(&find_top(real)) && !self.mounts.is_in_mount(path) || self.is_cache(path) {
             Visibility::Hidden

@@ -322,7 +322,7 @@ fn confined_commands_read_nothing_outside_their_folders_and_the_refusal_is_named
         done
         ls {here}/inner/folder/ || readlink {here}/inner/folder/note || true; exit 1";
     let text = format!("{SERVER}{}", test("end", script));
-    let lab = Lab::new(&text);
+    let lab = Lab::new(&format!("confine_reads = false\n{text}"));
     lab.shell(
         "mkdir -p project/inner home library; mv store project; echo hunter2 >home/key; touch home/diary library/shared
         ln -s diary home/note
@@ -332,14 +332,10 @@ fn confined_commands_read_nothing_outside_their_folders_and_the_refusal_is_named
     let run = || lab.call("run calm --seed 0 --system project/system.toml");
     assert!(run().out.matches("hunter2").count() >= 4, "{:?}", run());
 
-    lab.describe(&format!("confine_reads = true\n{text}"));
+    lab.describe(&text);
     lab.shell("cp system.toml project");
     let confined = run();
-    assert_ends(
-        &confined,
-        100,
-        &["`confine_reads` has kept a process from the real", "s a lab/home/key."],
-    );
+    assert_ends(&confined, 100, &["a node was kept from the real", "s a lab/home/key."]);
     assert!(
         !confined.out.contains("hunter2") && !confined.out.contains("diary"),
         "{confined:?}"

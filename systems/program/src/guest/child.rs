@@ -2,6 +2,7 @@
 //!
 //! They talk in steps: Squall writes one line, and collects output until the child says that it is done.
 
+use super::confinement::{Confinement, create_scratch};
 use super::{Ending, OUTPUT_MAX, Output};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -10,9 +11,12 @@ use squall_base::reaper::Reaper;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write as _};
 use std::os::fd::OwnedFd;
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
+use tempfile::TempDir;
 
 /// A child is waited for in slices. No wait counts for more than two, so a suspended Squall does not fail the step.
 const SLICE: Duration = Duration::from_millis(100);
@@ -36,6 +40,9 @@ pub(super) struct Child {
     process: Option<std::process::Child>,
     /// `None` if another process has started it, which then also ends it; or if this machine has no shell.
     reaper: Option<Reaper>,
+    confinement: Confinement,
+    /// The folder in which it may write. `None` if it shares that of the process that has started it.
+    scratch: Option<TempDir>,
     /// How long the current step has been waited for.
     waited: Duration,
     /// `None` once it is closed.
@@ -49,29 +56,47 @@ pub(super) struct Child {
 }
 
 impl Child {
-    pub(super) fn spawn(command: &mut Command) -> io::Result<Self> {
-        let mut process = command
+    pub(super) fn spawn(command: &mut Command, confinement: &Confinement) -> io::Result<Self> {
+        let (input, stdin) = io::pipe()?;
+        Self::start(command.stdin(input), confinement, create_scratch()?, stdin.into())
+    }
+
+    /// Starts a child whose standard input is a listening socket, since a confined process can make none. The first
+    /// connection takes the place of its input. Returns the socket's path too.
+    pub(super) fn spawn_listening(command: &mut Command, confinement: &Confinement) -> io::Result<(Self, PathBuf)> {
+        let scratch = create_scratch()?;
+        let path = scratch.path().join("fork");
+        let listener = OwnedFd::from(UnixListener::bind(&path)?);
+        let stdin = UnixStream::connect(&path)?;
+        let child = Self::start(command.stdin(listener), confinement, scratch, stdin.into())?;
+        Ok((child, path))
+    }
+
+    fn start(command: &mut Command, confinement: &Confinement, scratch: TempDir, stdin: OwnedFd) -> io::Result<Self> {
+        command
             // Otherwise Python's order of a set of strings differs from child to child.
             .env("PYTHONHASHSEED", "0")
-            .stdin(Stdio::piped())
+            .env("SQUALL_SCRATCH", scratch.path())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             // In Squall's own group, Ctrl-C would end the child too, and that would look like a failure of the run.
-            .process_group(0)
-            .spawn()?;
-        let (Some(stdin), Some(stdout), Some(stderr)) =
-            (process.stdin.take(), process.stdout.take(), process.stderr.take())
-        else {
-            unreachable!("all three are pipes")
+            .process_group(0);
+        let started = confinement.spawn(command, scratch.path());
+        // The command holds the child's end of its input, which must close when the child ends.
+        command.stdin(Stdio::null());
+        let mut process = started?;
+        let (Some(stdout), Some(stderr)) = (process.stdout.take(), process.stderr.take()) else {
+            unreachable!("both are pipes")
         };
-        let mut child = Self::adopt(process.id(), [stdin.into(), stdout.into(), stderr.into()])?;
+        let mut child = Self::adopt(process.id(), [stdin, stdout.into(), stderr.into()], confinement)?;
+        child.scratch = Some(scratch);
         child.reaper = Reaper::start(&process).ok();
         child.process = Some(process);
         Ok(child)
     }
 
     /// Takes charge of a running process, given the other ends of its three standard streams.
-    pub(super) fn adopt(id: u32, streams: [OwnedFd; 3]) -> io::Result<Self> {
+    pub(super) fn adopt(id: u32, streams: [OwnedFd; 3], confinement: &Confinement) -> io::Result<Self> {
         // Make them non-blocking, so that only `wait` ever waits.
         for stream in &streams {
             rustix::io::ioctl_fionbio(stream, true)?;
@@ -81,6 +106,8 @@ impl Child {
             id,
             process: None,
             reaper: None,
+            confinement: confinement.clone(),
+            scratch: None,
             waited: Duration::ZERO,
             stdin: Some(stdin),
             stdout,
@@ -126,8 +153,18 @@ impl Child {
         self.set_waited(self.waited + waited);
         self.is_stdout_open = read_some(&mut self.stdout, &mut output.stdout);
         // Standard error comes second: if the end of the step was just read, all that the step logged is in the pipe.
-        self.is_stderr_open = read_some(&mut self.stderr, &mut output.stderr);
+        self.read_errors(output);
         waited
+    }
+
+    fn read_errors(&mut self, output: &mut Output) {
+        let before = output.stderr.len();
+        self.is_stderr_open = read_some(&mut self.stderr, &mut output.stderr);
+        if output.stderr.len() > before {
+            // A line may come in pieces.
+            let line = memchr::memrchr(b'\n', &output.stderr[..before]).map_or(0, |end| end + 1);
+            self.confinement.note_denials(&output.stderr[line..]);
+        }
     }
 
     /// Notes that the child has said that it is done.
@@ -187,13 +224,13 @@ impl Child {
     /// error, where the child may still be writing why.
     fn describe_exit(&mut self, output: &mut Output) -> Ending {
         // An adopted child's status cannot be read. It would have reported an orderly exit itself.
-        let Some(process) = &mut self.process else {
+        if self.process.is_none() {
             return Ending::Exit("was ended by a signal or by native code".to_owned());
-        };
+        }
         for _ in 0..100 {
-            read_some(&mut self.stderr, &mut output.stderr);
-            if let Ok(Some(status)) = process.try_wait() {
-                read_some(&mut self.stderr, &mut output.stderr);
+            self.read_errors(output);
+            if let Some(Ok(Some(status))) = self.process.as_mut().map(std::process::Child::try_wait) {
+                self.read_errors(output);
                 return Ending::Exit(match status.code() {
                     Some(code) => format!("exited with code {code}"),
                     None => format!("was ended by {status}"),

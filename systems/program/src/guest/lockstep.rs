@@ -4,13 +4,13 @@
 //! begin anew. Real time matters only in the limit on a step, as it does for any run that is stuck.
 
 use super::child::{Child, count_step};
+use super::confinement::{self, Confinement};
 use super::step_meter::StepMeter;
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
 use crate::guest::{BUILD, NATIVE, NodeContext};
 use serde::Deserialize;
 use serde_json::Value;
 use squall_base::plain;
-use squall_engine::system::binding;
 use squall_engine::watchdog;
 use std::collections::VecDeque;
 use std::io;
@@ -25,6 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// The idle children of one command.
 pub(crate) struct Pool {
     command: Vec<String>,
+    confinement: Confinement,
     idle: Mutex<Vec<Child>>,
 }
 
@@ -35,11 +36,10 @@ impl Pool {
             "{NATIVE}.\nWithout that flag, a command must run in lock-step, as the guide's chapter on programs \
              describes, or be 'python3 node.py', 'node node.js' or a WASI module, which Go builds with: {BUILD}"
         );
-        let mut child = spawn(&command).map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
-        binding::warn_once(&format!(
-            "`{}` is started as a node in lock-step, which Squall cannot keep from changing real files",
-            plain::line(&command.join(" "))
-        ));
+        let pool = Self::untried(command);
+        let mut child = pool
+            .spawn()
+            .map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
         let mut output = Output::default();
         // These are all the ways in which a step can fail.
         if let Err(Ending::Exit(what) | Ending::Endless(what) | Ending::Flood(what) | Ending::Unfit(what)) =
@@ -52,17 +52,28 @@ impl Pool {
                 "did not answer with `done`"
             };
             let last = describe_output_tail(&String::from_utf8_lossy(&output.stderr));
-            return Err(format!("when told to boot, it {what}. {remedy}{last}"));
+            let reminder = confinement::remind();
+            return Err(format!("when told to boot, it {what}. {remedy}{last}{reminder}"));
         }
         // A child that answered only after its input was closed has passed, but cannot be used again.
-        let idle = Mutex::new(if child.has_input() { vec![child] } else { Vec::new() });
-        Ok(Arc::new(Self { command, idle }))
+        if child.has_input() {
+            pool.idle.lock().unwrap_or_else(PoisonError::into_inner).push(child);
+        }
+        Ok(pool)
     }
 
     /// Returns an empty pool for a command that has passed that check with other arguments.
     pub(crate) fn untried(command: Vec<String>) -> Arc<Self> {
-        let idle = Mutex::default();
-        Arc::new(Self { command, idle })
+        Arc::new(Self {
+            confinement: Confinement::new(&command),
+            command,
+            idle: Mutex::default(),
+        })
+    }
+
+    fn spawn(&self) -> io::Result<Child> {
+        let mut command = Command::new(&self.command[0]);
+        Child::spawn(command.args(&self.command[1..]), &self.confinement)
     }
 
     /// Begins a boot, with an idle child if there is one. Nothing is sent before the first step.
@@ -139,7 +150,7 @@ impl Lockstep {
     /// Gives the child one line, and waits for its `done`. A child whose step fails is dropped, and so never reused.
     fn step(&mut self, line: &str, output: &mut Output) -> Result<(), Ending> {
         count_step(&mut self.steps)?;
-        let child = self.child.take().map_or_else(|| spawn(&self.pool.command), Ok);
+        let child = self.child.take().map_or_else(|| self.pool.spawn(), Ok);
         let mut child = child.map_err(|error| Ending::Unavailable(format!("could not be started: {error}")))?;
         self.wake_at = take_step(&mut child, &add_clocks(line, self.clocks), Duration::MAX, output)?;
         self.child = Some(child);
@@ -155,10 +166,6 @@ impl Drop for Lockstep {
         let mut idle = self.pool.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.extend(self.child.take());
     }
-}
-
-fn spawn(command: &[String]) -> io::Result<Child> {
-    Child::spawn(Command::new(&command[0]).args(&command[1..]))
 }
 
 /// Sends a line, collects what the child writes up to its `done`, and returns the deadline in that. The child's input

@@ -3,12 +3,14 @@
 #![cfg_attr(not(feature = "wasm"), expect(dead_code, reason = "only a module has some of these"))]
 
 mod child;
+pub(crate) mod confinement;
 pub(crate) mod lockstep;
 #[cfg_attr(
     not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
     path = "native/elsewhere.rs"
 )]
 pub(crate) mod native;
+mod readable;
 mod step_meter;
 #[cfg_attr(not(feature = "wasm"), path = "wasm/absent.rs")]
 pub(crate) mod wasm;

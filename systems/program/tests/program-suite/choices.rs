@@ -53,7 +53,7 @@ fn a_failure_names_the_draw_and_its_capsule_replays_it() {
 #[test]
 fn a_command_in_lockstep_gets_its_draw_among_more_than_stay_ready() {
     let lab = write_node(r#"init) echo "$0" >>started"#);
-    let program = r#"--program "sh -c '. ./node.sh' {one}{other}" --workload echo"#;
+    let program = r#"--program "sh -c '. ./node.sh' {one}{other}" --workload echo --unconfined"#;
     sweep(&lab, program, "one=a,b,c,d other=1,2,3,4").exits(0);
     let started = lab.read("started");
     let draws: std::collections::BTreeSet<&str> = started.lines().collect();

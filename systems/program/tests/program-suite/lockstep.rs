@@ -4,9 +4,10 @@ use crate::lab::{Lab, Ran, exit};
 
 const COMMAND: &str = "--program 'sh node.sh' --workload echo";
 
-/// A correct node for `echo`. It adds a line to `starts` when it starts, and calls `hook` in each step.
+/// A correct node for `echo`. It calls `hook` in each step. With `--unconfined`, it adds a line to `starts` when it
+/// starts.
 const NODE: &str = r#"
-echo started >>starts
+{ echo started >>starts; } 2>/dev/null
 field() { value=${line#*\"$1\":}; value=${value%%[,\}]*}; }
 send() { printf '{"src":"n0","dest":%s,"body":{%s}}\n' "$1" "$2"; }
 wake_at=null
@@ -39,7 +40,7 @@ fn run_node(branches: &str, options: &str) -> Ran {
 #[test]
 fn children_are_reused_between_runs() {
     let lab = write_node("boot) echo booted >>boots");
-    let options = "--seeds 0..5 --set cluster.nodes=3 --verify-determinism off --out out";
+    let options = "--seeds 0..5 --set cluster.nodes=3 --verify-determinism off --out out --unconfined";
     lab.squall(&format!("sweep short.toml {COMMAND} {options}")).exits(0);
     assert_eq!(lab.read("starts").lines().count(), 3);
     assert!(lab.read("boots").lines().count() >= 5 * 3);
@@ -124,7 +125,7 @@ fn a_command_that_does_not_know_the_protocol_is_refused() {
     ran.exits(exit::BAD_FILE)
         .says("lock-step")
         .says("what is boot")
-        .says("cannot keep from changing real files")
+        .says("The node is confined")
         .says("GOOS=wasip1");
     let missing = Lab::new().run_program("--program ./missing --workload echo");
     missing.exits(exit::BAD_FILE).says("cannot be started");
@@ -155,7 +156,7 @@ fn a_file_that_names_a_command_does_not_run_it_without_the_option() {
         "sweep --resume out",
         "run named.toml",
     ] {
-        lab.squall(command)
+        lab.squall(&format!("{command} --unconfined"))
             .exits(exit::BAD_FILE)
             .says("add --program 'sh node.sh'");
         assert_eq!(lab.read("starts"), "", "{command}");
@@ -185,7 +186,7 @@ fn a_command_that_ignores_boot_is_refused_long_before_it_counts_as_stuck() {
 
 #[test]
 fn a_child_that_starts_slowly_is_not_taken_for_one_that_ignores_boot() {
-    run_node("boot) [ -e slept ] || sleep 3; touch slept", "").passes();
+    run_node("boot) [ -n \"$slept\" ] || sleep 3; slept=yes", "").passes();
 }
 
 #[test]

@@ -107,7 +107,8 @@ fn a_lock_step_node_and_its_children_end_with_squall() {
 fn an_idle_node_may_end_in_its_own_way() {
     let lab = write_node("none) ");
     lab.write("node.sh", lab.read("node.sh") + "echo tidy >ended");
-    lab.run_program("--program 'sh node.sh' --workload echo").passes();
+    lab.run_program("--program 'sh node.sh' --workload echo --unconfined")
+        .passes();
     assert!(comes_true(|| list_processes(&lab).is_empty()));
     assert_eq!(lab.read("ended"), "tidy\n");
 }

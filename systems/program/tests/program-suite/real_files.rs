@@ -1,13 +1,12 @@
-//! An ordinary node never changes the user's files, not even while Squall finds out whether it speaks lock-step.
+//! Even with `--unconfined`, a wrapper keeps an ordinary node from changing the user's files, also while Squall finds
+//! out whether it speaks lock-step. The confinement itself is tested in `squall/tests/cli`.
 
-use crate::lab::{Lab, exit};
-use crate::wrapped::{NODE, PYTHON, run, write_node};
+use crate::lab::{Lab, Ran, exit};
+use crate::wrapped::{NODE, PYTHON, write_node};
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
-
-const WARNING: &str = "cannot keep from changing real files";
 
 /// Start-ups that change the folder `data` in every way, and look at what they have written.
 const CHANGES_PY: &str = r#"
@@ -57,6 +56,10 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
   console.log(JSON.stringify({ src: dest, dest: 'squall', body: { type: 'done' } }));
 });";
 
+fn run(lab: &Lab, program: &str) -> Ran {
+    lab.run_program(&format!("--program '{program}' --workload echo --unconfined"))
+}
+
 /// Returns a lab with this node, and with some files in the folder `data`.
 fn write_node_and_data(text: &str) -> Lab {
     let lab = write_node(text);
@@ -87,7 +90,6 @@ fn assert_refused_unharmed(lab: &Lab, program: &str, words: &str) {
     let ran = run(lab, program);
     assert_eq!(list_files(&lab.path("data")), before, "{program}: {}", ran.text);
     ran.exits(exit::BAD_FILE).says(words);
-    assert!(!ran.text.contains(WARNING), "{}", ran.text);
 }
 
 #[test]
@@ -173,10 +175,10 @@ for line in sys.stdin: json.loads(line)['body']['msg_id']; handle(line)",
     assert_eq!(lab.read("data/a"), "old");
 }
 
-/// Expects a node to pass without a wrapper, and with a warning.
+/// Expects a node to pass without a wrapper.
 #[track_caller]
 fn assert_unwrapped(lab: &Lab, program: &str) {
-    run(lab, program).passes().says(WARNING);
+    run(lab, program).passes();
     assert_eq!(lab.read_log(), ["0"], "{program}");
 }
 

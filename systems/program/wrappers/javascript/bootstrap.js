@@ -21,6 +21,7 @@
   if (loaded.has('./rehearsal')) {
     load('./rehearsal').serve((/** @type {string} */ name) => import(name));
   } else {
+    delete process.env.SQUALL_SCRATCH;
     // `-e` makes globals of these, and a script has none of them.
     const names = [...builtin('node:module').builtinModules, 'require', 'exports', '__filename', '__dirname'];
     for (const name of names.filter((name) => name !== 'process' && name !== 'console')) {

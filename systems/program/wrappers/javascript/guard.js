@@ -1,12 +1,13 @@
-// Stops a node that reaches outside the simulation, where no verdict could be trusted. This is no sandbox.
+// Stops a node that reaches outside the simulation, where no verdict could be trusted.
 //
-// A real file would be shared by all nodes and runs, and would survive every crash. Reading one does no harm.
+// A real file would be shared by all nodes and runs, and would survive every crash. The kernel is what confines the
+// process. This module names the line and the remedy, and keeps the node from catching the error.
 'use strict';
 
 const { asyncWrapProviders, createHook } = require('node:async_hooks');
 const fs = require('node:fs');
 const { WRITES } = require('./files');
-const { intercept, listFrames, refuse } = require('./link');
+const { intercept, listFrames, refuse, write } = require('./link');
 
 const FILES = 'Log to standard error, and keep data in memory, in `lin-kv` or through messages to `disk`';
 const PROCESSES = 'Do the work in the node itself';
@@ -56,17 +57,30 @@ function guardBuiltin(name, exported) {
   forbid(exported, UNGUARDED[name] ?? [], FILES);
 }
 
+/**
+ * Names a file that the kernel keeps from the node, which may catch the error.
+ * @param {() => unknown} read
+ */
+function logIfHidden(read) {
+  try {
+    return read();
+  } catch (/** @type {any} */ error) {
+    if (error?.code === 'EACCES') write(2, Buffer.from(`${error.message}\n`));
+    throw error;
+  }
+}
+
 function install() {
   forbid(fs, [...WRITES.map((name) => `${name}Sync`), 'createWriteStream'], FILES);
   intercept(fs, 'openSync', (real, path, flags, mode) => {
     if (isWriting(flags)) refuse(`opened the file ${path} for writing`, FILES);
     if (/^\/dev\/u?random$/.test(path)) refuse(`opened ${path}`, 'Use `crypto.randomBytes`');
-    return real(path, flags, mode);
+    return logIfHidden(() => real(path, flags, mode));
   });
   // With a flag such as `a+` it creates the file, and it does not always call `openSync`.
   intercept(fs, 'readFileSync', (real, path, options) => {
     if (isWriting(options?.flag)) refuse(`opened the file ${path} for writing`, FILES);
-    return real(path, options);
+    return logIfHidden(() => real(path, options));
   });
   forbid(process.report, ['writeReport'], FILES);
   forbid(globalThis, ['fetch'], 'Send every message through standard output');

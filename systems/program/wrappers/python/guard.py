@@ -1,6 +1,7 @@
-"""Stops a node that reaches outside the simulation, where no verdict could be trusted. This is no sandbox.
+"""Stops a node that reaches outside the simulation, where no verdict could be trusted.
 
-A real file would be shared by all nodes and runs, and would survive every crash. Reading one does no harm.
+A real file would be shared by all nodes and runs, and would survive every crash. The kernel is what confines the
+process. This module names the line and the remedy, and keeps the node from catching the error.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ REFUSED = {
     **dict.fromkeys(["socket.bind", "socket.connect", "socket.sendto", "socket.getaddrinfo"], SOCKETS),
     **dict.fromkeys(["subprocess.Popen", "os.system", "os.exec", "os.fork", "os.forkpty", "os.posix_spawn"], PROCESSES),
 }
-WATCHED = {*REFUSED, "open", "import", "sqlite3.connect"}
+WATCHED = {*REFUSED, "open", "import", "sqlite3.connect", "os.listdir"}
 # Extensions that wait by themselves.
 EVENT_LOOPS = ("uvloop", "gevent", "zmq", "grpc")
 # The flags with which `open` can change a file. Linux truncates even one that is opened for reading.
@@ -36,10 +37,17 @@ IN_MEMORY = (":memory:", b":memory:")
 # The extensions behind `dbm` and `shelve`, which open files without an audit event.
 DBM = ("_dbm", "_gdbm")
 
+_is_probing = False
+
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    # Imports write to `__pycache__`.
-    if event not in WATCHED or (event != "import" and "frozen importlib" in sys._getframe(1).f_code.co_filename):
+    if event not in WATCHED or _is_probing:
+        return
+    if event == "os.listdir":
+        _log_if_hidden(arguments[0])
+        return
+    # Imports write their caches.
+    if event != "import" and "frozen importlib" in sys._getframe(1).f_code.co_filename:
         return
     if event == "open":
         _check_open(arguments[0], arguments[2])
@@ -65,6 +73,23 @@ def _check_open(file: Any, flags: int) -> None:
         link.refuse(f"opened {path}", "Use `os.urandom`, or the streams in `sys`")
     if flags & WRITING and path != os.devnull:
         link.refuse(f"opened the file {path} for writing", FILES)
+    _log_if_hidden(path)
+
+
+def _log_if_hidden(path: Any) -> None:
+    """Names a file that the kernel keeps from the node. The node may catch the error, and an import always does."""
+    global _is_probing
+    if not isinstance(path, (str, bytes, os.PathLike)):
+        return
+    _is_probing = True
+    try:
+        os.close(os.open(path, os.O_RDONLY | os.O_NONBLOCK))
+    except PermissionError as error:
+        os.write(2, f"{error}\n".encode(errors="backslashreplace"))
+    except (OSError, ValueError):
+        pass
+    finally:
+        _is_probing = False
 
 
 def _refuse_signal(*_: object) -> NoReturn:

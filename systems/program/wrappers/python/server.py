@@ -6,7 +6,6 @@ import contextlib
 import faulthandler
 import gc
 import os
-import shutil
 import signal
 import socket
 import sys
@@ -15,7 +14,7 @@ import traceback
 from importlib import import_module
 from os import _exit, kill, write
 from select import select
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from . import clocks, entropy, guard, hashes, link, machine, scheduler, semaphores, streams, threads
 from .program import Program
@@ -27,14 +26,30 @@ PRELOADED = ["concurrent.futures.thread", "copy", "dataclasses", "fileinput", "h
 def serve(loaded_at_start: set[str]) -> NoReturn:
     if sys.flags.hash_randomization:
         sys.exit("Squall needs PYTHONHASHSEED=0 to fix the order of sets. Do not set it, and leave out -E, -I and -R.")
-    # The path of a socket has room for about a hundred bytes. Its name is drawn while randomness is still real.
-    folder = tempfile.mkdtemp(prefix="squall-", dir=None if len(tempfile.gettempdir()) < 70 else "/tmp")
-    try:
-        program = _prepare(loaded_at_start)
-        _listen(os.path.join(folder, "fork"), program)
-    finally:
-        shutil.rmtree(folder)
+    # Squall has made the socket, which a confined process cannot. Its first connection becomes our input.
+    listener = socket.socket(fileno=os.dup(0))
+    with listener.accept()[0] as first:
+        os.dup2(first.fileno(), 0)
+    # The first call writes a file to try the folder, which a node may not.
+    tempfile.gettempdir()
+    _divert_caches(os.environ.pop("SQUALL_SCRATCH"))
+    _listen(listener, _prepare(loaded_at_start))
     _exit(0)
+
+
+def _divert_caches(scratch: str) -> None:
+    """Keeps compiled modules in the scratch folder. A node cannot write `__pycache__`, so each boot would compile."""
+    loader = import_module("importlib._bootstrap_external")
+    find_usual = loader.cache_from_source
+
+    def find_cache(source: str, *arguments: Any, **options: Any) -> str:
+        usual: str = find_usual(source, *arguments, **options)
+        with contextlib.suppress(OSError):
+            if os.stat(usual).st_mtime >= os.stat(source).st_mtime:
+                return usual
+        return scratch + os.path.abspath(usual)
+
+    link.replace(loader, cache_from_source=find_cache)
 
 
 def _prepare(loaded_at_start: set[str]) -> Program:
@@ -62,11 +77,8 @@ def _prepare(loaded_at_start: set[str]) -> Program:
     return program
 
 
-def _listen(path: str, program: Program) -> None:
-    listener = socket.socket(socket.AF_UNIX)
-    listener.bind(path)
-    listener.listen(1024)
-    link.report(socket=path)
+def _listen(listener: socket.socket, program: Program) -> None:
+    link.report()
     pair: list[int] = []
     children: set[int] = set()
     # Standard input ends when Squall does.

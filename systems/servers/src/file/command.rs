@@ -14,8 +14,6 @@ use std::path::Path;
 use toml::Value;
 
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
-/// The folders in which an installation keeps its code.
-const OF_CODE: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
 
 pub(crate) struct Command {
     /// The first is an absolute path as the node sees it, and has no names left in it.
@@ -192,17 +190,7 @@ impl Command {
 
     /// Takes only the folders of code from an installation that is the user's home folder, or holds it.
     pub(super) fn keep_out_of_home(&mut self) {
-        let Some(home) = std::env::home_dir().and_then(|home| home.canonicalize().ok()) else {
-            return;
-        };
-        for path in std::mem::take(&mut self.readable) {
-            let holds_home = Path::new(&path).canonicalize().is_ok_and(|it| home.starts_with(it));
-            if holds_home {
-                self.readable.extend(OF_CODE.map(|name| format!("{path}/{name}")));
-            } else {
-                self.readable.push(path);
-            }
-        }
+        self.readable = programs::keep_out_of_home(std::mem::take(&mut self.readable));
     }
 
     /// Refuses a program that is a script which Linux could not start. The `neighbours` share its disk.

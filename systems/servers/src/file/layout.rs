@@ -1,11 +1,11 @@
 //! Gives `{here}` and each installation a fixed path, so that the same files give the same run wherever they lie.
 
 use squall_engine::scenario::NamedChoices;
-use squall_hosting::programs::SEARCH_PATHS;
+use squall_hosting::programs::{SEARCH_PATHS, list_links};
 use squall_image::Image;
 use squall_linux::{Mounts, is_in_system_folder};
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use toml::{Table, Value};
 
@@ -56,7 +56,7 @@ impl Layout {
                 .unwrap_or(Path::new(&here)),
         );
         let seen_here = mounts.add("here", &project) + &here[project.len()..];
-        for (link, target) in list_links(&here) {
+        for (link, target) in list_links(Path::new(&here)) {
             // A relative link leads to the same fixed path in every checkout.
             let is_absolute = link.read_link().is_ok_and(|text| text.is_absolute());
             let folder = target.ancestors().find(|it| it.is_dir()).unwrap_or(&target);
@@ -77,7 +77,9 @@ impl Layout {
 
     /// Returns `{here}`, and where its links lead. Programs follow links themselves, and then look at their targets.
     pub(super) fn list_readable(&self) -> Vec<String> {
-        let targets = list_links(&self.here).into_iter().map(|(_, target)| to_text(&target));
+        let targets = list_links(Path::new(&self.here))
+            .into_iter()
+            .map(|(_, target)| to_text(&target));
         targets.chain([self.here.clone()]).collect()
     }
 
@@ -161,15 +163,4 @@ fn count_levels_up(table: &Table) -> usize {
         _ => 0,
     });
     levels.max().unwrap_or(0)
-}
-
-/// Returns the links in a folder, in the order of their names, each with where it ends.
-fn list_links(folder: &str) -> Vec<(PathBuf, PathBuf)> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let links = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()));
-    let mut links: Vec<_> = links
-        .filter_map(|link| Some((link.path(), link.path().canonicalize().ok()?)))
-        .collect();
-    links.sort();
-    links
 }

@@ -1,6 +1,7 @@
 //! Any executable, on a simulated Linux of its own. Its messages are its standard input and output.
 
-use super::{Boot, Clocks, Crash, Ending, Guest, NodeContext, OUTPUT_MAX, Output, Stop};
+use super::readable::{self, CLASS_PATHS};
+use super::{Boot, Clocks, Crash, Ending, Guest, NodeContext, OUTPUT_MAX, Output, Stop, confinement};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_engine::verdict::Failure;
@@ -21,8 +22,6 @@ use std::sync::{Arc, OnceLock};
 const JOB: JobId = 0;
 /// The most bytes that may wait for a program that does not read them.
 const INPUT_MAX: usize = 64 << 20;
-/// The options of Java that are followed by a list of folders and archives.
-const CLASS_PATHS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
 
 /// What the nodes of one run start from. The first of them makes it.
 #[derive(Clone, Default)]
@@ -41,55 +40,30 @@ impl Program {
         if !programs::is_executable(&path) {
             return Err("it is not executable: use `chmod +x`, or name its interpreter before it".to_owned());
         }
-        let mut program = Self {
-            declared: programs::list_readable(&path),
-            command: Command {
-                words: Vec::new(),
-                variables: programs::list_usual_variables(&path),
-                has_input: true,
-                ..Command::default()
-            },
+        let mut command = Command {
+            words: vec![to_absolute(&path)],
+            variables: programs::list_usual_variables(&path),
+            has_input: true,
+            ..Command::default()
         };
-        let first = program.declare(&path);
-        program.command.words.push(first);
         for pair in words.windows(2) {
-            let word = if CLASS_PATHS.contains(&pair[0].as_str()) {
-                program.declare_all(&pair[1])
+            command.words.push(if CLASS_PATHS.contains(&pair[0].as_str()) {
+                to_absolute_list(&pair[1])
             } else if Path::new(&pair[1]).is_file() {
-                program.declare(Path::new(&pair[1]))
+                to_absolute(Path::new(&pair[1]))
             } else {
                 pair[1].clone()
-            };
-            program.command.words.push(word);
+            });
         }
         for name in SEARCH_PATHS.into_iter().filter(|name| *name != "PATH") {
-            #[expect(
-                clippy::disallowed_methods,
-                reason = "it says where the program's own code is, before any run"
-            )]
-            if let Ok(value) = std::env::var(name) {
-                let value = program.declare_all(&value);
-                program.command.variables.push((name.to_owned(), value));
+            if let Some(value) = std::env::var_os(name) {
+                let value = to_absolute_list(&value.to_string_lossy());
+                command.variables.push((name.to_owned(), value));
             }
         }
-        Ok(program)
-    }
-
-    /// Makes a folder readable, or a file with all that lies beside it. Returns its absolute path.
-    fn declare(&mut self, path: &Path) -> String {
-        let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-        let folder = path
-            .parent()
-            .filter(|folder| !path.is_dir() && folder.parent().is_some());
-        self.declared
-            .push(folder.unwrap_or(&path).to_string_lossy().into_owned());
-        path.to_string_lossy().into_owned()
-    }
-
-    fn declare_all(&mut self, list: &str) -> String {
-        let paths = list.split(':').filter(|path| !path.is_empty());
-        let absolute: Vec<String> = paths.map(|path| self.declare(Path::new(path))).collect();
-        absolute.join(":")
+        let declared = readable::list_declared(&command.words);
+        let declared = declared.iter().map(|path| to_absolute(path)).collect();
+        Ok(Self { command, declared })
     }
 
     pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
@@ -101,6 +75,17 @@ impl Program {
             clocks: Clocks::default(),
         })
     }
+}
+
+fn to_absolute(path: &Path) -> String {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    path.to_string_lossy().into_owned()
+}
+
+fn to_absolute_list(list: &str) -> String {
+    let paths = list.split(':').filter(|path| !path.is_empty());
+    let absolute: Vec<String> = paths.map(|path| to_absolute(Path::new(path))).collect();
+    absolute.join(":")
 }
 
 struct Native {
@@ -152,6 +137,9 @@ fn start_kernel(
         has_program: false,
     };
     let mut kernel = HostedKernel::boot(boot.node.to_string(), of_kernel, launcher, "")?;
+    if !confinement::is_lifted() {
+        kernel.confine_reads();
+    }
     kernel.start_job(JOB, command, launcher.expect("the kernel has booted"))?;
     Ok(kernel)
 }
@@ -268,6 +256,10 @@ impl Owner for NodeOwner<'_> {
 
     fn has_lost_power(&self) -> bool {
         self.node.has_lost_power()
+    }
+
+    fn note_refusal(&mut self, path: &str) {
+        readable::warn_of_hidden(path);
     }
 
     fn take_output(&mut self, _: JobId, channel: Channel, bytes: &[u8]) -> bool {

@@ -1,13 +1,12 @@
 //! Recognises a command that starts Python or Node.js, and puts a wrapper in the place of its script. The wrapper is
 //! our own code in that language, which runs the script with simulated clocks and randomness.
 
+use super::launchers::{self, MANAGERS};
+use crate::guest::confinement;
 use serde_json::json;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::Command;
-
-/// Programs that run the rest of their command line, as in `uv run python node.py`.
-const LAUNCHERS: [&str; 5] = ["env", "pdm", "pipenv", "poetry", "uv"];
 
 /// Programs that run the first of their words that is no option, number or variable, as in `timeout 60 ./node.py`.
 const PREFIXES: [&str; 7] = ["env", "nice", "nohup", "stdbuf", "taskset", "time", "timeout"];
@@ -108,8 +107,10 @@ impl<'a> PythonTarget<'a> {
 #[derive(Clone)]
 pub(crate) struct Invocation {
     pub(super) language: Language,
-    /// The interpreter, with any launcher before it and its options after it.
+    /// The interpreter, with any launcher before it.
     interpreter: Vec<String>,
+    /// The interpreter's options.
+    options: Vec<String>,
     /// Those of [`EARLY_OPTIONS`], with their values. They never reach the interpreter.
     pub(super) early: Vec<(String, String)>,
     /// The script, or Python's `-m` or `-c` and its value, and then the node's arguments.
@@ -135,11 +136,13 @@ impl Invocation {
     fn divide(words: &[String]) -> Option<Self> {
         // The interpreter is the first word, unless a launcher such as `uv` comes before it.
         let mut place = count_prefix(words);
-        if LAUNCHERS.contains(&file_name(words.first()?)) {
+        let first = file_name(words.first()?);
+        if first == "env" || MANAGERS.contains(&first) {
             place = words.iter().position(|word| Language::of_interpreter(word).is_some())?;
         }
         let language = Language::of_interpreter(words.get(place)?)?;
-        let mut interpreter = words[..=place].to_vec();
+        let interpreter = words[..=place].to_vec();
+        let mut options = Vec::new();
         let mut rest = words[place + 1..].iter().cloned().peekable();
         let mut early = Vec::new();
         let mut target = Vec::new();
@@ -153,7 +156,7 @@ impl Invocation {
             {
                 // In `-um pkg`, the `-u` is still an option of the interpreter.
                 if flags != "-" {
-                    interpreter.push(flags.to_owned());
+                    options.push(flags.to_owned());
                 }
                 target.push(format!("-{mode}"));
                 target.push(if value.is_empty() {
@@ -170,18 +173,40 @@ impl Invocation {
                 continue;
             }
             let takes_value = language.takes_value(&option);
-            interpreter.push(option);
+            options.push(option);
             if takes_value {
-                interpreter.push(rest.next()?);
+                options.push(rest.next()?);
             }
         }
         target.extend(rest);
         (!target.is_empty() || !early.is_empty()).then_some(Self {
             language,
             interpreter,
+            options,
             early,
             target,
         })
+    }
+
+    /// Puts the interpreter itself in the place of a shim or a manager of environments, which cannot run confined.
+    ///
+    /// # Errors
+    /// Says why that has named no interpreter.
+    pub(crate) fn resolve(mut self) -> Result<Self, String> {
+        if !confinement::is_lifted() {
+            self.interpreter = launchers::resolve(&self.interpreter, self.language)?;
+        }
+        Ok(self)
+    }
+
+    /// Returns the command that starts the node without a wrapper.
+    pub(crate) fn to_words(&self) -> Vec<String> {
+        let mut words = [self.interpreter.as_slice(), &self.options].concat();
+        for (option, value) in &self.early {
+            words.extend([option.clone(), value.clone()]);
+        }
+        words.extend(self.target.iter().cloned());
+        words
     }
 
     /// Returns the command that starts the wrapper.
@@ -192,14 +217,13 @@ impl Invocation {
         }
     }
 
-    /// Returns the command that starts a rehearsal, whose files go to the folder `scratch`.
-    pub(super) fn to_rehearsal(&self, scratch: &Path) -> Command {
+    /// Returns the command that starts a rehearsal.
+    pub(super) fn to_rehearsal(&self) -> Command {
         let (modules, rehearsal) = match self.language {
             Language::Python => (PYTHON.as_slice(), PYTHON_REHEARSAL),
             Language::JavaScript => (JAVASCRIPT.as_slice(), JAVASCRIPT_REHEARSAL),
         };
         let mut command = self.wrap(&[modules, &[("rehearsal", rehearsal)]].concat());
-        command.env("SQUALL_SCRATCH", scratch);
         command.env("SQUALL_EARLY", json!(self.early).to_string());
         command
     }
@@ -207,7 +231,10 @@ impl Invocation {
     /// Returns a command that loads these modules. Their source travels in the environment, so no file is left behind.
     fn wrap(&self, modules: &[(&str, &str)]) -> Command {
         let mut command = Command::new(&self.interpreter[0]);
-        command.args(&self.interpreter[1..]).env("TZ", "UTC");
+        command
+            .args(&self.interpreter[1..])
+            .args(&self.options)
+            .env("TZ", "UTC");
         match self.language {
             Language::Python => {
                 command.args(["-c", include_str!("../../../wrappers/python/bootstrap.py")]);
@@ -230,7 +257,7 @@ impl Invocation {
 }
 
 /// Counts the words before the program in a command such as `env NAME=value nice -n 5 ./node.py`.
-fn count_prefix(command: &[String]) -> usize {
+pub(super) fn count_prefix(command: &[String]) -> usize {
     let is_prefix = |word: &String| PREFIXES.contains(&file_name(word));
     if !command.first().is_some_and(is_prefix) {
         return 0;
@@ -242,7 +269,7 @@ fn count_prefix(command: &[String]) -> usize {
     words.count()
 }
 
-fn file_name(word: &str) -> &str {
+pub(super) fn file_name(word: &str) -> &str {
     word.rsplit_once('/').map_or(word, |(_, name)| name)
 }
 

@@ -4,6 +4,7 @@
 //! | module | owns |
 //! |---|---|
 //! | `invocation` | which commands get a wrapper, and how it is started |
+//! | `launchers` | which interpreter pyenv, `uv run` and their like would start |
 //! | `trial` | whether the node is an ordinary one, and can run |
 //! | `rehearsal` | whether a node that has ended in its trial speaks lock-step |
 //! | `step` | what Squall and a wrapper say to each other |
@@ -12,6 +13,7 @@
 //! fork: its processes are reused, and their wrapper undoes what the last boot did.
 
 mod invocation;
+mod launchers;
 mod rehearsal;
 mod step;
 mod trial;
@@ -20,6 +22,7 @@ pub(crate) use invocation::Invocation;
 pub(crate) use trial::{Finding, examine, open_untried};
 
 use super::child::{Child, count_step};
+use super::confinement::Confinement;
 use super::{Boot, Clocks, Ending, Guest, NodeContext, Output, Stop};
 use invocation::Language;
 use squall_engine::machine::Identity;
@@ -33,6 +36,7 @@ use std::time::Duration;
 /// A node that is ready to be started many times.
 pub(crate) struct Program {
     invocation: Invocation,
+    confinement: Confinement,
     /// Only for Python.
     server: Option<Mutex<ForkServer>>,
     idle: Mutex<Vec<Child>>,
@@ -41,16 +45,19 @@ pub(crate) struct Program {
 impl Program {
     /// Prepares a node for its boots. For Python, that starts the fork server.
     fn open(invocation: Invocation, output: &mut Output) -> Result<Arc<Self>, Ending> {
+        let confinement = Confinement::new(&invocation.to_words());
         let mut server = None;
         if invocation.language == Language::Python {
-            let mut child = Child::spawn(&mut invocation.to_command()).map_err(|error| describe_unstarted(&error))?;
-            // The server needs no request: once it has started, it reports where it listens.
-            let socket = step::take(&mut child, Language::Python, "", output)?.socket;
+            let started = Child::spawn_listening(&mut invocation.to_command(), &confinement);
+            let (mut child, socket) = started.map_err(|error| describe_unstarted(&error))?;
+            // The server needs no request: it reports once it is ready.
+            step::take(&mut child, Language::Python, "", output)?;
             server = Some(Mutex::new(ForkServer { child, socket }));
         }
         let idle = Mutex::default();
         Ok(Arc::new(Self {
             invocation,
+            confinement,
             server,
             idle,
         }))
@@ -89,10 +96,13 @@ impl Program {
     /// Returns a process for a boot: a fork for Python, and an idle or a new one for JavaScript.
     fn take_child(&self) -> io::Result<Child> {
         if let Some(server) = &self.server {
-            return ForkServer::fork(server);
+            return ForkServer::fork(server, &self.confinement);
         }
         let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        idle.map_or_else(|| Child::spawn(&mut self.invocation.to_command()), Ok)
+        idle.map_or_else(
+            || Child::spawn(&mut self.invocation.to_command(), &self.confinement),
+            Ok,
+        )
     }
 }
 
@@ -108,7 +118,7 @@ struct ForkServer {
 
 impl ForkServer {
     /// Has the server fork. The new process first sends its ID.
-    fn fork(server: &Mutex<Self>) -> io::Result<Child> {
+    fn fork(server: &Mutex<Self>, confinement: &Confinement) -> io::Result<Child> {
         // The lock keeps the two connections together.
         let server = server.lock().unwrap_or_else(PoisonError::into_inner);
         let mut messages = UnixStream::connect(&server.socket)?;
@@ -119,13 +129,14 @@ impl ForkServer {
         Child::adopt(
             u32::from_le_bytes(id),
             [messages.try_clone()?.into(), messages.into(), logs.into()],
+            confinement,
         )
     }
 }
 
 impl Drop for ForkServer {
     fn drop(&mut self) {
-        // At the end of its input it removes its socket, which it could not do if it were killed.
+        // At the end of its input it ends its children, which it could not do if it were killed.
         self.child.close_input();
         step::await_end(&mut self.child);
     }

@@ -14,7 +14,6 @@ use serde::Deserialize;
 use squall_base::plain;
 use squall_engine::machine::Identity;
 use squall_engine::watchdog;
-use std::path::PathBuf;
 use std::time::Duration;
 
 /// Divides a report from the node's own output, which may end in the middle of a line. No JSON holds its first byte.
@@ -29,8 +28,6 @@ pub(super) struct Report {
     pub wake_at: Option<u64>,
     /// Whether the process can boot again.
     pub reusable: bool,
-    /// Where a fork server listens.
-    pub socket: PathBuf,
     /// The exit code of a forked node, whose status Squall cannot wait for.
     exit: Option<u8>,
     /// What the node has done that cannot be simulated.

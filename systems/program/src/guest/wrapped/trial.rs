@@ -7,7 +7,7 @@
 use super::rehearsal::{Rehearsal, rehearse};
 use super::{Invocation, Program};
 use crate::guest::NATIVE;
-use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, lockstep};
+use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, confinement, lockstep};
 use squall_base::plain;
 use squall_engine::machine::Identity;
 use std::sync::Arc;
@@ -76,16 +76,15 @@ pub(crate) fn open_untried(command: &[String]) -> Result<Arc<Program>, String> {
     let invocation = Invocation::recognise(command).filter(|invocation| invocation.early.is_empty());
     let invocation = invocation.ok_or("a choice changes how its interpreter starts; put choices after the script")?;
     let mut output = Output::default();
-    Program::open(invocation, &mut output).map_err(|ending| explain(ending, &output))
+    Program::open(invocation.resolve()?, &mut output).map_err(|ending| explain(ending, &output))
 }
 
 /// Decides on a node that has ended before it showed its kind. `as_ordinary` holds unless it speaks lock-step.
 fn settle(invocation: &Invocation, as_ordinary: Result<Arc<Program>, String>) -> Result<Finding, String> {
-    match (rehearse(invocation)?, as_ordinary) {
+    match (rehearse(invocation), as_ordinary) {
         (Rehearsal::Answered, _) => Ok(Finding::Lockstep),
         (Rehearsal::Hindered, Err(why)) => Err(format!(
-            "{why}\nIf it speaks lock-step, start it from a shell script. Squall then cannot guard your files. \
-             {NATIVE}."
+            "{why}\nIf it speaks lock-step, start it from a shell script. {NATIVE}."
         )),
         (_, as_ordinary) => as_ordinary.map(Finding::Ordinary),
     }
@@ -130,7 +129,7 @@ fn explain(ending: Ending, output: &Output) -> String {
                 text.push_str("\n  ");
                 text.extend(plain::line(line).chars().take(200));
             }
-            text
+            text + &confinement::remind()
         }
         Ending::Trap(what)
         | Ending::Panic(what)
