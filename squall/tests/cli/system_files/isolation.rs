@@ -3,7 +3,7 @@
 use super::{Lab, SERVER, assert_ends};
 use crate::write_program;
 
-/// A store that each process keeps for itself. That is read committed, and no more. It serves as a node and as a client.
+/// A store that each process keeps for itself. That is read committed, and no more. It is a node or a client.
 const APART: &str = r#"#!/usr/bin/python3
 import json, sys
 store = {}

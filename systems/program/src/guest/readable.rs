@@ -144,7 +144,7 @@ impl Readable {
     }
 }
 
-/// Unlike a node on the simulated Linux, such a one works in the user's folder, and finds programs on the user's `PATH`.
+/// Unlike a node on the simulated Linux, this kind works in the user's folder and finds programs on the user's `PATH`.
 pub(super) fn for_process(words: &[String]) -> Readable {
     let mut declared = list_declared(words);
     declared.extend(SYSTEM.map(PathBuf::from));

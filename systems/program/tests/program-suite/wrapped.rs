@@ -310,7 +310,7 @@ fn a_node_that_leaves_the_simulation_gets_no_verdict() {
         (
             PYTHON,
             "import socket; serve(lambda: socket.socket(socket.AF_UNIX).bind('state'))",
-            "socket.bind",
+            "opened a socket",
         ),
         (
             PYTHON,

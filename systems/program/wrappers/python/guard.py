@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
+import socket
 import sys
 from importlib import import_module
 from types import ModuleType
@@ -113,6 +114,17 @@ def _guard_dbm(real_open: Callable[..., object]) -> Callable[..., object]:
     return open_for_reading
 
 
+def _guard_sockets(real_init: Callable[..., None]) -> Callable[..., None]:
+    def init(*arguments: object, **options: object) -> None:
+        try:
+            real_init(*arguments, **options)
+        except PermissionError:
+            # The kernel denies a new socket before any event that would tell it from the pair of `asyncio`.
+            link.refuse("opened a socket", SOCKETS)
+
+    return init
+
+
 def import_available(*names: str) -> list[ModuleType]:
     """Returns those of the modules that this Python was built with."""
     modules = []
@@ -127,6 +139,7 @@ def install() -> None:
     link.replace(os, mkfifo=_refuse_special_file, mknod=_refuse_special_file)
     for module in import_available(*DBM):
         link.replace(module, open=_guard_dbm(module.open))
+    link.replace(socket.socket, __init__=_guard_sockets(socket.socket.__init__))
     link.replace(signal, alarm=_refuse_signal, setitimer=_refuse_signal, pthread_kill=_refuse_signal)
     # The node's process number is made up, and may be that of some real process.
     link.replace(os, kill=_refuse_signal, killpg=_refuse_signal, _exit=link.end)

@@ -72,7 +72,9 @@ const ALLOWED_OLDER: &[i64] = &[
     libc::SYS_pause, libc::SYS_alarm, libc::SYS_time, libc::SYS_fork, libc::SYS_vfork, libc::SYS_getpgrp,
     libc::SYS_getrlimit, libc::SYS_setrlimit, libc::SYS_arch_prctl, libc::SYS_sendfile, libc::SYS_fadvise64,
 ];
-#[cfg(not(target_arch = "x86_64"))]
+#[cfg(target_arch = "aarch64")]
+const ALLOWED_OLDER: &[i64] = &[libc::SYS_renameat];
+#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
 const ALLOWED_OLDER: &[i64] = &[];
 
 /// The calls that ordinary programs make, and that are therefore denied with the same error as Landlock's.

@@ -1,12 +1,13 @@
 //! Recognises a command that starts Python or Node.js, and puts a wrapper in the place of its script. The wrapper is
 //! our own code in that language, which runs the script with simulated clocks and randomness.
 
-use super::launchers::{self, MANAGERS};
-use crate::guest::confinement;
 use serde_json::json;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::Command;
+
+/// Programs that choose an environment, as in `uv run python node.py`.
+pub(super) const MANAGERS: [&str; 4] = ["pdm", "pipenv", "poetry", "uv"];
 
 /// Programs that run the first of their words that is no option, number or variable, as in `timeout 60 ./node.py`.
 const PREFIXES: [&str; 7] = ["env", "nice", "nohup", "stdbuf", "taskset", "time", "timeout"];
@@ -108,7 +109,7 @@ impl<'a> PythonTarget<'a> {
 pub(crate) struct Invocation {
     pub(super) language: Language,
     /// The interpreter, with any launcher before it.
-    interpreter: Vec<String>,
+    pub(super) interpreter: Vec<String>,
     /// The interpreter's options.
     options: Vec<String>,
     /// Those of [`EARLY_OPTIONS`], with their values. They never reach the interpreter.
@@ -186,17 +187,6 @@ impl Invocation {
             early,
             target,
         })
-    }
-
-    /// Puts the interpreter itself in the place of a shim or a manager of environments, which cannot run confined.
-    ///
-    /// # Errors
-    /// Says why that has named no interpreter.
-    pub(crate) fn resolve(mut self) -> Result<Self, String> {
-        if !confinement::is_lifted() {
-            self.interpreter = launchers::resolve(&self.interpreter, self.language)?;
-        }
-        Ok(self)
     }
 
     /// Returns the command that starts the node without a wrapper.

@@ -3,19 +3,27 @@
 //! pyenv, `uv run` and their like read the user's variables and write to the user's caches, which no node may do. So
 //! they run once as the user, with a line of our own in place of the node. Squall then starts that interpreter itself.
 
-use super::invocation::{Language, count_prefix, file_name};
+use super::invocation::{Invocation, Language, MANAGERS, count_prefix, file_name};
+use crate::guest::confinement;
 use squall_base::plain;
 use squall_hosting::programs;
 use std::process::{Command, Stdio};
 
-/// The programs that choose an environment, as in `uv run python node.py`.
-pub(super) const MANAGERS: [&str; 4] = ["pdm", "pipenv", "poetry", "uv"];
+impl Invocation {
+    /// Puts the interpreter itself in the place of a shim or a manager of environments, which cannot run confined.
+    ///
+    /// # Errors
+    /// Says why that has named no interpreter.
+    pub(crate) fn resolve(mut self) -> Result<Self, String> {
+        if !confinement::is_lifted() {
+            self.interpreter = resolve(&self.interpreter, self.language)?;
+        }
+        Ok(self)
+    }
+}
 
 /// Takes the words up to the interpreter's name, and returns words that start the same interpreter without a manager.
-///
-/// # Errors
-/// Says why the manager has named none.
-pub(super) fn resolve(words: &[String], language: Language) -> Result<Vec<String>, String> {
+fn resolve(words: &[String], language: Language) -> Result<Vec<String>, String> {
     let (name, before) = words.split_last().expect("the interpreter is among them");
     // A path may be that of the node itself, such as `./node`, which must never run unconfined.
     if name.contains('/') {
