@@ -204,7 +204,7 @@ pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
 pub(crate) fn take(mut matches: &ArgMatches) {
     // A worker repeats what its parent has loaded and run, and would repeat the warnings too.
     let warn: fn(&str) = match matches.subcommand_name() {
-        Some("worker") => |_| {},
+        Some("worker") => squall_engine::real_files::tell_parent,
         _ => |text| output::warn(&text),
     };
     while let Some((_, inner)) = matches.subcommand() {

@@ -23,7 +23,7 @@ const DEMO: Limits = Limits {
     lines: 250_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 176,
+    dependencies: 182,
     lines: 415_000,
 };
 

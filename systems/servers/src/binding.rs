@@ -16,6 +16,7 @@ const MACHINES_MAX: u32 = 126;
 
 /// Returns a warning if the scenario was recorded with another text of the file.
 pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+    workload::settings::bind(scenario, origin);
     check_fit(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);

@@ -81,6 +81,9 @@ pub struct SweepResult {
     #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub(super) unchecked: Unchecked,
+    /// The levels of isolation that transactions were held to, if the workload has any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    isolation: Option<String>,
     /// Present unless every run had the conformance checks: one seed in this many had them, or none if it is 0. The
     /// situations that only they detect may be missing from the counts of other runs. A merge gives its smallest share.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -341,6 +344,7 @@ impl SweepResult {
             doubts,
             incidents,
             unchecked: Unchecked::new(subjects.iter().map(|subject| &subject.scenario)),
+            isolation: Unchecked::new(subjects.iter().map(|subject| &subject.scenario)).isolation(),
             verdict: judgement.status(),
             exit_code: judgement.exit_code(),
             judgement,

@@ -76,6 +76,11 @@ pub trait OwnWorkload: Send + Sync {
         None
     }
 
+    /// Returns the levels of isolation that transactions are held to, which each verdict names.
+    fn find_isolation(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the options with which `squall check` judges a run's history as the run does, if it can.
     fn check_options(&self) -> Option<String> {
         None

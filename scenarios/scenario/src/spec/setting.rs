@@ -141,7 +141,13 @@ impl Setting {
     /// Declares a [fixed](Self::fixed) setting that takes any text, and is empty by default.
     #[doc(hidden)]
     pub const fn text(name: &'static str, about: &'static str) -> Self {
-        Self::of(name, SettingKind::Text, SettingValue::Word(""), about).fixed()
+        Self::text_or(name, "", about)
+    }
+
+    /// Like [`text`](Self::text), with another default.
+    #[doc(hidden)]
+    pub const fn text_or(name: &'static str, default: &'static str, about: &'static str) -> Self {
+        Self::of(name, SettingKind::Text, SettingValue::Word(default), about).fixed()
     }
 
     /// Declares an integer setting with inclusive bounds.

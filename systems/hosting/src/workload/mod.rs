@@ -135,6 +135,10 @@ impl OwnWorkload for Workload {
         Some((SWEPT_REQUESTS / requests.max(1)).clamp(2, 20))
     }
 
+    fn find_isolation(&self) -> Option<&'static str> {
+        self.settings.find_isolation()
+    }
+
     /// Returns the options with which `squall check` judges a saved history as the run does. There are none for a
     /// workload whose rule only this crate has, or unless `system.isolation` is a single level that the checker knows.
     fn check_options(&self) -> Option<String> {

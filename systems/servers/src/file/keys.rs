@@ -82,8 +82,8 @@ pub(super) const TOP: &[Key] = &[
     optional(
         "confine_reads",
         Form::Flag,
-        "true",
-        "whether commands can read no real files but those in {here}, their installations and the system's folders",
+        "false",
+        "whether commands can read only {here}, their installations and the system's folders; true by default",
     ),
     optional(
         "process",

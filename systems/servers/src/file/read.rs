@@ -46,7 +46,7 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         mounts: Arc::default(),
         programs: BTreeMap::new(),
         readable: layout.list_readable(),
-        confines_reads: top.flag("confine_reads"),
+        confines_reads: top.table.get("confine_reads") != Some(&Value::Boolean(false)),
         nodes,
         defaults: read_defaults(top)?,
         processes: Vec::new(),

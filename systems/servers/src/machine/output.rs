@@ -251,10 +251,7 @@ impl Owner for EventOwner<'_> {
     }
 
     fn note_refusal(&mut self, path: &str) {
-        binding::warn_once(&format!(
-            "`confine_reads` has kept a process from the real {}. If it needs that, link to it beside the system file",
-            plain::line(path)
-        ));
+        squall_engine::real_files::warn_of_hidden(path, "the system file");
     }
 
     fn take_output(&mut self, id: JobId, channel: Channel, bytes: &[u8]) -> bool {
