@@ -25,8 +25,8 @@ use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 
-/// How the note on a file that is not declared begins.
-const NOTE_START: &str = "note: a node has read the real file ";
+/// How a test's note on a file that a host may not read begins.
+const NOTE_START: &str = "note: a host was kept from the real ";
 
 /// How the warning of a file that a node may not read begins.
 const HIDDEN_START: &str = "a node was kept from the real ";
@@ -42,6 +42,8 @@ thread_local! {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct FilesRead {
     is_declared: BTreeMap<String, bool>,
+    /// The paths that a Tokio host was kept from.
+    hidden: BTreeSet<String>,
     /// Only a system file has one, and its runs stay in their process.
     #[serde(skip)]
     view: Option<NotedView>,
@@ -55,6 +57,15 @@ pub fn note(path: &str, is_declared: bool) {
         if let Some(read) = read {
             // A file that one host declares may be undeclared for another.
             *read.is_declared.entry(path.to_owned()).or_insert(true) &= is_declared;
+        }
+    });
+}
+
+/// Notes that a Tokio host was kept from a real file or folder. Call it on the run's thread.
+pub fn note_hidden(path: &str) {
+    READ.with_borrow_mut(|read| {
+        if let Some(read) = read {
+            read.hidden.insert(path.to_owned());
         }
     });
 }
@@ -77,17 +88,15 @@ pub fn collect<T>(run: impl FnOnce() -> T) -> (T, FilesRead) {
 
 impl FilesRead {
     /// Takes over the files of a run that another thread or process has made for this thread, and tells the user of
-    /// those that are not declared.
+    /// those that were hidden.
     pub fn adopt(self) {
-        for (path, is_declared) in self.is_declared {
-            note(&path, is_declared);
-            if !is_declared {
-                print_once(&format!(
-                    "{NOTE_START}{path}, so the run may differ on another machine. Declare it with \
-                     `Binary::reading`, `Sim::reading` or `Service::reading`"
-                ));
-            }
+        for path in &self.hidden {
+            print_once(&format!(
+                "{NOTE_START}{path}. If it needs that, declare it with `Binary::reading`, `Sim::reading` or \
+                 `Service::reading`"
+            ));
         }
+        self.pass_on();
     }
 
     /// The same, for a host that has told the user already.

@@ -3,7 +3,7 @@
 use crate::lab::*;
 use crate::sandbox::forked;
 use squall_engine::capsule::Capsule;
-use squall_engine::real_files::note;
+use squall_engine::real_files::{note, note_hidden};
 use squall_tokio::sim::Sim;
 use std::fs;
 use std::path::PathBuf;
@@ -70,7 +70,7 @@ fn a_test_names_the_file_that_has_changed_since_its_capsule_was_shrunk() {
 fn read_files_in_three_runs() {
     let read = || async {
         note("/usr/declared", true);
-        note("/home/stray\x1b[2J", false);
+        note_hidden("/home/stray\x1b[2J");
         Ok(())
     };
     try_sim(Sim::new().client("alice", read).seeds(3)).unwrap();
@@ -80,7 +80,7 @@ fn read_files_in_three_runs() {
 fn a_test_that_passes_is_told_once_of_a_file_that_it_has_not_declared() {
     for fork in ["on", "off"] {
         let errors = read_errors_of("real_files::read_files_in_three_runs", &[("SQUALL_FORK", fork)]);
-        assert_eq!(errors.matches("the real file").count(), 1, "{errors}");
+        assert_eq!(errors.matches("kept from the real").count(), 1, "{errors}");
         assert_has(&errors, &["/home/stray\\u{1b}[2J", "`Sim::reading`"]);
     }
 }

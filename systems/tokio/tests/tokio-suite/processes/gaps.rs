@@ -40,6 +40,15 @@ fn a_real_folder_is_named_if_it_is_hidden_and_listed_if_it_is_declared() {
 }
 
 #[test]
+fn a_real_file_can_be_read_only_if_it_is_declared() {
+    let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/declared-file");
+    std::fs::write(path, "its own text").unwrap();
+    let read = |binary: Binary| try_sim(Sim::new().binary("a", binary).client("c", wait_a_second)).unwrap_err();
+    assert_has(&read(Binary::at("/bin/cat").arg(path)), &["No such file"]);
+    assert_has(&read(Binary::at("/bin/cat").arg(path).reading(path)), &["its own text"]);
+}
+
+#[test]
 fn what_is_declared_must_exist_and_must_not_show_the_real_machine() {
     for (path, advice) in [
         ("/no/such/folder", "Check the path"),

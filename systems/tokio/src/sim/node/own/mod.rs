@@ -103,7 +103,10 @@ impl Processes {
         let booted = HostedKernel::boot(run.network.name_of(node), boot, launcher.as_ref(), SHARE);
         OwnLife {
             state: match (booted, find_missing(run)) {
-                (Ok(kernel), None) => State::Running(Box::new(RefCell::new(kernel))),
+                (Ok(mut kernel), None) => {
+                    kernel.confine_reads();
+                    State::Running(Box::new(RefCell::new(kernel)))
+                }
                 (Err(failure), _) | (_, Some(failure)) => State::Unstarted(failure),
             },
             order,

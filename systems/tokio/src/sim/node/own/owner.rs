@@ -38,6 +38,10 @@ impl Owner for NodeOwner<'_, '_> {
         self.ctx.trace(kind, fields);
     }
 
+    fn note_refusal(&mut self, path: &str) {
+        squall_engine::real_files::note_hidden(path);
+    }
+
     fn stream(&mut self) -> &mut Stream {
         self.ctx.stream()
     }
