@@ -95,6 +95,8 @@ pub mod models;
 pub mod recorded;
 mod text;
 pub mod transactions;
+#[doc(hidden)]
+pub mod unwritten;
 
 #[doc(inline)]
 pub use checker_core::properties;

@@ -192,15 +192,14 @@ fn the_flags_of_a_set_may_be_omitted_or_mean_no_error() {
 
 #[test]
 fn a_promise_that_was_rejected_for_a_timeout_may_have_had_an_effect() {
-    assert_judged(
-        "@,op,from,to,value,status,result,reason
+    let text = "@,op,from,to,value,status,result,reason
         @,set,,,1,fulfilled,,
         @,cas,1,2,,fulfilled,true,
         @,cas,7,8,,rejected,,aborted due to timeout
         @,set,,,11,rejected,,aborted due to timeout
-        @,get,,,,fulfilled,?,",
-        "",
-    );
+        @,get,,,,fulfilled,?,";
+    assert_judged(text, "--assume effects=literal");
+    assert_ends(&check(&text.replace('?', "11"), ""), 3, "effects=none");
 }
 
 #[test]

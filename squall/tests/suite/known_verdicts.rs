@@ -42,6 +42,10 @@ fn public_histories_get_their_known_verdicts_from_the_command() {
         let history = folder.join(file);
         let mut check = command(env!("CARGO_BIN_EXE_squall"));
         check.arg("check").arg(&history).args(["--model", model]);
+        // The verdicts of Jepsen's files are those of Knossos.
+        if file.ends_with(".edn") {
+            check.arg("--drop-nil-reads");
+        }
         if !initial.is_empty() {
             check.args(["--initial", initial]);
         }

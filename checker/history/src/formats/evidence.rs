@@ -36,7 +36,7 @@ pub struct Evidence {
     pub has_puts: bool,
     /// Whether a client may call an operation in the tick in which its last one returned.
     pub may_have_ties: bool,
-    /// The line of the first read of nil that was left out.
+    /// The line of the first read of nil in a file of events.
     pub nil_read_line: Option<u64>,
     /// Whether nothing but the order of the lines tells the time.
     pub is_untimed: bool,
@@ -97,6 +97,8 @@ pub enum Sign {
     AnswerInOk,
     /// It ended at this time with an error, and its outcome was made unknown.
     Error(Option<u64>),
+    /// It is an event's read of nil, and was kept as a read of null.
+    NilRead,
     /// A read has `ok` false and a zero value.
     BlankWithoutOk,
     /// It has returned without the field for its answer, which was read as null or as no.

@@ -69,7 +69,7 @@ pub mod internal {
     pub use super::text::grammar::{parse_flag, parse_text};
     pub use super::text::name::{is_same_name, path_below, separate_words, shorten};
     pub use super::text::nearest::nearest;
-    pub use super::text::tone::{Tone, identify, is_circumstance, is_outcome};
+    pub use super::text::tone::{Tone, identify, is_circumstance, is_host, is_outcome};
     pub use super::value::to_value;
     pub use super::words::Words;
 

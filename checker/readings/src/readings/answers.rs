@@ -255,12 +255,10 @@ fn answers_with_flags(survey: &Survey<'_>) -> bool {
             .is_some()
 }
 
-/// Absent information is not a value, and a timeout is not a refusal, but a driver may write them so.
+/// Absent information is not a value, but a driver may write it so.
 pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import().evidence;
-    let mut readings = Vec::new();
-    let mut ids = evidence.list_signed(Sign::NoOutput);
+    let mut ids = history.import().evidence.list_signed(Sign::NoOutput);
     ids.retain(|&id| history.returned(id).is_some());
     // What has aborted has no answer to record.
     if !ids.is_empty() {
@@ -285,57 +283,63 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
             ids.clear();
         }
     }
-    if let Some(&first) = ids.first() {
-        let reading = Reading::new("omitted", "unknown", move |history| history.set_outputs(&ids, None));
-        let reading = reading.worded("an answer that is left out is null or no", "it was not recorded");
-        readings.push(reading.at(history, first).against(Outcome::Fails));
+    let Some(&first) = ids.first() else { return Vec::new() };
+    let reading = Reading::new("omitted", "unknown", move |history| history.set_outputs(&ids, None));
+    let reading = reading.worded("an answer that is left out is null or no", "it was not recorded");
+    vec![reading.at(history, first).against(Outcome::Fails)]
+}
+
+/// A timeout is not a refusal, but a driver may give its event the type `fail`.
+pub(super) fn list_timeouts(survey: &Survey<'_>) -> Vec<Reading> {
+    let import = survey.history.import();
+    let failed = import.evidence.timeouts.iter().map(|&(index, _)| import.failed[index]);
+    let calls: Vec<_> = failed.map(|operation| (operation.call, operation.op)).collect();
+    let mut reading = Reading::new("timeouts", "unknown", move |history| {
+        history.add_pending(&calls);
+        let import = history.import_mut();
+        for (index, _) in std::mem::take(&mut import.evidence.timeouts).into_iter().rev() {
+            import.failed.swap_remove(index);
+        }
+    });
+    reading.line = import.evidence.timeouts.first().map(|&(_, line)| line);
+    let reading = reading.worded("what failed with a timeout had no effect", "it may have had one");
+    Vec::from_iter(reading.line.is_some().then(|| reading.against(Outcome::Fails)))
+}
+
+/// In Jepsen's events, a read of nil may match any value, as in Knossos, or have found none. The importer has chosen.
+pub(super) fn list_nil_reads(survey: &Survey<'_>) -> Vec<Reading> {
+    const DROPPED: &str = "the reads of null match any value, as in Knossos";
+    const KEPT: &str = "the reads of null found no value";
+    let (history, context) = (survey.history, survey.context);
+    // A register with versions checks such reads by their version, and a set that reads as nil is empty.
+    if context.has_stated_nil_reads || context.is_eventual || context.model.as_deref() == Some("versioned-register") {
+        return Vec::new();
     }
-    // A register with versions checks such reads by their version.
-    let has_versions = survey.context.model.as_deref() == Some("versioned-register");
-    if history.import().nil_reads > 0 && !survey.context.drops_nil_reads && !has_versions {
+    let evidence = &history.import().evidence;
+    let ids = evidence.list_signed(Sign::NilRead);
+    // A meaning that leaves no read to check gives no verdict.
+    let reads = (history.operations()).filter(|it| it.op.name() == "read" && it.output.is_some());
+    let mut reading = if history.import().nil_reads > 0 {
         let is_counter = survey.shapes.is_counter();
-        let reading = Reading::new("nil-reads", "kept", move |history| {
+        let kept = Reading::new("nil-reads", "kept", move |history| {
             history.keep_nil_reads();
             if is_counter {
                 history.replace_value(Atom::Null, 0.into());
             }
         });
-        let mut reading = reading.worded(
-            "the reads of null match any value, as in Knossos",
-            "they found no value",
-        );
-        reading.line = evidence.nil_read_line;
-        // Jepsen's own files get Knossos's verdict. Anybody may write JSON or a table, and mean something else.
-        reading.only_warns = evidence.is_of_jepsen();
-        readings.push(
-            reading
-                .chosen_by("--drop-nil-reads", "--keep-nil-reads")
-                .against(Outcome::Passes),
-        );
-    }
-    if let Some(&(_, line)) = evidence.timeouts.first() {
-        let failed = evidence
-            .timeouts
-            .iter()
-            .map(|&(index, _)| history.import().failed[index]);
-        let calls: Vec<_> = failed.map(|operation| (operation.call, operation.op)).collect();
-        let mut reading = Reading::new("timeouts", "unknown", move |history| {
-            history.add_pending(&calls);
-            for (index, _) in std::mem::take(&mut history.import_mut().evidence.timeouts)
-                .into_iter()
-                .rev()
-            {
-                history.import_mut().failed.swap_remove(index);
-            }
-        });
-        reading.line = Some(line);
-        readings.push(
-            reading
-                .worded("what failed with a timeout had no effect", "it may have had one")
-                .against(Outcome::Fails),
-        );
-    }
-    readings
+        kept.worded(DROPPED, KEPT)
+            .chosen_by("--drop-nil-reads", "--keep-nil-reads")
+            .against(Outcome::Passes)
+    } else if evidence.has_typed_outcomes && !ids.is_empty() && reads.count() > ids.len() {
+        Reading::new("nil-reads", "dropped", move |history| history.set_outputs(&ids, None))
+            .worded(KEPT, DROPPED)
+            .chosen_by("--keep-nil-reads", "--drop-nil-reads")
+            .against(Outcome::Fails)
+    } else {
+        return Vec::new();
+    };
+    reading.line = evidence.nil_read_line;
+    vec![reading]
 }
 
 /// A flag under an unknown name may say no where it is true.

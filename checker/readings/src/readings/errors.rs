@@ -91,13 +91,16 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         let timeouts = column
             .cells
             .iter()
-            .filter(|cell| cell.tone == Tone::Timeout && history.returned(cell.id).is_some());
+            .filter(|cell| cell.tone >= Tone::Timeout && history.returned(cell.id).is_some());
         if timeouts.clone().all(|cell| {
             fields.iter().any(|field| field.value(cell.id).tone.is_adverse())
                 && (tones[cell.id.index()].is_adverse() || survey.ending(cell.id).is_negative())
         }) {
             for cell in timeouts {
-                tones[cell.id.index()] = Tone::Timeout;
+                // A flag that was never set does not contradict a timeout, but a word such as "aborted" does.
+                let values = fields.iter().map(|field| field.value(cell.id));
+                let words = values.filter(|value| value.number != 0).map(|value| value.tone);
+                tones[cell.id.index()] = words.fold(cell.tone, Tone::and);
             }
         }
     }
@@ -184,20 +187,8 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
         let void = column
             .cells
             .iter()
-            .filter(|cell| cell.tone == Tone::Void && cell.number != 0 && history.returned(cell.id).is_none());
-        errors.extend(void.map(|cell| (cell.id, None)));
-    }
-    // Whatever one field says, another may say that no answer came.
-    if !errors.is_empty() {
-        let cells = history
-            .import()
-            .evidence
-            .columns
-            .iter()
-            .flat_map(|column| &column.cells);
-        let timeouts =
-            checker_core::sort::distinct(cells.filter(|cell| cell.tone == Tone::Timeout).map(|cell| cell.id));
-        errors.retain(|(id, returned)| returned.is_some() || timeouts.binary_search(id).is_err());
+            .filter(|cell| matches!(cell.tone, Tone::Void | Tone::Mixed) && history.returned(cell.id).is_none());
+        errors.extend(void.filter(|cell| cell.number != 0).map(|cell| (cell.id, None)));
     }
     let Some(&(first, _)) = errors.first() else {
         return Vec::new();

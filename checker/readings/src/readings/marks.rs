@@ -174,7 +174,8 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
                 (Tone::Failure, Ending::Refused) if matches!(op, Op::Txn { .. }) => {}
                 (_, Ending::Nothing) if is_miss => {}
                 (Tone::Denial, Ending::Blank | Ending::Effect) => suspects.failed.push(id),
-                (Tone::NoSuccess, Ending::Blank | Ending::Effect) | (Tone::Failure | Tone::Void, Ending::Effect) => {
+                (Tone::NoSuccess, Ending::Blank | Ending::Effect)
+                | (Tone::Failure | Tone::Void | Tone::Mixed, Ending::Effect) => {
                     suspects.failed.push(id);
                     suspects.unknown.push(id);
                 }

@@ -5,8 +5,7 @@
 //!
 //! 1. [`settle`] applies the readings that the file itself or the user decides.
 //! 2. The caller checks the history.
-//! 3. [`weigh`] has it check each reading that is still open. The verdict stands only if all agree. A reading
-//!    that goes against the convention of the file's format only adds a warning.
+//! 3. [`weigh`] has it check each reading that is still open. The verdict stands only if all agree.
 //!
 //! | module | asks |
 //! |---|---|
@@ -86,8 +85,8 @@ pub struct Context {
     pub is_stale: bool,
     /// Whether only final reads must be complete.
     pub is_eventual: bool,
-    /// Whether reads of nil are known to match any value.
-    pub drops_nil_reads: bool,
+    /// Whether the user has said what a read of nil means.
+    pub has_stated_nil_reads: bool,
     /// Whether the user has said all that the file means, so that no reading is adopted unasked.
     pub is_complete: bool,
     /// The history before the first guess that may hide a violation, and the refusal for the case that it does.
@@ -162,8 +161,6 @@ struct Reading {
     explains_field: bool,
     /// Whether a field states this meaning in words, which rules out its others.
     is_named: bool,
-    /// Whether the file's format defines the literal meaning, so that this one can cause a warning but no refusal.
-    only_warns: bool,
 }
 
 impl Reading {
@@ -183,7 +180,6 @@ impl Reading {
             is_partial: false,
             explains_field: false,
             is_named: false,
-            only_warns: false,
         }
     }
 

@@ -7,7 +7,7 @@ use super::field::{Field, FieldValue};
 use super::survey::{Ending, INTEGER, Map, Survey};
 use super::{Column, Outcome, Reading};
 use checker_core::history::{Atom, OperationId};
-use checker_core::internal::formats::{Tone, words};
+use checker_core::internal::formats::{Tone, is_host, words};
 
 /// A history of at most so many operations is too short to show what chance would do.
 const SHORT: usize = 8;
@@ -43,10 +43,10 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
         return None;
     }
     let travel = measure_travel(field);
-    // Its name suggests replicas. But if clients move among them and no value ever does, they may be shards.
+    // It seems to name replicas. But if clients move among them and no value ever does, they may be shards.
     let is_apart =
         travel.across == 0 && travel.contested > SHORT / 2 && travel.expected > 2 && field.follows_client().is_none();
-    if column.is_circumstance && !is_assumed && !(is_apart && is_interleaved(field)) {
+    if names_machines(field) && !is_assumed && !(is_apart && is_interleaved(field)) {
         return None;
     }
     let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
@@ -98,13 +98,23 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     Some(reading)
 }
 
+/// Returns whether the field says who has asked or answered. Its name cannot show that: a `zone` or a `member` may be a
+/// replica, or have data of its own.
+fn names_machines(field: &Field<'_>) -> bool {
+    let column = field.column;
+    column.is_circumstance
+        && (!column.is_named_as_circumstance()
+            || column.spellings.iter().all(|(_, text)| is_host(text))
+            || field.is_beyond_accident(field.follows_client().unwrap_or(0)) && field.history.len() > SHORT)
+}
+
 /// Returns whether the field sorts the requests of some key into groups, and no known field explains how.
 fn may_split(field: &Field<'_>) -> bool {
     let (history, column) = (field.history, field.column);
     if !field.is_of_request
         || column.is_named_as_outcome
         || super::promises::is_named_as_token(field)
-        || column.is_circumstance && (!field.survey.has_failed() || history.import().evidence.is_of_jepsen())
+        || names_machines(field) && (!field.survey.has_failed() || history.import().evidence.is_of_jepsen())
     {
         return false;
     }

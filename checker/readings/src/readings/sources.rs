@@ -39,7 +39,7 @@ pub(super) const SETTLING: [Source; 23] = [
     objects::list_strangers,
 ];
 
-pub(super) const OTHERS: [Source; 21] = [
+pub(super) const OTHERS: [Source; 23] = [
     answers::list_omitted_flags,
     losses::list,
     banks::list_starts,
@@ -60,6 +60,8 @@ pub(super) const OTHERS: [Source; 21] = [
     values::list_absences,
     encodings::list,
     answers::list_missing,
+    answers::list_nil_reads,
+    answers::list_timeouts,
     order::list,
 ];
 

@@ -147,6 +147,7 @@ pub(crate) const READINGS: &[Assumption] = &[
         "kept",
         "a read of null found no value; give `--keep-nil-reads` instead",
     ),
+    Assumption::new("nil-reads", "dropped", "give `--drop-nil-reads` instead"),
     Assumption::new("omitted", "unknown", "a missing answer was not recorded"),
     Assumption::new("acknowledgements", "plain", "`ok` only means that there was no error"),
     Assumption::new(

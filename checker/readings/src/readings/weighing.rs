@@ -2,6 +2,7 @@
 
 use checker_core::history::{History, Note};
 
+use super::answers::{list_nil_reads, list_timeouts};
 use super::settling::settle;
 use super::sources::{IMPLIED, OTHERS, SETTLING, Source, list_fields, list_open};
 use super::survey::{Shapes, Survey};
@@ -16,8 +17,6 @@ pub const READINGS_MAX: usize = 32;
 pub enum Weighed {
     /// It holds under all of them, of which there are so many.
     Stands(usize),
-    /// It holds, but only by a convention of the file's format. This says what [`Weighed::Depends`] would.
-    Warns(String),
     /// It does not hold.
     Depends(Doubt),
     /// It overlooked something that the file records. This history has that, and is to be checked instead.
@@ -48,7 +47,7 @@ pub fn weigh(history: &History, context: &mut Context, outcome: Outcome, check: 
     drop(survey);
     let weighed = try_readings(history, context, readings, outcome, check);
     let has_unread = context.is_complete && !context.assumes("*", LITERAL);
-    if has_unread && matches!(weighed, Weighed::Stands(_) | Weighed::Warns(_)) {
+    if has_unread && matches!(weighed, Weighed::Stands(_)) {
         return doubt_unread(history, context, outcome, check).map_or(weighed, Weighed::Depends);
     }
     weighed
@@ -57,11 +56,10 @@ pub fn weigh(history: &History, context: &mut Context, outcome: Outcome, check: 
 fn try_readings(
     history: &History,
     context: &mut Context,
-    readings: Vec<Reading>,
+    mut open: Vec<Reading>,
     outcome: Outcome,
     check: &Check<'_>,
 ) -> Weighed {
-    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = readings.into_iter().partition(|it| it.only_warns);
     // What the file means comes before what it may mean, and an exact meaning before an unknown one.
     checker_core::sort::by_key(&mut open, |reading| {
         u64::from(!reading.is_certain) + u64::from(reading.is_partial)
@@ -108,15 +106,7 @@ fn try_readings(
             (Some(found), _) => return Weighed::Depends(describe(trial, [outcome, found])),
         }
     }
-    // These come last and apart, so that they neither hide a refusal nor count towards `READINGS_MAX`.
-    for reading in &warning {
-        let mut other = history.clone();
-        (reading.edit)(&mut other);
-        if let Some(found) = check(&other, reading.variation.clone()).filter(|found| *found != outcome) {
-            return Weighed::Warns(describe(&[reading], [outcome, found]).what);
-        }
-    }
-    Weighed::Stands(open.len() + warning.len())
+    Weighed::Stands(open.len())
 }
 
 /// Lists the readings that are left if the user has said all that the file means.
@@ -130,9 +120,10 @@ fn list_implied(survey: &Survey<'_>) -> Vec<Reading> {
 /// says nothing of a field that only a failed operation fills. It is never read unasked, but no verdict may rest on
 /// leaving it out.
 fn doubt_unread(history: &History, context: &Context, outcome: Outcome, check: &Check<'_>) -> Option<Doubt> {
+    const UNREAD: &[Source] = &[list_nil_reads, list_timeouts, errors::list_effects, list_fields];
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
     let Some(stated) = list_open(&survey, &[errors::list_stated]).pop() else {
-        return find_doubt(&survey, &[list_fields], outcome, check);
+        return find_doubt(&survey, UNREAD, outcome, check);
     };
     // An error that is stated in words rules out the other meanings of its field, but may leave its effect open.
     let mut other = history.clone();
@@ -142,13 +133,12 @@ fn doubt_unread(history: &History, context: &Context, outcome: Outcome, check: &
         return Some(describe(&[&stated], [outcome, found]));
     }
     let survey = Survey::new(&other, &context, Shapes::of(&other), Some(outcome));
-    find_doubt(&survey, &[errors::list_effects, list_fields], outcome, check)
+    find_doubt(&survey, UNREAD, outcome, check)
 }
 
 /// Tries the readings of `sources` without adopting any.
 fn find_doubt(survey: &Survey<'_>, sources: &[Source], outcome: Outcome, check: &Check<'_>) -> Option<Doubt> {
     let mut open = list_open(survey, sources);
-    open.retain(|reading| !reading.only_warns);
     for reading in &mut open {
         reading.is_certain = false;
     }

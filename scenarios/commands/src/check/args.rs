@@ -14,23 +14,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const EXAMPLES: &str = "\
-The format is detected from the content: operations or Jepsen's events as JSON, EDN, CSV or TSV, Jepsen's log, Porcupine's
-operations, or Plume's text. What was guessed or not read is printed after the verdict. If an ambiguity in the file would
-change the verdict, `check` stops with an error that names the place, both meanings and the options that decide.
-After a guess or a refusal it prints a whole command with --no-guess, to paste or to correct.
+The format is detected from the content: operations or Jepsen's events as JSON, EDN, CSV or TSV, Jepsen's log, \
+Porcupine's operations, or Plume's text. What was guessed or not read is printed after the verdict. If an ambiguity in \
+the file would change the verdict, `check` stops with an error that names the place, both meanings and the options \
+that decide. After a guess or a refusal it prints a whole command with --no-guess, to paste or to correct.
 
-A CONDITION is NAME=VALUE, NAME!=VALUE, NAME (the field is there, and not null, false, 0 or empty) or !NAME, or several
-joined by `&`. NAME is the file's own, such as reply.error, and `*` in VALUE stands for any text. If a record meets
-several, the first of skip, invoke, unknown, failed, absent and refused counts.
+A CONDITION is NAME=VALUE, NAME!=VALUE, NAME (the field is there, and not null, false, 0 or empty) or !NAME, or \
+several joined by `&`. NAME is the file's own, such as reply.error, and `*` in VALUE stands for any text. If a record \
+meets several, the first of skip, invoke, unknown, failed, absent and refused counts.
 
-A failure shows the first operation that cannot be placed, the smallest part of the history that is already impossible,
-the reason, and the moment. A history in which nothing succeeded, or no read is left, is inconclusive.
+A failure shows the first operation that cannot be placed, the smallest part of the history that is already \
+impossible, the reason, and the moment. A history in which nothing succeeded, or no read is left, is inconclusive.
 
 In JSON Lines, each line is one operation, with times on one clock and `return` null where the outcome is unknown:
   {\"client\":1,\"op\":\"write\",\"key\":\"r\",\"value\":1,\"call\":4,\"return\":8}
   {\"client\":2,\"op\":\"read\",\"key\":\"r\",\"output\":1,\"call\":5,\"return\":9}
   {\"client\":2,\"op\":\"cas\",\"key\":\"r\",\"from\":1,\"to\":2,\"ok\":true,\"call\":10,\"return\":12}
-  {\"client\":1,\"op\":\"txn\",\"key\":null,\"value\":[[\"r\",\"x\"],[\"w\",\"y\",3],[\"append\",\"z\",4]],\"output\":[null],\"call\":13,\"return\":15}
+  {\"client\":1,\"op\":\"txn\",\"key\":null,\"value\":[[\"r\",\"x\"],[\"w\",\"y\",3]],\"output\":[null],\"call\":13,\"return\":15}
 
 Examples:
   squall check history.jsonl
@@ -76,10 +76,10 @@ pub(crate) struct CheckArgs {
     /// Where to find the keys in a Jepsen file; JSON Lines files name them explicitly
     #[arg(long, value_enum, value_name = "WHERE", default_value_t = KeysIn::Auto)]
     pub(super) keys: KeysIn,
-    /// Treat a read of nil in a Jepsen file as an absent key. By default it matches any value, as in Knossos
+    /// In Jepsen's events, a read of nil found no value
     #[arg(long)]
     pub(super) keep_nil_reads: bool,
-    /// Let a read of null match any value in JSON or tabular events too, as it does in a Jepsen file
+    /// In Jepsen's events, a read of nil matches any value, as in Knossos
     #[arg(long, conflicts_with = "keep_nil_reads")]
     pub(super) drop_nil_reads: bool,
     /// What gives the real-time order of events
@@ -98,7 +98,8 @@ pub(crate) struct CheckArgs {
     /// Read the file's operation NAME as OPERATION, as in `read=lookup`; may be repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = renaming)]
     pub(super) op: Vec<(String, String)>,
-    /// An operation that changes nothing, to be left out; may be repeated
+    /// An operation that changes nothing, or a note such as an `:info` without an invocation, to be left out; may be
+    /// repeated
     #[arg(long, value_name = "NAME")]
     pub(super) ignore_op: Vec<String>,
     /// Leave out the records that meet this condition, as in `phase=setup`; may be repeated
@@ -216,7 +217,7 @@ impl CheckArgs {
         context.ignores_real_time = !self.read_options().needs_real_time;
         context.is_stale = matches!(self.consistency, Consistency::Stale(_));
         context.is_eventual = self.consistency == Consistency::Eventual;
-        context.drops_nil_reads = self.drop_nil_reads;
+        context.has_stated_nil_reads = self.drop_nil_reads || self.keep_nil_reads;
         context
     }
 

@@ -33,7 +33,6 @@ pub(super) struct Decided<'a> {
     pub(super) started: Started,
     pub(super) conclusion: Conclusion,
     pub(super) notes: Vec<Note>,
-    pub(super) warning: Option<String>,
 }
 
 /// Why an attempt has no verdict.
@@ -144,7 +143,6 @@ impl Session<'_> {
                 );
             }
             let excuse = started.note.as_ref().filter(|_| started.part == Part::Excuses);
-            let mut warning = None;
             match (weighed, excuse) {
                 (Weighed::Replaced(history, note), _) => {
                     source.history = *history;
@@ -165,7 +163,6 @@ impl Session<'_> {
                     let choices = vec!["--initial unknown".to_owned(), "--initial empty".to_owned()];
                     return Err(doubt(excuse.text.clone(), choices, &args, &notes));
                 }
-                (Weighed::Warns(what), _) => warning = Some(what),
                 (Weighed::Stands(count @ 1..), _) if self.is_verbose => {
                     notes.push(Note::new("other readings", format!("{count}, with the same verdict")));
                 }
@@ -183,7 +180,6 @@ impl Session<'_> {
                 started,
                 conclusion,
                 notes,
-                warning,
             }));
         }
     }

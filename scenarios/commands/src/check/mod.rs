@@ -29,12 +29,13 @@ use crate::check::question::Question;
 use crate::check::reading::Source;
 use crate::check::start::Part;
 use crate::error::{CliError, Done};
-use crate::terminal::options::{Global, OutputFormat};
+use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout, notice};
 use checker::consistency::SequentialOutcome;
-use checker::history::Note;
+use checker::history::{History, Note};
 use checker::linearizability::Metered;
 use checker::transactions::Isolation;
+use checker::unwritten::{self, UnwrittenRead};
 use squall_base::clock::Stopwatch;
 use squall_base::plain;
 use squall_report::check::Checked;
@@ -78,15 +79,9 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
 }
 
 /// Returns the notes of a verdict, with the commands that state its guesses.
-fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>, others: Option<&Others>) -> Vec<Note> {
+fn complete_notes(inputs: &Inputs<'_>, decided: &Decided<'_>, others: Option<&Others>) -> Vec<Note> {
     let args = decided.question.args;
     let mut notes = decided.notes.clone();
-    // A program that reads the document does not see standard error.
-    if let Some(warning) = &decided.warning
-        && global.format == OutputFormat::Json
-    {
-        notes.push(Note::new("warning", warning));
-    }
     for note in &mut notes {
         note.text = inputs.locate(&note.text);
     }
@@ -117,7 +112,7 @@ fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>, others: Op
             Answer::Findings(report) => report.model,
             _ => question.model.unwrap_or_default(),
         },
-        notes: &complete_notes(global, inputs, &decided, others),
+        notes: &complete_notes(inputs, &decided, others),
         conclusion: decided.conclusion,
     };
     // The anomalies that a failure lists must be from the same start as the failure.
@@ -140,9 +135,6 @@ fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>, others: Op
         notice(global, &compared);
     }
     files::write(args, global, &checked, answer);
-    if let Some(warning) = &decided.warning {
-        output::warn(&format_args!("{}: {}", args.name(), inputs.locate(warning)));
-    }
     exit_code
 }
 
@@ -167,10 +159,15 @@ fn print(global: &Global, question: &Question<'_>, source: &Source, checked: &Ch
                 SequentialOutcome::Inconsistent(conflict) => Some(conflict.to_string()),
                 _ => None,
             };
-            let details = conflict
+            let mut details = conflict
                 .as_ref()
                 .map_or_else(String::new, |conflict| format!("{conflict}\n"));
-            let document = SequentialResult::new(checked, conflict);
+            let read = conflict
+                .as_ref()
+                .and_then(|_| find_unwritten_read(question, checked.history));
+            details.extend(read.as_ref().map(describe_unwritten_read));
+            let mut document = SequentialResult::new(checked, conflict);
+            document.unwritten_read = read.map(|read| read.sentence);
             output::verdict(global, &document, &document.verdict, || {
                 render(&document.verdict, None, &details)
             });
@@ -190,6 +187,18 @@ fn print(global: &Global, question: &Question<'_>, source: &Source, checked: &Ch
             });
         }
     }
+}
+
+/// Finds a value that nobody wrote, which the first violation would hide. From an unknown start, any value is possible.
+fn find_unwritten_read(question: &Question<'_>, history: &History) -> Option<UnwrittenRead> {
+    let model = question
+        .model
+        .filter(|_| question.args.initial != Some(Initial::Unknown))?;
+    unwritten::find(history, model, question.options.initial.as_ref())
+}
+
+fn describe_unwritten_read(read: &UnwrittenRead) -> String {
+    layout().fit(&format!("{}: {}", unwritten::NAME, read.sentence), 2) + "\n"
 }
 
 fn print_linearizability(
@@ -233,6 +242,15 @@ fn print_linearizability(
                 }
             }
         }
+    }
+    if let Some(refusal) = report.refusal()
+        && let Some(read) = find_unwritten_read(question, history)
+    {
+        // The refusal may be about this very read.
+        if read.id != refusal.stuck.id {
+            details += &describe_unwritten_read(&read);
+        }
+        document.unwritten_read = Some(read.sentence);
     }
     if report.refusal().is_some() && metered.is_out_of_memory {
         details += "the search for a smaller core has reached the limit of memory, which `--memory` raises\n";

@@ -48,6 +48,9 @@ pub struct SequentialResult {
     pub left_out: LeftOut,
     /// Why no order exists, or why the verdict is unknown; null for a consistent history.
     pub reason: Option<String>,
+    /// Describes the first read of a value that nobody wrote, if a history that fails has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unwritten_read: Option<String>,
     /// What was guessed about the history, or not read.
     pub interpretation: Vec<NotePart>,
 }
@@ -65,6 +68,7 @@ impl SequentialResult {
             operations: checked.history.len(),
             left_out: checked.history.import().into(),
             reason: conflict.or_else(|| checked.conclusion.reason()),
+            unwritten_read: None,
             interpretation: checked.interpretation(),
         }
     }
@@ -162,6 +166,9 @@ pub struct CheckResult {
     /// How often each kind of anomaly occurs, worst first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub anomaly_counts: Vec<CountPart>,
+    /// Describes the first read of a value that nobody wrote, if a history that fails has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unwritten_read: Option<String>,
     /// What was guessed about the history, or not read.
     pub interpretation: Vec<NotePart>,
 }
@@ -297,6 +304,7 @@ impl CheckResult {
             refusal: refusal.map(RefusalPart::new),
             anomalies: Vec::new(),
             anomaly_counts: Vec::new(),
+            unwritten_read: None,
             interpretation: checked.interpretation(),
         }
     }

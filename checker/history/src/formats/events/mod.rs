@@ -346,7 +346,8 @@ impl Importer<'_> {
             return Err(problem.adding("; it names the operation, as :read, :write and :cas do"));
         };
         let dequeues = function != Function::Drain && function.info().name == "dequeue";
-        if self.builder.options.assumes("returns", "lost") {
+        let follows_ignored = (self.pending.get(&client)).is_some_and(|it| it.function == Function::Ignored);
+        if follows_ignored || self.builder.options.assumes("returns", "lost") {
             // The operation stays without an end, so its outcome is unknown.
             self.pending.remove(&client);
         }
@@ -463,7 +464,7 @@ impl Importer<'_> {
                     .chain([event.value]);
                 if import.evidence.has_foreign_events
                     && !stated.lacks_answer()
-                    && values.any(|value| Tone::of_value(value).0 == Tone::Timeout)
+                    && values.any(|value| Tone::of_value(value).0 >= Tone::Timeout)
                 {
                     import
                         .evidence

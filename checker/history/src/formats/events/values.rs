@@ -194,12 +194,12 @@ impl Importer<'_> {
         };
         let options = self.builder.options;
         // Outside Jepsen's syntax, it would be a guess that null means anything but null.
-        let is_plain =
-            options.is_complete && !options.drops_nil_reads && self.builder.history.import.evidence.has_foreign_events;
-        let keeps_nil = event.is_exact() || options.keeps_nil_reads || is_plain;
+        let is_plain = options.is_complete && self.builder.history.import.evidence.has_foreign_events;
+        let keeps_nil = options.keeps_nil_reads || (event.is_exact() || is_plain) && !options.drops_nil_reads;
         let (history, now) = (&mut self.builder.history, self.order.position());
         let mut operation = history.operation(id);
-        let is_dropped = matches!(operation.op, Op::Read { .. }) && *value == Form::Nil && !keeps_nil;
+        let is_nil_read = matches!(operation.op, Op::Read { .. }) && *value == Form::Nil;
+        let is_dropped = is_nil_read && !keeps_nil;
         (operation.returned, operation.output) = (Some(now), Some(output));
         if let Some(version) = version.filter(|_| matches!(operation.op, Op::Read { .. })) {
             history.import.read_versions.push(ReadVersion {
@@ -208,14 +208,14 @@ impl Importer<'_> {
                 nil: is_dropped.then_some(operation),
             });
         }
+        if is_nil_read {
+            let evidence = &mut history.import.evidence;
+            evidence.nil_read_line.get_or_insert(event.record.place.line);
+            evidence.signs.extend(keeps_nil.then_some((id, Sign::NilRead)));
+        }
         if is_dropped {
             self.keep[id.index()] = false;
             history.import.nil_reads += 1;
-            history
-                .import
-                .evidence
-                .nil_read_line
-                .get_or_insert(event.record.place.line);
             history.import.nil.push(operation);
             return Ok(());
         }

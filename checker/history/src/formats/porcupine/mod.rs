@@ -78,7 +78,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         bytes += 2 * size_of::<Call>();
         match call {
             Some(call) => {
-                let kept = keep_others(&mut builder, &form, calls.len(), &call);
+                let kept = keep_others(&mut builder, &form, calls.len(), &call, is_unknown);
                 kept.map_err(|error| error.locate(record.text, record.place))?;
                 if let Request::Etcd(request) = &call.request {
                     bytes += request.bytes();
@@ -132,8 +132,25 @@ fn is_ignored(record: &Record<'_>, options: &ReadOptions) -> bool {
     })
 }
 
-/// Keeps the unknown fields of `call`, under its `index` among the calls.
-fn keep_others(builder: &mut Builder<'_>, form: &Form<'_>, index: usize, call: &Call) -> Result<(), FieldError> {
+/// Keeps the unknown fields of `call`, under its `index` among the calls. `is_unknown` is what a rule says.
+fn keep_others(
+    builder: &mut Builder<'_>,
+    form: &Form<'_>,
+    index: usize,
+    call: &Call,
+    is_unknown: bool,
+) -> Result<(), FieldError> {
+    // An error with words of both kinds has left the outcome unknown, but a reading asks whether it had any effect.
+    let output = Object::of(form).get("Output").map(Object::of);
+    for name in ["Err", "Error"] {
+        if let (Request::Store(..), Some(id)) = (&call.request, OperationId::new(index))
+            && let Some(error) = output.and_then(|output| output.get(name))
+            && Tone::of_value(error).0 == Tone::Mixed
+            && !is_unknown
+        {
+            builder.unknown.keep(name, error, id, false, builder.options)?;
+        }
+    }
     // `Metadata` only annotates Porcupine's picture.
     for (name, value) in Object::of(form).others("ClientId Input Call Output Return Metadata") {
         builder.count_unknown(name)?;

@@ -11,7 +11,7 @@ use super::name::separate_words;
 use crate::formats::edn::Form;
 use crate::formats::words;
 
-/// The kind of a value. A text with words of several tones has the last of them.
+/// The kind of a value. A text with words of several tones has the last of them, or is [`Tone::Mixed`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Tone {
     /// Missing, null or empty.
@@ -42,9 +42,20 @@ pub enum Tone {
     Denial,
     /// No answer came.
     Timeout,
+    /// Some words rule out an effect, and others say that no answer came.
+    Mixed,
 }
 
 impl Tone {
+    /// Returns the tone of an error that has parts of both tones.
+    #[must_use]
+    pub fn and(self, other: Tone) -> Tone {
+        match (self.min(other), self.max(other)) {
+            (Tone::Void | Tone::Denial, Tone::Timeout) => Tone::Mixed,
+            (_, last) => last,
+        }
+    }
+
     /// Returns the tone of `value` in a field whose name has the tone `name`, and a number that identifies the value.
     pub fn of_field(name: Tone, value: &Form<'_>) -> (Tone, i64) {
         let (tone, number) = Tone::of_value(value);
@@ -79,14 +90,18 @@ impl Tone {
             // Clojure's errors begin with their kind, as in `[:timeout "n1"]`.
             Form::Sequence(items) | Form::Set(items) => {
                 let (tone, number) = Tone::of_value(&items[0]);
-                return (if tone.is_adverse() { tone } else { Tone::Measure }, number);
+                if !tone.is_adverse() {
+                    return (Tone::Measure, number);
+                }
+                let is_mixed = items.iter().any(|item| tone.and(Tone::of_value(item).0) == Tone::Mixed);
+                return (if is_mixed { Tone::Mixed } else { tone }, number);
             }
             // An error may be an object, with its kind in a code or a message.
             Form::Map(entries) => {
                 let tones = entries.iter().map(|(_, inner)| Tone::of_value(inner));
                 return tones
                     .filter(|(tone, _)| tone.is_adverse())
-                    .max()
+                    .reduce(|one, other| (one.0.and(other.0), one.max(other).1))
                     .unwrap_or((Tone::Measure, 0));
             }
             _ => return (Tone::Measure, 0),
@@ -119,10 +134,14 @@ impl Tone {
         let mut previous = "";
         let words = separate_words(text);
         let is_sentence = words.split_whitespace().nth(3).is_some();
-        for word in words.split_whitespace() {
-            tone = tone.max(match (previous, word) {
+        let mut rest = words.split_whitespace().peekable();
+        while let Some(word) = rest.next() {
+            let next = rest.peek().copied().unwrap_or_default();
+            tone = tone.and(match (previous, word) {
                 pair if words::is_success_pair(pair) => return Tone::Success,
-                ("such", "host") => return Tone::Void,
+                // The "abort" of `AbortError` says nothing by itself.
+                _ if words::is_timeout_pair((word, next)) => Tone::Timeout,
+                (_, "such") if next == "host" => Tone::Void,
                 // In "Empty reply from server" or "the node is busy", these are not about the key.
                 _ if words::WEAK_DENIALS.contains(word) && is_sentence && !names_object(&words) => Tone::Failure,
                 // "Leader not found" is not about the key either.
@@ -193,20 +212,25 @@ pub fn is_circumstance(name: &str) -> bool {
     noun.is_some_and(|noun| words::CIRCUMSTANCES.contains(noun))
 }
 
-/// Returns whether `text` names a machine, as `n1`, `replica-b`, `10.0.0.7` and `db.local:5432` do.
-pub(crate) fn is_address(text: &str) -> bool {
+/// Returns whether `text` can only name a machine, as `n1`, `10.0.0.7` and `db.local:5432` do.
+pub fn is_host(text: &str) -> bool {
     let host = text.split_once("://").map_or(text, |(_, host)| host);
     let has_port = host.rsplit_once(':').is_some_and(|(name, port)| {
         port.len() > 3 && port.parse::<u16>().is_ok() && (name.contains('.') || name == "localhost")
     });
-    let kind = host
-        .split(|letter: char| !letter.is_ascii_alphabetic())
-        .next()
-        .unwrap_or(host);
-    let is_numbered = kind.len() < host.len()
-        && host.len() - kind.len() <= 3
-        && (words::HOST_PREFIXES.contains(kind) || is_circumstance(kind));
+    let is_numbered = find_numbered_kind(host).is_some_and(|kind| words::HOST_PREFIXES.contains(kind));
     has_port || is_numbered || host.parse::<std::net::IpAddr>().is_ok()
+}
+
+/// Returns whether `text` may name a machine, as `replica-b` does too.
+pub(crate) fn is_address(text: &str) -> bool {
+    is_host(text) || find_numbered_kind(text).is_some_and(is_circumstance)
+}
+
+/// Returns the `replica` of `replica-b` or `replica12`.
+fn find_numbered_kind(name: &str) -> Option<&str> {
+    let kind = name.split(|letter: char| !letter.is_ascii_alphabetic()).next()?;
+    (1..=3).contains(&(name.len() - kind.len())).then_some(kind)
 }
 
 /// Returns whether every word of `name` is about how an operation ended.

@@ -26,7 +26,12 @@ fn event_type(record: &Record<'_>) -> Option<&'static str> {
 
 fn has_error(record: &Record<'_>) -> bool {
     let mut outcomes = record.fields.others.iter().filter(|other| is_outcome(&other.name));
-    outcomes.any(|other| matches!(Tone::of_value(&other.value).0, Tone::Failure | Tone::Timeout))
+    outcomes.any(|other| {
+        matches!(
+            Tone::of_value(&other.value).0,
+            Tone::Failure | Tone::Timeout | Tone::Mixed
+        )
+    })
 }
 
 /// Returns whether `record` has no value, and does not say "not found" either.
