@@ -217,6 +217,10 @@ impl<'h> Adds<'h> {
                 tally.record(WRONG_FINAL, || {
                     format!("{} is marked as final, but {}.", cited(), expected())
                 });
+                // A total that no adds can make is another bug than a lost add.
+                if !observed.possible.contains(&observed.total) {
+                    self.judge_on_the_way(read.id, tally);
+                }
             }
             Some(false) => {
                 if self.judge_on_the_way(read.id, tally) {

@@ -4,7 +4,7 @@ use checker::properties::Violation;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 use simulator::{Halt, Time};
-use squall_base::{names, signatures};
+use squall_base::{names, plain, signatures};
 use squall_scenario::scenario::Scenario;
 use std::fmt;
 
@@ -90,6 +90,12 @@ pub struct Failure {
     pub operations: Vec<u64>,
     /// Additional human-readable lines.
     pub details: String,
+    /// The line of a program's output from which the signature has its words, if it has any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<String>,
+    /// The findings of other kinds in the same history.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<Failure>,
 }
 
 impl Failure {
@@ -107,7 +113,38 @@ impl Failure {
             entries: Vec::new(),
             operations: Vec::new(),
             details: String::new(),
+            line: None,
+            others: Vec::new(),
         }
+    }
+
+    /// Returns the failure with the line from which its signature has its words.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_line(self, line: Option<&str>) -> Self {
+        Self {
+            line: line.map(|line| plain::line(line.trim()).into_owned()),
+            ..self
+        }
+    }
+
+    /// Returns what the code under test has said of the failure, with the numbers that the signature leaves out.
+    #[doc(hidden)]
+    pub fn telling_line(&self) -> Option<&str> {
+        let of_panic = self.message.lines().next().filter(|_| self.kind == FailureKind::Panic);
+        self.line.as_deref().or(of_panic)
+    }
+
+    /// If `expect.known` accepts this finding but not all [others](Self::others), puts the first of those in its place.
+    pub(crate) fn prefer_unknown(&mut self, scenario: &Scenario) {
+        let unknown = self.others.iter().position(|other| !other.is_known(scenario));
+        let Some(place) = unknown.filter(|_| self.is_known(scenario)) else {
+            return;
+        };
+        let mut others = std::mem::take(&mut self.others);
+        let known = std::mem::replace(self, others.remove(place));
+        others.insert(0, known);
+        self.others = others;
     }
 
     /// Returns whether a [conformance check](crate::system::OwnProperty::conformance) failed: the system behaves
@@ -252,7 +289,7 @@ impl Failure {
     }
 }
 
-/// The field that only the JSON of a failure has. Users can write the struct as a literal, so it cannot grow.
+/// The field that only the JSON of a failure has.
 const CONFORMANCE: &str = "conformance";
 
 impl Serialize for Failure {
@@ -260,7 +297,9 @@ impl Serialize for Failure {
         // A binary format has no names for fields, and so cannot have an optional one. Nothing is lost there, since
         // `conformance` can be derived from `kind` and `property`.
         let is_marked = serializer.is_human_readable() && self.is_conformance();
-        let field_count = 11 + usize::from(is_marked);
+        let has_line = !serializer.is_human_readable() || self.line.is_some();
+        let has_others = !serializer.is_human_readable() || !self.others.is_empty();
+        let field_count = 11 + usize::from(is_marked) + usize::from(has_line) + usize::from(has_others);
         let mut fields = serializer.serialize_struct("Failure", field_count)?;
         fields.serialize_field("kind", &self.kind)?;
         if is_marked {
@@ -276,6 +315,12 @@ impl Serialize for Failure {
         fields.serialize_field("entries", &self.entries)?;
         fields.serialize_field("operations", &self.operations)?;
         fields.serialize_field("details", &self.details)?;
+        if has_line {
+            fields.serialize_field("line", &self.line)?;
+        }
+        if has_others {
+            fields.serialize_field("others", &self.others)?;
+        }
         fields.end()
     }
 }
@@ -305,6 +350,8 @@ impl From<&Violation> for Failure {
             entries: violation.entries.clone(),
             operations: Vec::new(),
             details: String::new(),
+            line: None,
+            others: Vec::new(),
         }
     }
 }

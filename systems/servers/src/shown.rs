@@ -38,4 +38,8 @@ pub(crate) fn without_mounts(text: &str) -> String {
 pub(crate) fn failure(failure: &mut Failure) {
     failure.message = text(&failure.message).into_owned();
     failure.details = text(&failure.details).into_owned();
+    failure.line = failure.line.take().map(|line| text(&line).into_owned());
+    for other in &mut failure.others {
+        self::failure(other);
+    }
 }

@@ -211,6 +211,9 @@ pub struct FailureGroup {
     /// their journals lists only the seeds that those have recorded.
     #[serde(default)]
     pub(super) seeds: Vec<ScenarioSeeds>,
+    /// Runs with this signature whose lines differ in a small number, and which so may show different bugs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) variants: Vec<VariantRow>,
     /// The command line that replays the first failure.
     pub(super) replay: Option<String>,
     /// The replay arguments in structured form.
@@ -227,6 +230,19 @@ pub struct FailureGroup {
     /// Whether the text names runs of other scenarios too. Among real servers, one signature often has several causes.
     #[serde(skip)]
     pub(super) names_other_runs: bool,
+}
+
+/// One of the lines from which a signature was made.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct VariantRow {
+    /// The line, with its numbers.
+    pub(super) line: String,
+    /// The scenario of a run that has failed with it.
+    pub(super) scenario: String,
+    /// The seed of that run.
+    pub(super) seed: String,
+    /// The command line that replays that run.
+    pub(super) replay: String,
 }
 
 /// The seeds of one scenario that failed with one signature.
@@ -433,6 +449,7 @@ impl FailureGroup {
             scenario: subject.scenario.name.clone(),
             seed: None,
             seeds: Vec::new(),
+            variants: Vec::new(),
             replay: None,
             run: ReplaySpec::of(subject),
             failure: omission.failure,
@@ -456,6 +473,7 @@ impl FailureGroup {
             scenario: known.run.scenario.clone(),
             seed: Some(format_seed(seed)),
             seeds: vec![ScenarioSeeds::new(&known.run.scenario, &[seed])],
+            variants: Vec::new(),
             replay: Some(retried.replay.clone()),
             run: ReplaySpec::of_known(&known.run),
             failure: failure.clone(),

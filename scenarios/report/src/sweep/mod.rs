@@ -10,7 +10,7 @@ mod text;
 mod thin;
 
 use crate::artifacts;
-use crate::sweep::document::{FailureGroup, ScenarioSeeds, SweepResult};
+use crate::sweep::document::{FailureGroup, ScenarioSeeds, SweepResult, VariantRow};
 use crate::sweep::figures::RunFigures;
 use crate::sweep::stored::SavedFailure;
 use squall_base::notices::{Notices, attempt};
@@ -55,6 +55,7 @@ pub fn list_failures(
             seeds: seeds
                 .map(|(scenario, seeds)| ScenarioSeeds::new(&subjects[scenario].scenario.name, &seeds))
                 .collect(),
+            variants: list_variants(subjects, failed_seeds, group),
             replay: saved.replay.or_else(|| Some(subject.replay_of(seed, &group.failure))),
             run: ReplaySpec::of(subject),
             failure: group.failure.clone(),
@@ -65,6 +66,20 @@ pub fn list_failures(
         })
     };
     report.groups.iter().filter_map(write).collect()
+}
+
+fn list_variants(subjects: &[Subject], failed_seeds: &FailedSeeds, group: &Group) -> Vec<VariantRow> {
+    let mut rows = Vec::new();
+    for variant in failed_seeds.list_variants(&group.failure.signature) {
+        let subject = &subjects[variant.scenario];
+        rows.push(VariantRow {
+            line: variant.line.clone(),
+            scenario: subject.scenario.name.clone(),
+            seed: format_seed(variant.seed),
+            replay: subject.replay_of(variant.seed, &group.failure),
+        });
+    }
+    rows
 }
 
 impl SweepResult {

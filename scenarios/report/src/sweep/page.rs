@@ -239,6 +239,21 @@ impl FailureGroup {
         if let Some(replay) = &self.replay {
             let _ = writeln!(page, "<pre>{}</pre>", escape(replay));
         }
+        for other in &self.failure.others {
+            let (signature, message) = (escape(&other.signature), escape(&other.message));
+            let _ = writeln!(page, "<p>Also <code>{signature}</code>: {message}</p>");
+        }
+        if !self.variants.is_empty() {
+            page += "<p>The lines of these runs differ in a number, so they may show different bugs:</p>\n";
+        }
+        for variant in &self.variants {
+            let _ = writeln!(
+                page,
+                "<pre>{}\n  {}</pre>",
+                escape(&variant.line),
+                escape(&variant.replay)
+            );
+        }
         if let Some(folder) = &self.artefacts {
             // The page is next to the `failures` directory.
             let linked = folder.strip_prefix(out).unwrap_or(folder);

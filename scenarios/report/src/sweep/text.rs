@@ -417,6 +417,10 @@ impl FailureGroup {
                 line("", &part);
             }
         }
+        for (index, variant) in self.variants.iter().enumerate() {
+            line(if index == 0 { "lines:" } else { "" }, &plain::line(&variant.line));
+            line("", &format!("  {}", variant.replay));
+        }
         if let Some(size) = &self.size {
             for (index, part) in wrapped(size, layout.width - INDENT - 8).iter().enumerate() {
                 line(if index == 0 { "size:" } else { "" }, part);

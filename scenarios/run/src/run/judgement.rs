@@ -9,6 +9,7 @@ use crate::workloads::history::{self, ClientHistory};
 use checker::history::OperationId;
 use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict};
 use checker::models::ModelMismatch;
+use checker::unwritten;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 use squall_scenario::scenario::Model;
@@ -89,8 +90,22 @@ impl<'s> Judgement<'s> {
             time: self.seen.history.operation(stuck).returned,
             operations: self.calls(std::iter::once(stuck).chain(others)),
             details: name_clients(&refusal.text(UNWRAPPED), self.clients),
+            others: self.find_unwritten_read().into_iter().collect(),
             ..Failure::new(FailureKind::Safety, LINEARIZABLE, self.model.name(), message)
         }
+    }
+
+    /// Returns the failure for a value that nobody wrote. It has a signature of its own, so that a known loss of writes
+    /// does not hide it.
+    fn find_unwritten_read(&self) -> Option<Failure> {
+        let read = unwritten::find(&self.seen.history, self.model.name(), None)?;
+        let message = name_clients(&read.sentence, self.clients);
+        Some(Failure {
+            event: self.seen.end(read.id),
+            time: self.seen.history.operation(read.id).returned,
+            operations: vec![self.seen.call(read.id)],
+            ..Failure::new(FailureKind::Safety, LINEARIZABLE, unwritten::NAME, message)
+        })
     }
 
     /// Records the result in the trace.

@@ -361,9 +361,10 @@ impl<S: System> Run<'_, S> {
                 self.phase.recovery().map(|recovery| recovery.faults_applied),
             )
         });
-        let known_last = failure.clone().filter(|failure| failure.is_known(scenario));
+        let findings = failure.iter().flat_map(|it| it.others.iter().chain([&**it]));
+        let known_last: Vec<Failure> = findings.filter(|it| it.is_known(scenario)).cloned().collect();
         let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
-        for known in known_end.iter().chain(&known_last) {
+        for known in known_end.as_deref().into_iter().chain(&known_last) {
             activity::count_known(&mut report.exposure, &known.signature);
         }
         RunReport {

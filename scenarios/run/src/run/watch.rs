@@ -1,12 +1,13 @@
 //! Feeds each step to the checkers and turns violations into failures.
 
 use super::allowance::Allowance;
-use super::judgement::Judgement;
+use super::judgement::{Judgement, name_clients};
 use super::node_report::NodeReport;
 use super::prepare::is_listed;
 use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
 use crate::panics;
 use crate::situations::Connectivity;
+use crate::system::own_workload::OwnWorkload;
 use crate::system::property::Witness;
 use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
@@ -273,6 +274,8 @@ impl<S: System> Run<'_, S> {
         match judgement.failure() {
             // Another order explains the replies, so go on without that assumption.
             None => self.online = online.without_order(),
+            // The run goes on, and its whole history is checked at the end, where another kind of finding may show.
+            Some(failure) if failure.is_known(self.scenario) => {}
             Some(failure) if failure.kind == FailureKind::Safety => {
                 judgement.tell(&mut self.world);
                 let event = failure.event.or(Some(step.seq));
@@ -498,7 +501,8 @@ impl<S: System> Run<'_, S> {
             if is_left_out || is_cut_short && own.needs_whole_run() {
                 return ended;
             }
-            return match self.judge_own(&*own, seen) {
+            let judged = self.judge_own(&*own, seen);
+            return match judged.map(|failure| self.choose_finding(&*own, failure)) {
                 Some(judged) if is_cut_short && is_minor(&judged) => ended,
                 judged => judged.or(ended),
             };
@@ -510,13 +514,28 @@ impl<S: System> Run<'_, S> {
             return Some(failure);
         }
         let judgement = Judgement::of(self.scenario.workload.model, seen, self.draw.clients);
-        let judged = judgement.failure();
+        let mut judged = judgement.failure();
+        if let Some(failure) = &mut judged {
+            failure.prefer_unknown(scenario);
+        }
         // The minor failure stands if the history shows nothing worse.
         if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
             return ended;
         }
         judgement.tell(&mut self.world);
         judged.map(|failure| self.mention_refusals(failure))
+    }
+
+    /// Returns the first finding of a system's own workload that is not known, or else the first.
+    fn choose_finding(&self, own: &dyn OwnWorkload, mut failure: Box<Failure>) -> Box<Failure> {
+        // Only the first finding has been put into the run's words so far.
+        for other in &mut failure.others {
+            self.explain_refusals(own, other);
+            other.message = name_clients(&other.message, self.draw.clients);
+            other.details = name_clients(&other.details, self.draw.clients);
+        }
+        failure.prefer_unknown(self.scenario);
+        failure
     }
 
     /// Returns a failure if a receiver accepted a corrupt frame as valid.
@@ -558,6 +577,7 @@ fn own_failure(property: &str, broken: Broken, noticed_in: u64, noticed_at: Time
         node: nodes.first().copied(),
         nodes,
         details: broken.evidence.details,
+        line: broken.evidence.line,
         ..Failure::new(broken.kind, property, broken.rule, broken.message)
     })
 }

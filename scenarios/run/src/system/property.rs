@@ -79,6 +79,7 @@ pub struct Broken {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Evidence {
     pub details: String,
+    pub line: Option<String>,
     pub witnesses: Vec<Witness>,
 }
 
@@ -109,6 +110,14 @@ impl Broken {
     pub fn reported_as(mut self, kind: FailureKind, details: String) -> Self {
         self.kind = kind;
         self.evidence.details = details;
+        self
+    }
+
+    /// Adds the line of output from which the rule has its words.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_line(mut self, line: Option<String>) -> Self {
+        self.evidence.line = line;
         self
     }
 

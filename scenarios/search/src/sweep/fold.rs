@@ -257,7 +257,7 @@ impl<'a> Fold<'a> {
         self.unsaved.count(scenario, &outcome.tally);
         if let Some(failure) = &outcome.failure {
             let seed = self.sweep.seeds.at(seed_index);
-            self.unsaved.failed(&failure.signature, scenario, seed);
+            self.unsaved.failed(failure, scenario, seed);
         }
         let Some(group) = self.count(index, outcome) else {
             return;
@@ -278,7 +278,7 @@ impl<'a> Fold<'a> {
         let failure = outcome.failure?;
         self.failed += 1;
         let seed = self.sweep.seeds.at(seed_index);
-        self.failed_seeds.add(&failure.signature, scenario, seed);
+        self.failed_seeds.add(&failure, scenario, seed);
         if let Some(group) = self
             .groups
             .iter_mut()

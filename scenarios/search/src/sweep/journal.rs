@@ -111,8 +111,7 @@ pub struct Progressed {
     /// The first failure with each new signature.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     first: Vec<Group>,
-    /// The scenario index and the seed of each run that failed, by signature. Releases up to be3b190 lack this.
-    #[serde(default, skip_serializing_if = "FailedSeeds::is_empty")]
+    #[serde(flatten)]
     seeds: FailedSeeds,
 }
 
@@ -139,9 +138,9 @@ impl UnsavedProgress {
         self.tallies.entry(scenario).or_default().merge(tally);
     }
 
-    pub(crate) fn failed(&mut self, signature: &str, scenario: usize, seed: u64) {
-        self.seeds.add(signature, scenario, seed);
-        *self.failed.entry(signature.to_owned()).or_default() += 1;
+    pub(crate) fn failed(&mut self, failure: &Failure, scenario: usize, seed: u64) {
+        self.seeds.add(failure, scenario, seed);
+        *self.failed.entry(failure.signature.clone()).or_default() += 1;
     }
 
     pub(crate) fn found(&mut self, group: &Group) {

@@ -45,9 +45,12 @@ pub mod merge;
 pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;
+mod variants;
 
 #[doc(hidden)]
 pub use failed_seeds::FailedSeeds;
+#[doc(hidden)]
+pub use variants::Variant;
 
 /// Which seeds a sweep runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,9 +3,9 @@
 use super::history::Exchange;
 use super::levels;
 use super::{Service, Workload, list_items};
-use checker::findings::{Report, Verdict};
+use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
-use checker::transactions::{Isolation, IsolationVerdict, check_isolation};
+use checker::transactions::{Anomaly, Isolation, IsolationVerdict, check_isolation};
 use checker::{eventual, kafka};
 use serde_json::Value;
 use simulator::trace::format_value;
@@ -49,16 +49,32 @@ impl Finding {
     }
 }
 
-/// Checks a history by its workload's rule, and points the failure at the operations that show it.
+/// Checks a history by its workload's rule. The failure is the worst finding, and has one of each other kind in it.
 pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: &History) -> Option<Failure> {
     let service = workload.settings.service;
-    let mut finding = match service {
-        Service::Echo => find_wrong_echo(&read_exchanges(records)),
-        Service::UniqueIds => find_repeated_id(&read_exchanges(records)),
+    let mut findings = match service {
+        Service::Echo => Vec::from_iter(find_wrong_echo(&read_exchanges(records))),
+        Service::UniqueIds => Vec::from_iter(find_repeated_id(&read_exchanges(records))),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
         Service::Kafka => judge_kafka(records, history),
         _ => judge_eventual(service, records, history),
-    }?;
+    };
+    // A violation outweighs a check that is undecided.
+    if findings.iter().any(|finding| finding.kind == FailureKind::Safety) {
+        findings.retain(|finding| finding.kind == FailureKind::Safety);
+    }
+    let mut rules = BTreeSet::new();
+    findings.retain(|finding| rules.insert(finding.rule));
+    let mut failures = findings.into_iter().map(|it| to_failure(workload, records, it));
+    let worst = failures.next()?;
+    Some(Failure {
+        others: failures.collect(),
+        ..worst
+    })
+}
+
+/// Returns the failure for a finding, and points it at the operations that show it.
+fn to_failure(workload: &Workload, records: &[&OperationRecord], mut finding: Finding) -> Failure {
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
     // A slow program and a wrong one look the same at the last reads, and only the user knows which it is.
     if ["diverged", "wrong-final-read", "unseen"].contains(&finding.rule) {
@@ -74,33 +90,32 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         .first()
         .and_then(|record| Some((record.end?, record.returned.as_ref()?.0)));
     let message = plain::line(&finding.message).into_owned();
-    Some(Failure {
+    Failure {
         event: last.map(|(event, _)| event),
         time: last.map(|(_, time)| time.0),
         operations: shown_by.iter().map(|record| record.event).collect(),
         details: plain::block(&finding.details).into_owned(),
-        ..Failure::new(finding.kind, service.name(), finding.rule, message)
-    })
+        ..Failure::new(finding.kind, workload.settings.service.name(), finding.rule, message)
+    }
 }
 
 fn read_exchanges(records: &[&OperationRecord]) -> Vec<Exchange> {
     records.iter().map(|record| Exchange::read(record)).collect()
 }
 
-/// Checks the logs, and then where each poll began. A violation of either outweighs an undecided check.
-fn judge_kafka(records: &[&OperationRecord], history: &History) -> Option<Finding> {
+/// Checks the logs, and then where each poll began.
+fn judge_kafka(records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let checked = kafka::check(history).map_err(|error| error.to_string());
-    match read_report(checked, history) {
-        Some(violation) if violation.kind == FailureKind::Safety => Some(violation),
-        doubt => find_misplaced_poll(&read_exchanges(records)).or(doubt),
-    }
+    let mut findings = read_report(checked, history);
+    findings.extend(list_misplaced_polls(&read_exchanges(records)));
+    findings
 }
 
 /// Checks that a set or a counter has converged by the final reads.
-fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Option<Finding> {
+fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let model = if service.is_set() { "set" } else { "counter" };
     let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
-    let mut finding = read_report(checked.map_err(|error| error.to_string()), history)?;
+    let mut findings = read_report(checked.map_err(|error| error.to_string()), history);
     // For a wrong sum, the checker cites only the read. If there are few adds, as in a minimized run, those that ended
     // before the read are cited too.
     let adds: Vec<usize> = history
@@ -108,17 +123,19 @@ fn judge_eventual(service: Service, records: &[&OperationRecord], history: &Hist
         .filter(|id| matches!(history.operation(*id).op, Op::Add { .. }))
         .map(OperationId::index)
         .collect();
-    if service.is_counter()
-        && adds.len() <= ADDS_SHOWN
-        && let [read] = finding.shown_by[..]
-        && let Some(read_end) = records[read].end
-    {
-        let earlier = adds
-            .into_iter()
-            .filter(|add| records[*add].end.is_some_and(|end| end < read_end));
-        finding.shown_by.extend(earlier);
+    for finding in &mut findings {
+        if service.is_counter()
+            && adds.len() <= ADDS_SHOWN
+            && let [read] = finding.shown_by[..]
+            && let Some(read_end) = records[read].end
+        {
+            let earlier = adds
+                .iter()
+                .filter(|add| records[**add].end.is_some_and(|end| end < read_end));
+            finding.shown_by.extend(earlier);
+        }
     }
-    Some(finding)
+    findings
 }
 
 fn show(value: &Value) -> String {
@@ -143,73 +160,74 @@ fn find_repeated_id(exchanges: &[Exchange]) -> Option<Finding> {
     })
 }
 
-/// Holds transactions to each level that is demanded. A violation of any outweighs doubt about another.
+/// Holds transactions to each level that is demanded.
 ///
 /// The checker lacks some isolation levels. So each comes with the nearest `stronger` and `weaker` one that it has.
-fn judge_levels(workload: &Workload, history: &History) -> Option<Finding> {
-    let mut doubt = None;
+fn judge_levels(workload: &Workload, history: &History) -> Vec<Finding> {
+    let mut findings = Vec::new();
     for level in levels::parse_list(workload.settings.isolation).expect("the settings have valid levels") {
-        let Some(mut finding) = find_anomaly(history, level.stronger, level.name) else {
-            continue;
-        };
-        // The demanded level may allow this anomaly. It is surely broken only if a weaker one is too.
-        if !level.forbids(finding.rule) {
-            finding = find_anomaly(history, level.weaker, level.name).unwrap_or_else(|| {
-                Finding::undecided(format!(
-                    "the transactions are {}, but were not found to be {} ({}). Squall cannot decide {}, which lies \
-                     between these levels: ask for one of them",
-                    level.weaker, level.stronger, finding.rule, level.name
-                ))
-            });
+        for finding in list_anomalies(history, level.stronger, level.name) {
+            if level.forbids(finding.rule) {
+                findings.push(finding);
+                continue;
+            }
+            // The demanded level may allow this anomaly. It is surely broken only if a weaker one is too.
+            findings.extend(list_anomalies(history, level.weaker, level.name));
+            findings.push(Finding::undecided(format!(
+                "the transactions are {}, but were not found to be {} ({}). Squall cannot decide {}, which lies \
+                 between these levels: ask for one of them",
+                level.weaker, level.stronger, finding.rule, level.name
+            )));
         }
-        if finding.kind == FailureKind::Safety {
-            return Some(finding);
-        }
-        doubt = doubt.or(Some(finding));
     }
-    doubt
+    findings
 }
 
-/// Returns the worst anomaly that `level` forbids. The message names `demanded`, the level that the user asked for.
-fn find_anomaly(history: &History, level: Isolation, demanded: &str) -> Option<Finding> {
+/// Lists the anomalies that `level` forbids, worst first. Messages name `demanded`, the level that the user asked for.
+fn list_anomalies(history: &History, level: Isolation, demanded: &str) -> Vec<Finding> {
     // No key has an initial value, and only steps limit the search: neither memory nor a signal to stop.
     let checked = check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None);
-    let anomalies = match checked.map(|found| found.verdict) {
-        Ok(IsolationVerdict::Consistent) => return None,
-        Ok(IsolationVerdict::Inconsistent(anomalies)) => anomalies,
-        Ok(IsolationVerdict::Unknown(why)) => return Some(Finding::undecided(why)),
-        Err(mismatch) => return Some(Finding::undecided(mismatch.to_string())),
-    };
-    let worst = anomalies.into_iter().next()?;
+    match checked.map(|found| found.verdict) {
+        Ok(IsolationVerdict::Consistent) => Vec::new(),
+        Ok(IsolationVerdict::Inconsistent(anomalies)) => {
+            anomalies.iter().map(|it| read_anomaly(it, demanded)).collect()
+        }
+        Ok(IsolationVerdict::Unknown(why)) => vec![Finding::undecided(why)],
+        Err(mismatch) => vec![Finding::undecided(mismatch.to_string())],
+    }
+}
+
+fn read_anomaly(anomaly: &Anomaly, demanded: &str) -> Finding {
     let message = format!(
         "the transactions are not {demanded} (`system.isolation`): {}. {}",
-        worst.about, worst.sentence
+        anomaly.about, anomaly.sentence
     );
-    let links = worst
+    let links = anomaly
         .cycle
         .iter()
         .map(|link| format!("{}\n  comes before the next: {}\n", link.transaction, link.because));
-    Some(Finding {
+    let shown_by = anomaly.transactions.iter().map(|id| id.index()).collect();
+    Finding {
         details: links.collect(),
-        ..Finding::new(
-            worst.name,
-            message,
-            worst.transactions.iter().map(|id| id.index()).collect(),
-        )
-    })
+        ..Finding::new(anomaly.name, message, shown_by)
+    }
 }
 
-/// Takes the worst finding from a check that counts anomalies.
-fn read_report(checked: Result<Report, String>, history: &History) -> Option<Finding> {
+/// Takes the forbidden findings from a check that counts anomalies, worst first.
+fn read_report(checked: Result<Report, String>, history: &History) -> Vec<Finding> {
     let report = match checked {
         Ok(report) => report,
-        Err(why) => return Some(Finding::undecided(why)),
+        Err(why) => return vec![Finding::undecided(why)],
     };
     if let Verdict::Unknown { reason, .. } = report.verdict {
-        return Some(Finding::undecided(reason));
+        return vec![Finding::undecided(reason)];
     }
-    let worst = report.findings.into_iter().find(|finding| finding.is_forbidden)?;
-    let example = worst.examples.into_iter().next().unwrap_or_default();
+    let forbidden = report.findings.into_iter().filter(|finding| finding.is_forbidden);
+    forbidden.map(|finding| read_finding(finding, history)).collect()
+}
+
+fn read_finding(finding: findings::Finding, history: &History) -> Finding {
+    let example = finding.examples.into_iter().next().unwrap_or_default();
     // The example is only a sentence, so the operations in it are recognised by their clients and their times.
     let is_cited = |id: &OperationId| {
         let operation = history.operation(*id);
@@ -217,14 +235,15 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Option<Fin
         example.contains(&format!("by client {} {interval}", operation.client))
     };
     let cited = history.ids().filter(is_cited).map(OperationId::index).collect();
-    Some(Finding {
-        details: format!("Count of {}: {}.\n", worst.meaning, worst.count),
-        ..Finding::new(worst.name, example, cited)
-    })
+    Finding {
+        details: format!("Count of {}: {}.\n", finding.meaning, finding.count),
+        ..Finding::new(finding.name, example, cited)
+    }
 }
 
-/// Finds a poll that does not begin at the first message from the offset that it asked for.
-fn find_misplaced_poll(exchanges: &[Exchange]) -> Option<Finding> {
+/// Lists the polls that do not begin at the first message from the offset that they asked for.
+fn list_misplaced_polls(exchanges: &[Exchange]) -> Vec<Finding> {
+    let mut findings = Vec::new();
     // The key, offset and index of each acknowledged send, sorted so that a range of a key's offsets can be looked up.
     let sends = exchanges
         .iter()
@@ -246,15 +265,16 @@ fn find_misplaced_poll(exchanges: &[Exchange]) -> Option<Finding> {
             };
             let poll = format!("a poll of key {key} from offset {from} began at offset {first}");
             if first < from {
-                return Some(Finding::new("poll-too-early", poll, vec![place]));
+                findings.push(Finding::new("poll-too-early", poll, vec![place]));
+                continue;
             }
             // Offsets may have gaps, so a later start is wrong only if a message is known to lie in between.
             let mut skipped = sends.range((key.as_str(), from, 0)..(key.as_str(), first, 0));
             if let Some((_, offset, send)) = skipped.next() {
                 let message = format!("{poll}, and passed over the message at offset {offset}");
-                return Some(Finding::new("poll-skip", message, vec![place, *send]));
+                findings.push(Finding::new("poll-skip", message, vec![place, *send]));
             }
         }
     }
-    None
+    findings
 }

@@ -50,6 +50,9 @@ impl Sighting {
         let message = format!("`{situation}` was reached, which `[expect] never` rules out: {process} on {at} {deed}");
         let rule = format!("{situation}/{process}/{words}");
         let mut failure = Failure::new(FailureKind::Safety, MUST_NOT_HAPPEN, &rule, message);
+        if let Evidence::Line(line) = &self.evidence {
+            failure = failure.with_line(Some(line));
+        }
         failure.time = time.map(|time| time.0);
         add_lines(&mut failure.details, "and then", &self.further);
         place_on(failure, at)
