@@ -400,7 +400,10 @@ fn final_reads_agree_with_trying_every_subset() {
 fn too_many_sums_leave_a_final_read_undecided() {
     let script = (0..38).fold(script().add(1), |script, power| script.add_unanswered(3i64.pow(power)));
     expect(&script.clone().total(1 + 3i64.pow(30)).mark(), "unknown: unsettled 1");
-    expect(&script.total(-1).mark(), "inconsistent: wrong-final-read 1");
+    expect(
+        &script.total(-1).mark(),
+        "inconsistent: wrong-final-read 1, impossible-read 1",
+    );
 }
 
 #[test]

@@ -136,6 +136,7 @@ fn judge(text: &str, model: &str) -> Result<bool, String> {
     options.keeps_nil_reads = true;
     let mut history = super::meanings::read_guessing(text, options).map_err(|error| error.to_string())?;
     let mut context = Context::default();
+    context.has_stated_nil_reads = true;
     context.model = Some(model.to_owned());
     context.initial = Some(OwnedValue::Null);
     readings::settle(&mut history, &mut context);

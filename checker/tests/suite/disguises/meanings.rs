@@ -254,13 +254,15 @@ fn an_error_is_read_from_all_of_its_fields() {
     };
     for (error, outcome) in [
         (r#""status":"rejected""#, Outcome::Fails),
-        (r#""status":"rejected","why":"ETIMEDOUT""#, Outcome::Passes),
+        (r#""status":"failed","why":"ETIMEDOUT""#, Outcome::Passes),
         (r#""error":{"code":"ETIMEDOUT"}"#, Outcome::Passes),
         (r#""error":{"code":"ECONNREFUSED"}"#, Outcome::Fails),
         (r#""dry_run":true"#, Outcome::Fails),
     ] {
         assert_eq!(judge(&text(error), None), Ok(outcome), "{error}");
     }
+    let refusal = judge(&text(r#""status":"rejected","why":"ETIMEDOUT""#), None).unwrap_err();
+    assert!(refusal.contains("`--assume effects=none`"), "{refusal}");
 }
 
 #[test]
