@@ -468,7 +468,12 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
         true => squall_base::text::hanging(&failure.details, layout.width - INDENT),
         false => failure.details.clone(),
     };
-    layout.fit(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&details, INDENT)
+    let mut text = layout.fit(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&details, INDENT);
+    for other in &failure.others {
+        let also = format!("also {}: {}", other.signature, other.message);
+        text += &indented(&wrapped(&plain::line(&also), layout.width - INDENT).join("\n"), INDENT);
+    }
+    text
 }
 
 /// The log settings that are also fields of `draw` itself, under these names.

@@ -1,5 +1,6 @@
 //! End-to-end tests of the `squall` binary: its output, files and exit codes.
 
+mod ambiguities;
 mod bad_input;
 mod bugs;
 mod campaign;

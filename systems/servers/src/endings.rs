@@ -109,6 +109,9 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
         return failure;
     }
     failure.signature += &format!("/{name}");
+    if let Cause::Signal(signal) = &crash.cause {
+        failure = failure.with_line(signal.explanation.as_deref());
+    }
     let identity = match &crash.cause {
         Cause::Signal(signal) => Some(identify(signal)),
         Cause::Panic(panic) => identify_panic(panic),
@@ -189,7 +192,7 @@ pub(crate) fn describe_stop(ended: &JobEnd, name: &str, at: Endpoint) -> Failure
         details: format!("{details}\n{}", advise(ended)).trim().to_owned(),
         ..Failure::new(FailureKind::Safety, KEEPS_RUNNING, &rule, message)
     };
-    place_on(failure, at)
+    place_on(failure.with_line(ended.explanation.as_deref()), at)
 }
 
 fn advise(ended: &JobEnd) -> String {
@@ -220,7 +223,7 @@ pub(crate) fn describe_restart_loop(ended: &JobEnd, name: &str, at: Endpoint, ti
         details: quote_output_tail(&ended.output_tail),
         ..Failure::new(FailureKind::Liveness, KEEPS_RUNNING, &rule, message)
     };
-    place_on(failure, at)
+    place_on(failure.with_line(ended.explanation.as_deref()), at)
 }
 
 /// Returns the failure of a crash in any process or thread of the test `name`, which a message calls `who`.
@@ -241,6 +244,7 @@ pub(crate) fn describe_crash_of_test(crash: &Crash, name: &str, who: &str) -> Fa
     };
     Failure {
         details: failure.details,
+        line: message.lines().next().map(str::to_owned),
         ..Failure::new(FailureKind::Safety, TEST, &format!("{name}/crash/{identity}"), message)
     }
 }
@@ -265,11 +269,12 @@ pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Fa
         .join(" ");
     // A second test that fails must not pass for the first.
     let words = summarize(&names.join(" ")).or_else(|| summarize(&last_lines));
+    let line = names.first().copied().or(find_verdict_line(ended)).or(last);
     let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));
     let message = format!("{who} has {}", describe_exit(&ended.end));
     Failure {
         details: quote_output_tail(&ended.output_tail),
-        ..Failure::new(FailureKind::Safety, TEST, &rule, message)
+        ..Failure::new(FailureKind::Safety, TEST, &rule, message).with_line(line)
     }
 }
 

@@ -156,7 +156,7 @@ fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport, FailedSeeds) {
         let Some(run) = &result.failed else { continue };
         // If only a capsule still has the failure, its seed passes now.
         if run.is_seed {
-            failed_seeds.add(&run.failure.signature, index, run.seed);
+            failed_seeds.add(&run.failure, index, run.seed);
         }
         match report.groups.iter_mut().find(|group| has_failure(result, group)) {
             Some(group) => group.count += 1,

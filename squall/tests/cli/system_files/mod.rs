@@ -15,6 +15,7 @@ mod failed_boots;
 mod failpoints;
 mod failures;
 mod images;
+mod kinds;
 mod known;
 mod limits;
 mod linux_files;

@@ -251,7 +251,9 @@ impl<C: HostedCluster> Property<Node<C>> for Reported {
         };
         let mut broken = Broken::new(intern(failure.rule()), failure.message);
         broken.nodes.extend(failure.node.map(|node| NodeId(node as u16)));
-        Err(broken.reported_as(failure.kind, failure.details))
+        Err(broken
+            .with_line(failure.line)
+            .reported_as(failure.kind, failure.details))
     }
 
     fn at_rest(&mut self, moment: &Moment<'_, Node<C>>) -> Result<(), Broken> {
