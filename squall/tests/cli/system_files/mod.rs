@@ -17,6 +17,7 @@ mod failpoints;
 mod failures;
 mod images;
 mod isolation;
+mod kinds;
 mod known;
 mod limits;
 mod linux_files;
