@@ -4,6 +4,7 @@ pub use crate::assumptions::breach::Breach;
 pub use crate::assumptions::register_assumptions;
 pub use crate::ineffective::idle_after_runs;
 pub use crate::spec::cue::Kinds;
+pub use crate::spec::disk_defaults::DiskDefaults;
 pub use crate::spec::extensions::{FaultExtras, ProgressDemand, StopExtras, Strictness};
 pub use crate::spec::fault_extras::{find_aim, name_fault};
 pub use crate::spec::group::NodeGroup;

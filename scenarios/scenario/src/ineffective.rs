@@ -3,6 +3,7 @@
 //! Only certain cases are reported: a sweep detects the ones that are merely unlikely to have an effect. Each rule
 //! names the missing prerequisite, so the fix is to add it.
 
+use crate::spec::disk_defaults::DiskDefaults;
 use crate::spec::disk_fault::DiskKind;
 use crate::spec::fault::{Fault, FaultKind, Fires, Split, Thaw, When};
 use crate::spec::flips::Flip;
@@ -143,12 +144,18 @@ fn ends_processes(kind: &FaultKind) -> bool {
 fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {
     let mut all = Vec::new();
     let crashes = "add a fault that crashes nodes (kind = \"crash\"), or let syncs fail (`disk.error`)";
+    let defaults = DiskDefaults::of(scenario);
     let of_crashes = [
-        ("torn", scenario.disk.torn_ppm, "torn-write"),
-        ("reorder", scenario.disk.reorder_ppm, "reordered-write"),
+        ("torn", scenario.disk.torn_ppm, defaults.torn_ppm, "torn-write"),
+        (
+            "reorder",
+            scenario.disk.reorder_ppm,
+            defaults.reorder_ppm,
+            "reordered-write",
+        ),
     ];
-    for (key, ppm, class) in of_crashes {
-        if ppm > 0 && !prerequisites.unsynced {
+    for (key, ppm, default_ppm, class) in of_crashes {
+        if ppm > 0 && ppm != default_ppm && !prerequisites.unsynced {
             all.push(Ineffective {
                 subject: class.to_owned(),
                 path: format!("disk.{key}"),
@@ -169,7 +176,7 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
             remedy: format!("{crashes}; or remove `kill`"),
         });
     }
-    if !model.phantom.is_zero() && !has_errors {
+    if !model.phantom.is_zero() && model.phantom.ppm() != defaults.phantom_ppm && !has_errors {
         all.push(Ineffective {
             subject: DiskEffect::PhantomWrite.name().to_owned(),
             path: "disk.phantom".to_owned(),

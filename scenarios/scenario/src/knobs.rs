@@ -42,7 +42,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         }
         FaultClass::Restart => "as crash: `for` is the time until the restart",
         FaultClass::Pause => "kind: pause [for, target = \"any\"]; kind: hold-thread [for, when]",
-        FaultClass::ReorderedWrite => "with crashes: disk.reorder (ratio of crashes, 0%)",
+        FaultClass::ReorderedWrite => "with crashes: disk.reorder (ratio of crashes, 0%; 30% with files)",
         FaultClass::DiskStall => "kind: disk-stall [for, target = \"any\"]",
         FaultClass::SyncError => "disk.error (ratio of syncs, 0%); kind: disk-error [for, target = \"any\"]",
         FaultClass::DiskFull => "kind: disk-full [for, target = \"any\"]",
@@ -55,7 +55,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         FaultClass::UnreadableSector => "as bit-rot",
         FaultClass::MisdirectedWrite => "kind: disk-misdirect [target]; disk.rot_age (duration, 1s); budget.damage",
         FaultClass::LostWrite => "with crashes: disk.lost (ratio, 50%)",
-        FaultClass::TornWrite => "with crashes: disk.torn (ratio, 0%)",
+        FaultClass::TornWrite => "with crashes: disk.torn (ratio, 0%; 25% with files)",
         FaultClass::KeptWrite => "with crashes: 100% minus disk.lost and disk.torn",
         FaultClass::SlowSync => "disk.slow (ratio, 0%), disk.slow_max (duration up to 1m, ten times sync)",
         FaultClass::ClockOffset => "clock.offset (duration up to 1h, 0ms)",

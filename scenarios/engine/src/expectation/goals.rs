@@ -3,6 +3,7 @@
 use super::Rate;
 use simulator::FaultClass;
 use squall_run::situations::Situation;
+use squall_scenario::harness::DiskDefaults;
 use squall_scenario::scenario::{Fault, FaultKind, Fires, Scenario, When};
 
 /// A coverage goal with its expected rate.
@@ -193,12 +194,20 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
         (FaultClass::Corrupt, links.corrupt_ppm),
         (FaultClass::SlowSync, disk.slow_ppm),
         (FaultClass::SyncError, disk.error_ppm),
-        (FaultClass::TornWrite, disk.torn_ppm),
-        (FaultClass::ReorderedWrite, disk.reorder_ppm),
     ];
     let mut all = Vec::new();
     for (class, ppm) in probabilities {
         if ppm > 0 {
+            all.push((class, estimate_rate(class, ppm, messages, syncs)));
+        }
+    }
+    let defaults = DiskDefaults::of(scenario);
+    let of_crashes = [
+        (FaultClass::TornWrite, disk.torn_ppm, defaults.torn_ppm),
+        (FaultClass::ReorderedWrite, disk.reorder_ppm, defaults.reorder_ppm),
+    ];
+    for (class, ppm, default_ppm) in of_crashes {
+        if ppm > 0 && ppm != default_ppm {
             all.push((class, estimate_rate(class, ppm, messages, syncs)));
         }
     }

@@ -28,6 +28,8 @@ pub struct Traits {
     pub clients_back_off: bool,
     /// Whether a setting says if it keeps its data. Otherwise an unused disk suggests that it does not.
     pub declares_durability: bool,
+    /// Whether its nodes are programs with files, whose disk is by default no kinder than ext4.
+    pub has_files: bool,
     /// Whether a crash is a bug under any model of the disk, so that a report must not suggest a milder one.
     pub must_survive_any_disk: bool,
     /// Whether its situations are lines in its logs, which the user has chosen.
@@ -41,6 +43,13 @@ pub struct Traits {
 }
 
 impl Traits {
+    /// The traits of a host whose programs have files, and that is otherwise [usual](Self::USUAL).
+    pub const WITH_FILES: Self = {
+        let mut traits = Self::USUAL;
+        traits.has_files = true;
+        traits
+    };
+
     /// The traits of a state machine in Rust.
     pub const USUAL: Self = Self {
         declaration: None,
@@ -52,6 +61,7 @@ impl Traits {
         uses_models: true,
         clients_back_off: true,
         declares_durability: false,
+        has_files: false,
         must_survive_any_disk: false,
         has_logs: false,
         names_processes: false,

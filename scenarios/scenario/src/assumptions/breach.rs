@@ -4,6 +4,7 @@
 use super::ClockBound;
 use crate::assumptions::{Assumptions, DataLoss};
 use crate::parameters::Parameters;
+use crate::spec::disk_defaults::DiskDefaults;
 use crate::spec::disk_fault::DiskKind;
 use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::pace::Pace;
@@ -369,8 +370,16 @@ impl<'a> Check<'a> {
     fn disk_model(&self) -> Vec<Breach> {
         let model = self.scenario.disk_model();
         let mut breaches = Vec::new();
-        for (path, ratio) in [("disk.kill", model.kill), ("disk.phantom", model.phantom)] {
-            if !ratio.is_zero() && !self.assumptions.survives_cache() {
+        let of_cache = [
+            ("disk.kill", model.kill, 0),
+            (
+                "disk.phantom",
+                model.phantom,
+                DiskDefaults::of(self.scenario).phantom_ppm,
+            ),
+        ];
+        for (path, ratio, default_ppm) in of_cache {
+            if !ratio.is_zero() && ratio.ppm() != default_ppm && !self.assumptions.survives_cache() {
                 let assumption = format!("whatever it reads at boot is durable, and `{path}` breaks that");
                 let remedy = format!("remove `{path}`, or let the system recover from `DiskImage::synced`");
                 breaches.push(self.breach(path, &assumption, &remedy));

@@ -1,6 +1,7 @@
 //! The keys of the simulated world: `[cluster]`, `[network]`, `[disk]`, `[budget]` and `[clock]`.
 
 use crate::keys::pass::Keys;
+use crate::spec::disk_defaults::DiskDefaults;
 use crate::spec::limits::MAX_NODES;
 use crate::spec::links::{Links, Shape};
 use crate::spec::range::{DurationRange, NO_TIME, millis};
@@ -213,16 +214,19 @@ pub(super) fn declare_disk(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
     }
     keys.key("lost", "the share of unsynced writes that vanish in a crash")
         .ratio(&mut disk.lost_ppm, WHOLE / 2, 0..=WHOLE)?;
+    let defaults = DiskDefaults::new(&scenario.known, disk.lost_ppm);
     keys.key(
         "torn",
         "the share of unsynced writes of which a crash leaves only a part",
     )
-    .ratio(&mut disk.torn_ppm, 0, 0..=WHOLE)?;
+    .default_in_words("0%; for programs with files 25%, or what `lost` leaves")
+    .ratio(&mut disk.torn_ppm, defaults.torn_ppm, 0..=WHOLE)?;
     keys.key(
         "reorder",
         "the share of crashes in which an unsynced write may survive although an earlier one is lost",
     )
-    .ratio(&mut disk.reorder_ppm, 0, 0..=WHOLE)?;
+    .default_in_words("0%; for programs with files 30%")
+    .ratio(&mut disk.reorder_ppm, defaults.reorder_ppm, 0..=WHOLE)?;
     keys.key("error", "the share of syncs that fail with an I/O error")
         .ratio(&mut disk.error_ppm, 0, 0..=WHOLE)?;
     keys.key(
@@ -239,7 +243,7 @@ pub(super) fn declare_disk(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
     if let Some(section) = keys.reading() {
         check_disk(&section, disk)?;
     }
-    declare_disk_model(keys, &mut scenario.settings.extensions.disk_model)
+    declare_disk_model(keys, &mut scenario.settings.extensions.disk_model, defaults)
 }
 
 fn check_disk(section: &Section<'_>, disk: &Disk) -> Result<()> {
@@ -258,7 +262,7 @@ fn check_disk(section: &Section<'_>, disk: &Disk) -> Result<()> {
 }
 
 /// Declares the keys that put a page cache and a directory between a process and its disk.
-fn declare_disk_model(keys: &mut Keys<'_>, model: &mut simulator::DiskModel) -> Result<()> {
+fn declare_disk_model(keys: &mut Keys<'_>, model: &mut simulator::DiskModel, defaults: DiskDefaults) -> Result<()> {
     let mut kill_ppm = model.kill.ppm();
     keys.key(
         "kill",
@@ -269,12 +273,15 @@ fn declare_disk_model(keys: &mut Keys<'_>, model: &mut simulator::DiskModel) -> 
     model.kill = Ratio::from_ppm(kill_ppm);
 
     let mut phantom_ppm = model.phantom.ppm();
+    // A stored text without this key means 0%, so any other default must be written.
+    let is_written = phantom_ppm > 0 || defaults.phantom_ppm > 0;
     keys.key(
         "phantom",
         "the share of syncs with an I/O error whose lost writes stay readable until the power is cut",
     )
-    .added_later()
-    .ratio(&mut phantom_ppm, 0, 0..=WHOLE)?;
+    .default_in_words("0%; for programs with files 70%")
+    .written_if(is_written)
+    .ratio(&mut phantom_ppm, defaults.phantom_ppm, 0..=WHOLE)?;
     model.phantom = Ratio::from_ppm(phantom_ppm);
 
     keys.key(

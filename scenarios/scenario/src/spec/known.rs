@@ -33,6 +33,8 @@ pub struct KnownNames {
     pub node_keys: &'static [&'static str],
     /// Whether clients talk to nodes over connections when `network.clients` is not set.
     pub client_connections: bool,
+    /// Whether the nodes are programs with files, whose disk is by default no kinder than ext4.
+    pub has_files: bool,
 }
 
 /// Properties of which nearly every replicated log has some.

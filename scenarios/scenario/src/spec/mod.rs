@@ -2,6 +2,7 @@
 //! newer keys. `setting` and `log` are for the keys that systems bring.
 
 pub(crate) mod cue;
+pub(crate) mod disk_defaults;
 pub(crate) mod disk_fault;
 pub(crate) mod extensions;
 pub(crate) mod fault;

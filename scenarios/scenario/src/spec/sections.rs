@@ -148,10 +148,12 @@ pub struct Disk {
     /// `lost`: at a crash, the share of unsynced writes (ppm) that vanish; default 50%. `lost` and `torn` together are
     /// at most 100%; what remains is kept as if it had been synced.
     pub lost_ppm: u32,
-    /// `torn`: at a crash, the share of unsynced writes (ppm) of which only a part remains; default 0.
+    /// `torn`: at a crash, the share of unsynced writes (ppm) of which only a part remains; default 0, and for
+    /// programs with files 25%, or what `lost` leaves.
     pub torn_ppm: u32,
     /// `reorder`: the share of crashes (ppm) in which unsynced writes are reordered, so that a later write may survive
-    /// while an earlier one is lost; default 0, meaning that every crash keeps a prefix.
+    /// while an earlier one is lost; default 0, meaning that every crash keeps a prefix, and for programs with
+    /// files 30%.
     pub reorder_ppm: u32,
     /// `error`: share of syncs (ppm) that fail with an I/O error. Their writes are kept, lost or torn as in a crash;
     /// default 0.

@@ -11,9 +11,10 @@ use crate::text::parse::parse;
 use crate::text::write::write_every_key;
 
 /// The keys whose defaults depend on other keys, or that only some values of another key allow.
-const DERIVED: [&str; 9] = [
+const DERIVED: [&str; 10] = [
     "network.tail_max",
     "disk.slow_max",
+    "disk.torn",
     "time.settle",
     "workload.mix",
     "workload.value_bytes",

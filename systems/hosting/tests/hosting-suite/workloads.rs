@@ -20,6 +20,7 @@ fn read(workload: &'static str, isolation: &'static str) -> Result<Settings, Set
         cluster_keys: &["nodes"],
         node_keys: &[],
         client_connections: true,
+        has_files: true,
     };
     let text = "schema = \"squall-scenario/1\"\nname = \"calm\"\n";
     let mut scenario = scenario::parse("calm", text, &[], &known).unwrap();

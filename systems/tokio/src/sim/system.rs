@@ -16,7 +16,7 @@ use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
 use squall_engine::system::Workload;
-use squall_engine::system::hooks::{HostHooks, TestScript};
+use squall_engine::system::hooks::{HostHooks, TestScript, Traits};
 use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_engine::verdict::{Failure, FailureKind};
@@ -245,6 +245,10 @@ impl System for Simulated {
 }
 
 impl HostHooks<Node> for Simulated {
+    fn traits(&self) -> &'static Traits {
+        &Traits::WITH_FILES
+    }
+
     fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
         Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
     }

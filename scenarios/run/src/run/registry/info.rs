@@ -1,6 +1,7 @@
 //! What is known of a registered system without its type: its names, scenarios, properties and planted bugs.
 
 use crate::situations::Situation;
+use crate::system::hooks::HostHooks;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
 use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
@@ -134,6 +135,7 @@ impl Info {
             node_keys: leak(node_keys),
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
             client_connections: system.has_client_connections(),
+            has_files: system.host_hooks().traits().has_files,
         };
         let mut scenarios = Vec::new();
         for (name, text) in list_scenarios(system) {

@@ -44,6 +44,7 @@ pub(super) const KNOWN: KnownNames = KnownNames {
         "codec",
     ],
     client_connections: false,
+    has_files: false,
     properties: &["election-safety", "log-matching", "linearizable"],
     fault_classes: &[
         "loss",
