@@ -303,7 +303,10 @@ impl Files {
     /// Waits for a sync. It also reports, once, that another sync of the file has failed since this one was opened.
     pub async fn sync(&self, extent: Extent) -> Result<()> {
         let file = match &extent {
-            Extent::Whole(Entry::File(file)) | Extent::Part(file, _) | Extent::WriteOut(file, _) => Some(file.clone()),
+            Extent::Whole(Entry::File(file))
+            | Extent::Part(file, _)
+            | Extent::PartAndInode(file, _)
+            | Extent::WriteOut(file, _) => Some(file.clone()),
             Extent::Whole(Entry::Directory(_)) | Extent::All => None,
         };
         let token = self

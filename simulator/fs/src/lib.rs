@@ -143,11 +143,23 @@ pub enum Renaming {
 #[derive(Clone, Debug)]
 pub enum Extent {
     Whole(Entry),
-    /// As for `msync` and `O_DSYNC`.
+    /// As for `msync` and `O_DSYNC`: the data, and what is needed to read it.
     Part(Handle, Range<u64>),
+    /// As for `O_SYNC`, which also saves the file's times and mode.
+    PartAndInode(Handle, Range<u64>),
     /// `sync_file_range`, which takes its time and reports errors, but promises nothing.
     WriteOut(Handle, Range<u64>),
     All,
+}
+
+impl Extent {
+    /// Returns what `fdatasync` covers. For a directory that is the same as with `fsync`.
+    pub fn data_of(entry: Entry) -> Self {
+        match entry {
+            Entry::File(file) => Self::Part(file, 0..FILE_BYTES_MAX),
+            Entry::Directory(_) => Self::Whole(entry),
+        }
+    }
 }
 
 /// A time that a file has.

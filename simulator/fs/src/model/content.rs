@@ -61,6 +61,7 @@ pub(super) struct Write {
     /// The file's length before and after.
     pub old_len: u64,
     pub new_len: u64,
+    pub blocks: Blocks,
     /// The number of its event in the trace.
     pub seq: u64,
     /// The part that a sync of a range has made durable, while an earlier write elsewhere is not.
@@ -68,8 +69,19 @@ pub(super) struct Write {
     /// Whether a lying sync has covered it, and whether `sync_file_range` has.
     pub is_promised: bool,
     pub is_written_out: bool,
-    /// Whether its file has since replaced another by a rename.
+    /// Whether its file has since replaced another by a rename, at which ext4 would have written it back.
     pub precedes_replacement: bool,
+}
+
+/// What the disk had for the pages of a write.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Blocks {
+    /// All had been written before, so the write changes only data.
+    Written,
+    /// Some were only reserved, and ext4 must note that they hold data.
+    Unwritten,
+    /// Some had no block. ext4 allocates one when it writes the page back.
+    Delayed,
 }
 
 impl Write {
@@ -135,11 +147,18 @@ impl Content {
     pub(super) fn write(&mut self, number: Number, seq: u64, offset: u64, bytes: &[u8]) {
         let range = offset..offset + bytes.len() as u64;
         let old_len = self.cache.len;
+        let pages = list_blocks(&range, PAGE_BYTES);
+        let blocks = if self.cache.allocated.find_gap(pages.clone()).is_some() {
+            Blocks::Delayed
+        } else if self.cache.unwritten.count_within(pages.clone()) > 0 {
+            Blocks::Unwritten
+        } else {
+            Blocks::Written
+        };
         self.cache.write(offset, bytes);
         self.cache.len = old_len.max(range.end);
         let mut span = widen(&range, SECTOR_BYTES);
         // Linux writes whole pages. So a page that is dirty again also saves what a failed sync had left in it.
-        let pages = list_blocks(&range, PAGE_BYTES);
         if self.phantoms.count_within(pages.clone()) > 0 {
             span = widen(&range, PAGE_BYTES);
             self.phantoms.remove(pages);
@@ -151,6 +170,7 @@ impl Content {
             sectors: self.cache.read(&span),
             old_len,
             new_len: self.cache.len,
+            blocks,
             seq,
             synced: 0..0,
             is_promised: false,

@@ -4,6 +4,7 @@
 
 use super::journal::Undo;
 use super::ranges::list_blocks;
+use super::transaction::InodeChange;
 use super::{FileSystem, Layout, UNSYNCED_WRITES_MAX};
 use crate::{FILE_BYTES_MAX, FileError, Inode, PAGE_BYTES, Result};
 use serde_json::json;
@@ -77,6 +78,9 @@ impl FileSystem {
         drive.digest(&[inode.into(), offset], taken);
         let number = self.take_number();
         self.touch(inode);
+        if self.content(inode).is_some_and(|content| end > content.cache.len) {
+            self.join_transaction(inode, InodeChange::Layout, self.now);
+        }
         self.change_content(inode, |content| content.write(number, seq, offset, taken));
         self.bound_unsynced(inode, drive);
     }
@@ -110,6 +114,7 @@ impl FileSystem {
             return Ok(());
         }
         let number = self.record(verb, Undo::Layout(inode), Vec::new(), drive);
+        self.join_transaction(inode, InodeChange::Layout, self.now);
         drive.digest(&[range.start, range.end], &[]);
         self.change_content(inode, |content| content.lay_out(number, layout));
         let pages_after = self.content(inode).map_or(0, |content| content.cache.allocated.count());

@@ -26,6 +26,8 @@ pub(super) struct Image {
     pub len: u64,
     /// The numbers of the pages that have room on the disk.
     pub allocated: Ranges,
+    /// Those of them that `fallocate` has reserved, and that have not been written since.
+    pub unwritten: Ranges,
 }
 
 /// Returns the offsets of a page's bytes in the file.
@@ -63,6 +65,7 @@ impl Image {
         let range = offset..offset + bytes.len() as u64;
         let pages = list_blocks(&range, PAGE_BYTES);
         self.allocated.insert(pages.clone());
+        self.unwritten.remove(pages.clone());
         for number in pages {
             let part = intersect(&range, &locate(number));
             self.put(number, &part, &bytes[index(&part, offset)]);
@@ -89,7 +92,16 @@ impl Image {
                 self.len = *len;
             }
             Layout::Allocate { range, keeps_length } => {
-                self.allocated.insert(list_blocks(range, PAGE_BYTES));
+                let pages = list_blocks(range, PAGE_BYTES);
+                let mut new = Ranges::default();
+                new.insert(pages.clone());
+                for present in self.allocated.within(pages.clone()) {
+                    new.remove(present);
+                }
+                for reserved in new.within(pages.clone()) {
+                    self.unwritten.insert(reserved);
+                }
+                self.allocated.insert(pages);
                 if !keeps_length {
                     self.len = self.len.max(range.end);
                 }

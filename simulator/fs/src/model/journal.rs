@@ -1,8 +1,8 @@
 //! The changes of names, lengths and modes that are not durable. They are made at once, and a power cut undoes some.
 //!
-//! Each is atomic. By default they reach the disk in order, and any sync saves all before it, as in ext4's journal.
-//! With `directory_sync`, a sync saves only the changes of its own directory or file, and those that they *need*:
-//! without which they would make no sense.
+//! Each is atomic. By default they reach the disk in order, as in ext4's journal, and `transaction` says how many of
+//! them a sync saves. With `directory_sync`, a sync saves only the changes of its own directory or file, and those that
+//! they *need*: without which they would make no sense.
 
 use super::content::Content;
 use super::fate::draw_written_back;
@@ -27,7 +27,7 @@ pub(super) struct Journal {
     latest: BTreeMap<Place, Number>,
     /// The bytes of the files that the changes have removed.
     removed_bytes: u64,
-    /// Where the latest sync of anything began. One journal for all files would have saved what lies before it.
+    /// The syncs so far would have saved what lies before this number in ext4's journal.
     pub synced_until: Number,
 }
 
@@ -103,8 +103,12 @@ impl Journal {
             .collect()
     }
 
-    pub fn has_change_from(&self, start: Number) -> bool {
-        self.changes.range(start..).next().is_some()
+    /// Returns the changes from number `start` on, each with the directories or the file that it changes.
+    pub fn list_from(&self, start: Number) -> Vec<(Number, Vec<Inode>)> {
+        let changes = self.changes.range(start..);
+        changes
+            .map(|(number, change)| (*number, change.undo.list_owners()))
+            .collect()
     }
 
     pub fn list_before(&self, end: Number) -> Vec<Number> {
@@ -264,7 +268,17 @@ impl FileSystem {
 
     /// Makes changes durable, with all that they need.
     pub(super) fn commit(&mut self, numbers: &[Number], drive: &dyn Drive) {
-        for number in self.journal.close(numbers, !drive.model().directory_sync) {
+        self.save_changes(self.journal.close(numbers, !drive.model().directory_sync));
+    }
+
+    /// The same, but it saves no other change only because that is earlier.
+    pub(super) fn commit_apart(&mut self, numbers: &[Number]) {
+        let is_one_journal = false;
+        self.save_changes(self.journal.close(numbers, is_one_journal));
+    }
+
+    fn save_changes(&mut self, numbers: BTreeSet<Number>) {
+        for number in numbers {
             let change = self.journal.take(number);
             self.release(&change);
         }

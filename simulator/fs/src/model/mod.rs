@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `tree` | inodes, directories and their names |
 //! | `journal` | the changes of names, lengths and modes that are not durable, and which of them a crash undoes |
+//! | `transaction` | which of those changes the sync of a file saves with it |
 //! | `data` | reading, writing and resizing, and a disk that is full |
 //! | `content`, `image`, `ranges` | one file's bytes, in the page cache and on the disk |
 //! | `fate` | which of a file's unsynced writes survive |
@@ -25,6 +26,7 @@ mod power;
 mod ranges;
 mod spared;
 mod syncs;
+mod transaction;
 mod tree;
 
 pub(crate) use image::Layout;
@@ -128,6 +130,7 @@ pub(crate) struct FileSystem {
     last_inode: Inode,
     next: Number,
     journal: Journal,
+    closed_transactions: u64,
     syncs: BTreeMap<SyncToken, PendingSync>,
     last_token: u64,
     /// The files with anything that only the page cache has.
@@ -168,6 +171,7 @@ impl Default for FileSystem {
             last_inode: 0,
             next: 0,
             journal: Journal::default(),
+            closed_transactions: 0,
             syncs: BTreeMap::new(),
             last_token: 0,
             dirty: BTreeSet::new(),

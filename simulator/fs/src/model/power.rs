@@ -47,6 +47,7 @@ impl Volume for FileSystem {
 
     fn cut_power(&mut self, drive: &mut dyn Drive) {
         self.end_processes();
+        self.close_transaction();
         let numbers = &self.undo_lost(drive);
         self.free_closed_orphans(drive);
         let first_lost = numbers.first().copied().filter(|_| !drive.model().directory_sync);

@@ -4,7 +4,7 @@
 //! crash finds nothing to lose or to tear. Its syncs still take their time, and the power may fail at one.
 
 use super::{FileSystem, Number, is_lower};
-use crate::Inode;
+use crate::{Directory, Inode};
 use simulator::Ratio;
 use simulator::volume::Drive;
 use std::collections::BTreeSet;
@@ -48,11 +48,23 @@ impl FileSystem {
     fn save_spared(&mut self, from: Number, drive: &mut dyn Drive) {
         while let Some(inode) = self.find_unsaved_spared() {
             self.write_back_oldest(inode, drive);
+            self.save_path(inode);
         }
-        // The earlier changes of other programs go with it, as in ext4's journal. One may have made its folder.
-        if self.is_sparing && self.journal.has_change_from(from) {
-            self.commit(&self.journal.list_before(Number::MAX), drive);
+        if self.is_sparing {
+            for (number, owners) in self.journal.list_from(from) {
+                self.commit_apart(&[number]);
+                for owner in owners {
+                    self.save_path(owner);
+                }
+            }
         }
+    }
+
+    /// Saves the names that lead to a file or directory, since another program may have made them. That program's other
+    /// changes stay unsynced, or a dependency would hide a missing sync.
+    fn save_path(&mut self, inode: Inode) {
+        let names: Vec<Number> = self.list_founding(Directory(inode)).collect();
+        self.commit_apart(&names);
     }
 
     fn find_unsaved_spared(&self) -> Option<Inode> {

@@ -2,7 +2,7 @@
 //!
 //! A sync covers what was done before it began. The world decides when and how it ends.
 
-use super::content::{Action, Content};
+use super::content::{Action, Blocks, Content};
 use super::ranges::{intersect, list_blocks, widen};
 use super::{FileSystem, Number};
 use crate::{Directory, Entry, Extent, FileError, Handle, Inode, PAGE_BYTES, Result};
@@ -21,6 +21,8 @@ pub(super) struct PendingSync {
     range: Range<u64>,
     /// What was made before this number is covered.
     end: Number,
+    /// The changes of the journal before this number are covered too.
+    journal_end: Number,
     /// False for `sync_file_range`.
     is_durable: bool,
     /// Whether it can neither fail nor lie.
@@ -39,7 +41,9 @@ impl FileSystem {
         }
         let (inode, mut range) = match extent {
             Extent::Whole(entry) => (Some(entry.inode()), WHOLE),
-            Extent::Part(file, range) | Extent::WriteOut(file, range) => (Some(file.inode()), widen(range, PAGE_BYTES)),
+            Extent::Part(file, range) | Extent::PartAndInode(file, range) | Extent::WriteOut(file, range) => {
+                (Some(file.inode()), widen(range, PAGE_BYTES))
+            }
             Extent::All => (None, WHOLE),
         };
         // Otherwise the sync of a later append would save a length, and leave zeros for an earlier one.
@@ -53,11 +57,18 @@ impl FileSystem {
             _ => self.add_file(json!({ "token": token }), inode),
         };
         let seq = drive.note("sync-start", None, &fields);
+        let is_durable = !matches!(extent, Extent::WriteOut(..)) || drive.model().range_sync;
+        let journal_end = if is_durable {
+            self.begin_commit(extent, &range)
+        } else {
+            0
+        };
         let sync = PendingSync {
             inode,
             range,
             end: self.next,
-            is_durable: !matches!(extent, Extent::WriteOut(..)) || drive.model().range_sync,
+            journal_end,
+            is_durable,
             is_spared: self.is_sparing,
             seq,
         };
@@ -113,8 +124,8 @@ impl FileSystem {
             .inode
             .map_or_else(|| self.dirty.iter().copied().collect(), |it| vec![it]);
         let changes = match sync.inode {
-            Some(inode) if drive.model().directory_sync => self.journal.list_of(inode, sync.end),
-            _ => self.journal.list_before(sync.end),
+            Some(inode) if drive.model().directory_sync => self.journal.list_of(inode, sync.journal_end),
+            _ => self.journal.list_before(sync.journal_end),
         };
         match ending {
             SyncEnding::Failure { leaves_phantoms } => {
@@ -147,7 +158,7 @@ impl FileSystem {
                 drive.note("sync-lies", Some(sync.seq), &|| json!({ "writes": writes }));
             }
             SyncEnding::Durable => {
-                self.journal.synced_until = self.journal.synced_until.max(sync.end);
+                self.journal.synced_until = self.journal.synced_until.max(sync.journal_end);
                 self.commit(&changes, drive);
                 for inode in files {
                     self.save(inode, &sync, drive);
@@ -193,15 +204,23 @@ impl FileSystem {
             content.save(&update, drive);
             matches!(update.action, Action::Layout(_)).then_some(update.number)
         });
-        self.commit(saved.flatten().as_slice(), drive);
+        if self.spared.contains(&inode) {
+            self.commit_apart(saved.flatten().as_slice());
+        } else {
+            self.commit(saved.flatten().as_slice(), drive);
+        }
     }
 
     /// ext4 writes a file back when it is about to replace another (`auto_da_alloc`), which hides a missing sync. By
     /// default this only marks the writes, so that a report can say that ext4 would have kept them.
     pub(super) fn prepare_replacement(&mut self, inode: Inode, drive: &mut dyn Drive) {
         let unsynced = self.change_content(inode, |content| {
+            // `ext4_alloc_da_blocks` does nothing for a file that was overwritten in place, or after `fallocate`.
+            let is_written_back = content
+                .list_writes(Number::MAX, &WHOLE)
+                .any(|write| write.blocks == Blocks::Delayed);
             for write in content.list_writes(Number::MAX, &WHOLE) {
-                write.precedes_replacement = true;
+                write.precedes_replacement |= is_written_back;
             }
             content.unsynced.len()
         });

@@ -2,6 +2,7 @@
 
 use super::content::Content;
 use super::journal::{Binding, Undo};
+use super::transaction::{InodeChange, LastChanges};
 use super::{FileSystem, Number, Place, is_lower};
 use crate::{
     DIRECTORY, Description, Directory, Entry, FileError, FileTime, Handle, Inode, KIND, LINK, Listed, PAGE_BYTES,
@@ -40,6 +41,7 @@ pub(super) struct Node {
     pub pin: Arc<()>,
     /// How many changes in the journal would give it a name again, if they were undone.
     pub claims: u32,
+    pub last_changes: LastChanges,
 }
 
 #[derive(Clone)]
@@ -78,6 +80,7 @@ impl Node {
             changed: now,
             pin: Arc::default(),
             claims: 0,
+            last_changes: LastChanges::default(),
         }
     }
 
@@ -290,6 +293,7 @@ impl FileSystem {
             node.modified = modified.unwrap_or(node.modified);
             node.changed = FileTime::Local(now);
         }
+        self.join_transaction(inode, InodeChange::Attributes, now);
     }
 
     pub(crate) fn set_mode(&mut self, inode: Inode, permissions: u32, drive: &mut dyn Drive) {
@@ -301,6 +305,7 @@ impl FileSystem {
         if mode != before && !self.admit(drive).is_zero() {
             self.nodes.entry(inode).and_modify(|node| node.mode = mode);
             self.record("chmod", Undo::Mode { inode, before }, Vec::new(), drive);
+            self.join_transaction(inode, InodeChange::Attributes, self.now);
         }
     }
 
@@ -324,6 +329,7 @@ impl FileSystem {
         if place.is_tmp() && !self.is_empty(Directory::TMP) {
             return Err(FileError::Exists);
         }
+        let is_new_file = matches!(new, NewFile::Plain(_));
         let inode = match new {
             NewFile::Plain(mode) => self.add_node(Body::File(Box::default()), mode),
             // Every machine has it, so a program that makes sure of that need not sync it.
@@ -347,6 +353,9 @@ impl FileSystem {
             }
         };
         self.change_names("create", vec![(place, Some(inode))], Vec::new(), drive);
+        if is_new_file {
+            self.join_transaction(inode, InodeChange::Layout, self.now);
+        }
         Ok(inode)
     }
 
@@ -394,8 +403,8 @@ impl FileSystem {
         directory.map_or_else(Vec::new, |inode| self.journal.list_of(inode, Number::MAX))
     }
 
-    /// Returns the unsynced changes that have given a directory its path.
-    fn list_founding(&self, directory: Directory) -> impl Iterator<Item = Number> {
+    /// Returns the unsynced changes that have given a directory, or a file, its path.
+    pub(super) fn list_founding(&self, directory: Directory) -> impl Iterator<Item = Number> {
         let places = self.list_ancestors(directory).filter_map(|it| self.place_of(it.0));
         places.filter_map(|place| self.journal.find_latest(place))
     }
@@ -413,15 +422,17 @@ impl FileSystem {
         }
         self.draw_listing_key(drive);
         let mut bindings = Vec::new();
+        let mut changed = Vec::new();
         for (place, inode) in names {
             let before = self.bind(&place, inode);
             self.touch(place.directory.0);
-            for inode in inode.into_iter().chain(before) {
-                self.set_times(inode, None, None, self.now);
-            }
+            changed.extend(inode.into_iter().chain(before));
             bindings.push(Binding { place, before });
         }
         self.record(verb, Undo::Names(bindings), needs, drive);
+        for inode in changed {
+            self.set_times(inode, None, None, self.now);
+        }
     }
 
     fn draw_listing_key(&mut self, drive: &mut dyn Drive) {

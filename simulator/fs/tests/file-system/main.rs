@@ -7,3 +7,4 @@ mod limits;
 mod names;
 mod spared;
 mod traces;
+mod transactions;

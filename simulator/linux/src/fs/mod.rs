@@ -59,7 +59,7 @@ use printed::Printed;
 use real::RealFiles;
 use regular::Content;
 use rustix::io::Errno;
-use squall_fs::{Controller, Directory, Extent, LowerTree, Volume};
+use squall_fs::{Controller, Directory, Entry, LowerTree, Volume};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
@@ -243,9 +243,9 @@ impl Found {
     }
 
     /// Returns what `fsync` must make durable, or `None` if the file has nothing on the simulated disk.
-    pub(crate) fn sync_extent(&self) -> Outcome<Option<Extent>> {
+    pub(crate) fn sync_entry(&self) -> Outcome<Option<Entry>> {
         match &self.node {
-            Node::File(_) | Node::Directory(_) => Ok(self.node.entry().map(Extent::Whole)),
+            Node::File(_) | Node::Directory(_) => Ok(self.node.entry()),
             Node::Device(device) if device.stands_for_file() => Ok(None),
             // fsync(2): pipes, sockets and other special files do not support synchronization.
             _ => fail(Errno::INVAL),

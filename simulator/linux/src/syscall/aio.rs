@@ -127,8 +127,12 @@ fn submit(caller: &mut Caller<'_>, context: ContextId, address: Ptr<Iocb>) -> Ou
         PREAD | PREADV | PWRITE | PWRITEV => transfer(caller, &open, &block)?,
         FSYNC | FDSYNC => {
             require(has_no_range && block.buffer == 0, Errno::INVAL)?;
-            Found::of(&open).sync_extent()?;
-            contents::fsync(caller, Fd(block.fd))
+            Found::of(&open).sync_entry()?;
+            if block.command == FSYNC {
+                contents::fsync(caller, Fd(block.fd))
+            } else {
+                contents::fdatasync(caller, Fd(block.fd))
+            }
         }
         POLL => {
             require(has_no_range && u16::try_from(block.buffer).is_ok(), Errno::INVAL)?;

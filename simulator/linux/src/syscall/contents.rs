@@ -16,8 +16,16 @@ const WAIT_BEFORE: i32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE as i32;
 const WAIT_AFTER: i32 = libc::SYNC_FILE_RANGE_WAIT_AFTER as i32;
 
 pub(super) fn fsync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
-    match Found::of(&*caller.file(fd)?).sync_extent()? {
-        Some(extent) => caller.vfs().sync(extent, 0),
+    sync_file(caller, fd, Extent::Whole)
+}
+
+pub(super) fn fdatasync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
+    sync_file(caller, fd, Extent::data_of)
+}
+
+fn sync_file(caller: &mut Caller<'_>, fd: Fd, to_extent: fn(Entry) -> Extent) -> Outcome {
+    match Found::of(&*caller.file(fd)?).sync_entry()? {
+        Some(entry) => caller.vfs().sync(to_extent(entry), 0),
         None => Ok(0),
     }
 }

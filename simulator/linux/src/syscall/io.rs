@@ -246,7 +246,9 @@ fn write_to_file(caller: &mut Caller<'_>, request: &Request) -> Outcome {
             } else {
                 0
             };
-            mode |= if request.flags.has(libc::RWF_DSYNC | libc::RWF_SYNC) {
+            mode |= if request.flags.has(libc::RWF_SYNC) {
+                libc::O_SYNC
+            } else if request.flags.has(libc::RWF_DSYNC) {
                 libc::O_DSYNC
             } else {
                 0
@@ -313,7 +315,10 @@ pub(super) fn write_regular(
 pub(super) fn sync_if_asked(caller: &mut Caller<'_>, regular: &Regular, mode: i32, written: Range<u64>) -> Outcome {
     let len = (written.end - written.start) as i64;
     match &regular.content {
-        // `O_SYNC` includes this flag.
+        // `O_SYNC` is two bits, one of which is `O_DSYNC`.
+        Content::Disk(file) if mode & libc::O_SYNC == libc::O_SYNC && len > 0 => {
+            caller.vfs().sync(Extent::PartAndInode(file.clone(), written), len)
+        }
         Content::Disk(file) if mode & libc::O_DSYNC != 0 && len > 0 => {
             caller.vfs().sync(Extent::Part(file.clone(), written), len)
         }

@@ -15,9 +15,11 @@ const DESCRIPTORS_MAX: u64 = 1_024;
 const TRANSFER_MAX: u64 = 64 << 20;
 
 const APPEND: u16 = 1;
+const DSYNC: u16 = 2;
 const NONBLOCK: u16 = 4;
+const SYNC: u16 = 16;
 /// The flags for which a write returns only when it is durable.
-const SYNCS: u16 = 2 | 16;
+const SYNCS: u16 = DSYNC | SYNC;
 
 /// The flags that set the time of the last access: to the given one, or to now. Those of the last change follow.
 const SET_TIME: u64 = 1;
@@ -164,12 +166,15 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
             if name == "fd_write" && count > 0 {
                 find(host, descriptor)?.position = written.end;
             }
-            if open.flags & SYNCS != 0 && count > 0 {
+            if open.flags & SYNC != 0 && count > 0 {
+                files.sync(Extent::PartAndInode(file.clone(), written)).await?;
+            } else if open.flags & DSYNC != 0 && count > 0 {
                 files.sync(Extent::Part(file.clone(), written)).await?;
             }
             host.put_u32(result, count)
         }
-        "fd_sync" | "fd_datasync" => Ok(files.sync(Extent::Whole(open.entry)).await?),
+        "fd_sync" => Ok(files.sync(Extent::Whole(open.entry)).await?),
+        "fd_datasync" => Ok(files.sync(Extent::data_of(open.entry)).await?),
         "fd_seek" => {
             let [_, offset, whence, result, ..] = arguments;
             let base = match whence {
