@@ -2,9 +2,10 @@
 
 use super::arguments::{Flags, Ptr};
 use super::caller::Caller;
+use super::memory_limits;
 use crate::abi::{PAGE_BYTES, ShmidDs};
 use crate::fd::table::Fd;
-use crate::fs::address_space::{Mapping, list_mappings};
+use crate::fs::address_space::{Mapping, list_mappings, mark_read_only_as_private};
 use crate::fs::backing::{Backing, find_path_for_guest};
 use crate::fs::device::Device;
 use crate::fs::memory::{Segment, WRITE_SEALS};
@@ -144,10 +145,14 @@ impl Request {
     }
 }
 
-/// Has Linux carry out a call that asks for `len` bytes. A failure under a real limit on memory is a gap.
+/// Has Linux carry out a call that asks for `len` bytes. A failure under a real limit on memory is a gap, unless the
+/// program's own limit explains it.
 fn allocate(caller: &mut Caller<'_>, number: i64, arguments: &[u64], len: u64) -> Outcome {
     match caller.inject(number, arguments) {
-        Err(SyscallError::Failed(Errno::NOMEM)) if let Some(advice) = find_cap(len) => {
+        Err(SyscallError::Failed(Errno::NOMEM))
+            if let Some(advice) = find_cap(len)
+                && !memory_limits::is_exceeded_by(caller, len) =>
+        {
             unsupported(Errno::NOMEM, advice)
         }
         result => result,
@@ -174,19 +179,25 @@ fn pass_on_allocation(caller: &mut Caller<'_>, len: u64) -> Outcome {
     Err(SyscallError::Native)
 }
 
-pub(super) fn mremap(caller: &mut Caller<'_>, _address: Ptr<u8>, _old_len: u64, len: u64, flags: i32) -> Outcome {
+pub(super) fn mremap(caller: &mut Caller<'_>, _address: Ptr<u8>, old_len: u64, len: u64, flags: i32) -> Outcome {
     // A mapping that must stay in its place usually fails to grow because another is in the way.
     if flags & libc::MREMAP_MAYMOVE == 0 {
         return Err(SyscallError::Native);
     }
-    pass_on_allocation(caller, len)
+    // Only what it grows by counts against a limit. A size that has overflowed must stay one.
+    let growth = if len < ADDRESS_SPACE_BYTES {
+        len.saturating_sub(old_len)
+    } else {
+        len
+    };
+    pass_on_allocation(caller, growth)
 }
 
 /// This call has no error: if it fails, it returns the old end of the heap.
 pub(super) fn brk(caller: &mut Caller<'_>, wanted: Ptr<u8>) -> Outcome {
     if let Some(advice) = find_cap(wanted.0) {
         let end = caller.inject(libc::SYS_brk, &[wanted.0])?;
-        if (end as u64) < wanted.0 {
+        if (end as u64) < wanted.0 && !memory_limits::is_exceeded_by(caller, wanted.0 - end as u64) {
             caller.note_failed_for_gap(advice);
         }
         caller.thread().tracee.answer(end);
@@ -238,7 +249,11 @@ pub(super) fn msync(
         // This does nothing on Linux either, but says whether the range is mapped.
         return Err(SyscallError::Native);
     }
-    let mappings = list_overlapping(caller, address, len.max(1));
+    let mut mappings = list_overlapping(caller, address, len.max(1));
+    // Linux syncs nothing through a mapping of a file that was opened only for reading.
+    if mappings.iter().any(|it| it.access == "r--s") {
+        mark_read_only_as_private(&caller.thread().tracee, &mut mappings);
+    }
     caller
         .vfs()
         .sync_mappings(&mappings, address.0..address.0.saturating_add(len))
@@ -298,7 +313,7 @@ pub(super) fn shmat(
         offset: 0,
     };
     let address = match mapping.map_backing(caller, &file.backing, true) {
-        Err(SyscallError::Failed(_)) => return fail(Errno::INVAL),
+        Err(SyscallError::Failed(errno)) if errno != Errno::NOMEM => return fail(Errno::INVAL),
         mapped => mapped?,
     };
     let space = &caller.process().space;

@@ -2,6 +2,7 @@
 
 use super::arguments::{Ptr, Text};
 use super::caller::Caller;
+use super::memory_limits;
 use crate::abi::Rlimit;
 
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
@@ -160,10 +161,9 @@ pub(super) fn prlimit64(
         caller.processes_mut().get(pid).limits[resource as usize] = limit;
         match resource {
             libc::RLIMIT_STACK if pid == caller.pid => resize_stack(caller, limit.soft)?,
-            libc::RLIMIT_AS | libc::RLIMIT_DATA | libc::RLIMIT_CPU | libc::RLIMIT_NPROC
-                if limit.soft < current.soft =>
-            {
-                caller.note_ignored("limits on memory, CPU time and processes read back, but do not hold");
+            libc::RLIMIT_AS | libc::RLIMIT_DATA => memory_limits::enforce(caller, pid)?,
+            libc::RLIMIT_CPU | libc::RLIMIT_NPROC if limit.soft < current.soft => {
+                caller.note_ignored("limits on CPU time and processes read back, but do not hold");
             }
             _ => {}
         }

@@ -225,7 +225,8 @@ table! {
         SYS_truncate => simulated(contents::truncate),
         SYS_ftruncate => public(contents::ftruncate),
         SYS_fallocate => simulated(contents::fallocate, "it neither collapses nor inserts a range"),
-        SYS_fsync | SYS_fdatasync => simulated(contents::fsync),
+        SYS_fsync => simulated(contents::fsync),
+        SYS_fdatasync => simulated(contents::fdatasync),
         SYS_sync_file_range => simulated(contents::sync_file_range, "it makes nothing durable, unless `disk.range_sync` is set"),
         SYS_fadvise64 => simulated(contents::fadvise64),
         SYS_readahead => simulated(machine::succeed, HINT),
@@ -427,7 +428,8 @@ const OPTIONS: &str = "[some options](linux.md#the-network) are stored, but have
 const SENDING: &str = "urgent data stays in the stream. Broadcast and multicast are refused";
 const PLAIN: &str = "it fails with `ENOSYS`, as on a machine with one NUMA node and no protection keys";
 const CLONING: &str = "it makes threads, and children as `fork` and `vfork` do. There are no namespaces";
-const LIMITS: &str = "the limits on descriptors, the size of files and the stack hold. The others are only stored";
+const LIMITS: &str = "the limits on descriptors, the size of files, the stack, data and the address space hold. \
+    The others are only stored";
 const CPU_TIME: &str = "only system calls and spinning on a clock use CPU time";
 
 /// The entries by their numbers.

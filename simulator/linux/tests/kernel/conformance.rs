@@ -90,6 +90,7 @@ programs!(
     links,
     locks,
     mappings,
+    memory_limits,
     pipes,
     polling
 );
