@@ -49,6 +49,9 @@ pub trait Host {
     /// Learns that a process of a job has opened a socket of the Internet, or listens on one of Unix.
     fn note_socket(&mut self, _job: JobId) {}
 
+    /// Learns how a process of a job gets in touch with others.
+    fn note_contact(&mut self, _job: JobId, _contact: Contact) {}
+
     /// Learns that a job ends by itself, with its first process. Its other processes are killed next.
     fn end_job(&mut self, _job: JobId, _first: ProcessInfo<'_>, _end: End) {}
 
@@ -91,6 +94,17 @@ pub enum Reached {
     Unwatch,
     /// Let the thread go on.
     GoOn,
+}
+
+/// How a process gets in touch with others over sockets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Contact {
+    /// It binds this TCP port.
+    Binds(u16),
+    /// It tries to connect to this TCP port, on any machine.
+    Calls(u16),
+    /// It binds a socket of UDP or Unix, or has connected one of Unix.
+    Other,
 }
 
 /// A fault that the kernel draws itself.

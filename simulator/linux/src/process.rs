@@ -6,6 +6,7 @@
 use crate::abi::Rlimit;
 use crate::container::{Credentials, Root};
 use crate::copy::Copier;
+use crate::crash::setbacks::Setbacks;
 use crate::fd::table::Descriptors;
 use crate::fs::Folder;
 use crate::fs::address_space::AddressSpace;
@@ -74,6 +75,7 @@ pub(crate) struct Process {
     pub pending: Pending,
     /// The signals that others have sent to end it. Dying of one is no crash.
     pub expected_signals: SignalSet,
+    pub setbacks: Setbacks,
     pub limits: [Rlimit; RESOURCES],
     pub nice: i32,
     /// The uptime of the machine when it began.
@@ -153,6 +155,7 @@ impl Process {
             actions,
             pending: Pending::default(),
             expected_signals: SignalSet::default(),
+            setbacks: Setbacks::default(),
             limits,
             nice: 0,
             started_at,
@@ -196,6 +199,7 @@ impl Process {
             actions: self.actions.clone(),
             pending: Pending::default(),
             expected_signals: SignalSet::default(),
+            setbacks: self.setbacks.fork(),
             limits: self.limits,
             nice: self.nice,
             started_at,
@@ -219,6 +223,7 @@ impl Process {
             credentials: self.credentials.clone(),
             actions: self.actions.clone(),
             pending: self.pending.clone(),
+            setbacks: self.setbacks.clone(),
             ..*self
         }
     }

@@ -1,7 +1,7 @@
 //! The failures of a system file's programs: their messages, and signatures that tell one bug from the next.
 
 use crate::{secrets, shown};
-use simulator::{Endpoint, LocalTime};
+use simulator::{Duration, Endpoint, LocalTime};
 use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
@@ -18,6 +18,9 @@ pub(crate) const TEST: &str = "test";
 
 /// ThreadSanitizer lets a program go on, and changes its exit code to this.
 const AFTER_RACE: End = End::Exited(66);
+
+/// The hook for the panics of a thread exits or aborts within this time, if it does.
+const HOOK_ENDS_WITHIN: Duration = Duration::from_millis(20);
 
 /// A crash for which its job may be about to end. That end is then no second failure.
 #[derive(Clone)]
@@ -44,8 +47,12 @@ impl RecentCrash {
             Cause::Sanitizer(report) => report.tool == "AddressSanitizer",
             _ => true,
         };
-        // A job that has survived a crash, and then says something else, ends for that.
-        is_recent(Some(self.at), now) && (ends_process || self.is_last_word_of(ended))
+        if ends_process {
+            return is_recent(Some(self.at), now);
+        }
+        // A hook of the thread may end the process at once. A job that goes on first, or says more, ends for another
+        // reason.
+        now.0 <= self.at.0 + HOOK_ENDS_WITHIN.0 && self.is_last_word_of(ended)
     }
 
     /// Returns whether a job has printed nothing after this crash.
@@ -96,11 +103,6 @@ fn put_message_first(line: &str) -> String {
     }
 }
 
-/// Returns whether a script has ended for an error of the network.
-pub(crate) fn is_failed_connection(crash: &Crash) -> bool {
-    matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::FailedConnection)
-}
-
 /// Returns the failure of a crash in the server or the client `name`. `gaps` is what its machine has missed.
 pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[String]) -> Failure {
     let who = format!("{name} on {at}");
@@ -127,17 +129,13 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
 
 /// Returns whether a child has ended for something that is not installed. A script may only have looked for that.
 pub(crate) fn may_be_probe(crash: &Crash) -> bool {
-    crash.child.is_some() && find_missing_tool(crash, "").is_some()
+    crash.child.is_some() && crash.find_missing_tool().is_some()
 }
 
 fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
-    find_missing_tool(crash, who).unwrap_or_else(|| endings::describe_crash(crash, who))
-}
-
-fn find_missing_tool(crash: &Crash, who: &str) -> Option<Failure> {
-    match &crash.cause {
-        Cause::Panic(panic) => blame_missing_tool(who, &crash.output_tail, Some(&panic.message)),
-        _ => None,
+    match crash.find_missing_tool() {
+        Some(line) => blame_missing_tool(who, line, &crash.output_tail),
+        None => endings::describe_crash(crash, who),
     }
 }
 
@@ -167,8 +165,10 @@ pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<F
         return None;
     }
     // A script may have failed first, and then missed a tool as it cleaned up.
-    let of_tool = blame_missing_tool(who, &ended.output_tail, None).filter(|_| find_verdict_line(ended).is_none());
-    of_tool.or_else(|| ended.blame_gap(who, how))
+    match &ended.missing_tool {
+        Some(line) if find_verdict_line(ended).is_none() => Some(blame_missing_tool(who, line, &ended.output_tail)),
+        _ => ended.blame_gap(who, how),
+    }
 }
 
 /// Returns the failure of a server that has exited without a crash.

@@ -40,9 +40,9 @@ struct Copy {
 struct Attempt {
     /// What its machine had sent until then, and how often known failures had ended a server.
     sent: u64,
-    known_endings: u64,
-    /// Whether a server was down for one then. Its refusal may arrive when it is up again.
-    began_in_outage: bool,
+    known_endings: usize,
+    /// The servers that were down for one then. A refusal may arrive when its server is up again.
+    down_at_start: Vec<JobId>,
     /// The latest crash of one of its processes, which may explain its exit code.
     crash: Option<RecentCrash>,
     /// The latest child that has missed a tool, and how the run ends if the test fails for that.
@@ -222,7 +222,7 @@ impl Tests {
             // The checks that the thread of a test was to make are lost with it.
             Some(Excuse::BrokenConnection) if matches!(&crash.cause, Cause::Panic(panic) if panic.is_of_thread) => None,
             // A script sees the exit code of such a child, and usually tries again.
-            None if crash.child.is_some() && endings::is_failed_connection(crash) => Some(Excuse::FailedConnection),
+            None if crash.child.is_some() && crash.is_failed_connection() => Some(Excuse::FailedConnection),
             other => other,
         };
         if let Some(excuse) = excuse {
@@ -350,8 +350,12 @@ impl Copy {
     fn fail(&self, machine: &Machine, failure: Failure) {
         let mut record = machine.setup.record();
         // A test under faults must expect a server to be down for a while, but not for good.
-        let was_disturbed = self.test.phase != Phase::Faults && record.known_endings > self.attempt.known_endings;
-        let has_met_outage = was_disturbed || self.attempt.began_in_outage || !record.known_outages.is_empty();
+        let mut down = self.attempt.down_at_start.clone();
+        down.extend(record.known_outages.keys().map(|(_, job)| *job));
+        if self.test.phase != Phase::Faults {
+            down.extend(record.known_endings.iter().skip(self.attempt.known_endings));
+        }
+        let has_met_outage = down.iter().any(|server| record.contacts.may_be_missed(*server));
         let may_be_excused = machine.sent > self.attempt.sent
             && failure.kind != FailureKind::Inconclusive
             && !failure.is_known(&machine.setup.scenario);
@@ -384,11 +388,17 @@ impl Copy {
         }
         context.tell("test-starts", &format!("starts {}", self.describe()));
         machine.setup.record().tests.entry(&self.test.name).or_default().0 += 1;
-        let began_in_outage = !machine.setup.record().known_outages.is_empty();
+        let down_at_start = machine
+            .setup
+            .record()
+            .known_outages
+            .keys()
+            .map(|(_, job)| *job)
+            .collect();
         self.attempt = Attempt {
             sent: machine.sent,
-            known_endings: machine.setup.record().known_endings,
-            began_in_outage,
+            known_endings: machine.setup.record().known_endings.len(),
+            down_at_start,
             crash: None,
             missing_tool: None,
             cut_off_at: self.find_cut_off(machine, context),

@@ -170,6 +170,10 @@ impl Kernel {
         let parent = self.processes[pid].family.parent;
         if self.processes.find(parent).is_some() && *end != End::Exited(0) {
             self.gaps.pass_on(pid, parent);
+            if let Some(name) = self.describe_process(pid).find_missing_code(Some(end)) {
+                let name = name.to_owned();
+                self.processes.get(parent).setbacks.inherit_missing(name);
+            }
             if let End::Killed(signal) = end {
                 self.expect_signal(parent, *signal);
             }

@@ -4,13 +4,16 @@
 //! [writes](crate::Host::take_output), and decides whether a crash fails the run.
 
 pub(crate) mod ending;
+pub(crate) mod setbacks;
 pub(crate) mod symbols;
 
 use crate::gaps::{Gap, Suspicion};
+use crate::host::End;
 use crate::job::JobId;
 use crate::kernel::Kernel;
 use crate::process::Pid;
 use crate::thread::State;
+use setbacks::Connection;
 
 /// A signal that has ended a process, or has started a handler in which the process has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,6 +86,25 @@ impl<'a> ProcessInfo<'a> {
         self.kernel
             .gaps
             .find_recent(self.pid, suspicion, self.kernel.clock.now(), output_tail)
+    }
+
+    /// Returns how it has lately fared as a client.
+    pub fn find_connection(self) -> Connection {
+        self.kernel.processes[self.pid].setbacks.find_connection(self.now())
+    }
+
+    /// Returns the file name of the latest program or library that it, or a descendant, has needed and not found.
+    pub fn find_missing_code(self, end: Option<&End>) -> Option<&'a str> {
+        let code = match end {
+            Some(End::Exited(code)) => Some(*code),
+            _ => None,
+        };
+        self.kernel.processes[self.pid].setbacks.find_missing(code)
+    }
+
+    /// Returns the arguments with which its program was started, from `argv[0]` on.
+    pub fn list_arguments(self) -> &'a [Vec<u8>] {
+        &self.kernel.processes[self.pid].program.arguments
     }
 
     /// Returns the time of its [kernel](Kernel::now).

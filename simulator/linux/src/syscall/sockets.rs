@@ -12,6 +12,7 @@ use crate::fd::socket::{Protocol, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::spelling;
+use crate::host::Contact;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::Wait;
 use libc::{AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM};
@@ -136,11 +137,23 @@ fn as_unix(open: &OpenFile) -> Option<Unix> {
     }
 }
 
+fn find_tcp_port(open: &OpenFile, address: &Address) -> Option<u16> {
+    match (&borrow_socket(open).protocol, address) {
+        (Protocol::Tcp(_), Address::Inet(address)) => Some(address.port()),
+        _ => None,
+    }
+}
+
 pub(super) fn bind(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u32) -> Outcome {
     let open = find_socket(caller, fd)?;
     let family = borrow_socket(&open).family;
     check_family(caller, family, address, len)?;
     let address = load_address(caller, family, address, len)?;
+    if family != AF_NETLINK {
+        // Nobody can tell who calls a port that the kernel chooses.
+        let port = find_tcp_port(&open, &address).filter(|port| *port != 0);
+        caller.announce_contact(port.map_or(Contact::Other, Contact::Binds));
+    }
     if let Some(unix) = as_unix(&open) {
         let Address::Unix(name) = address else {
             return fail(Errno::INVAL);
@@ -285,13 +298,18 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
             // connect(2): `AF_UNSPEC` dissolves the association with the peer.
             return unix.disconnect().map(|()| 0);
         };
-        return match unix.connect(&find_unix(caller, &name)?, caller.pid) {
+        let listener = find_unix(caller, &name)?;
+        caller.announce_contact(Contact::Other);
+        return match unix.connect(&listener, caller.pid) {
             // A Unix listener with a full backlog makes a client wait, where TCP would drop the request.
             Err(SyscallError::Failed(Errno::AGAIN)) if open.blocks() && !caller.has_timed_out(timeout) => {
                 caller.block(Wait::Peer, Restart::IfAsked)
             }
             connected => connected.inspect(|()| open.changes.note()).map(|()| 0),
         };
+    }
+    if let Some(port) = find_tcp_port(&open, &address) {
+        caller.announce_contact(Contact::Calls(port));
     }
     let socket = &mut *borrow_socket(&open);
     let network = caller.network();

@@ -1,7 +1,7 @@
 //! How the processes of a kernel can end: the crash of any process, and the end of a job.
 
 use crate::panics::{Origin, Panic, Report, SanitizerReport, is_abort_of_runtime};
-use squall_linux::{End, Gap, JobId};
+use squall_linux::{Connection, End, Gap, JobId};
 
 /// The signals with which a program stops itself on purpose.
 const STOP_SIGNALS: [i32; 5] = [libc::SIGABRT, libc::SIGINT, libc::SIGKILL, libc::SIGQUIT, libc::SIGTERM];
@@ -19,6 +19,48 @@ pub struct Crash {
     pub output_tail: String,
     /// The call that has just failed for lack of support, if that may be why.
     pub gap: Option<Gap>,
+    /// How the kernel has seen the process fare as a client.
+    pub connection: Connection,
+    /// The program or library that the kernel has seen the process need and not find.
+    pub missing_code: Option<String>,
+}
+
+impl Crash {
+    /// Returns whether a script has ended for an error of the network.
+    pub fn is_failed_connection(&self) -> bool {
+        let Cause::Panic(panic) = &self.cause else {
+            return false;
+        };
+        match panic.origin {
+            Origin::FailedConnection => true,
+            Origin::FailedRequest => self.connection != Connection::Untried,
+            Origin::Library => self.connection == Connection::JustFailed,
+            _ => false,
+        }
+    }
+
+    /// Returns the message of its exception, if it has been raised because a program or a module is not installed.
+    pub fn find_missing_tool(&self) -> Option<&str> {
+        let Cause::Panic(panic) = &self.cause else {
+            return None;
+        };
+        let is_missing = match panic.origin {
+            Origin::MissingModule => true,
+            Origin::Program | Origin::Library => self
+                .missing_code
+                .as_ref()
+                .is_some_and(|it| is_about(&panic.message, it)),
+            _ => false,
+        };
+        is_missing.then_some(&panic.message)
+    }
+}
+
+/// Returns whether a report can be about the missing file `name`. If not, the program has failed for something else.
+pub(crate) fn is_about(report: &str, name: &str) -> bool {
+    // A program with a path may have been on the simulated disk, and lost in a crash.
+    let mut words = report.split(|it: char| it.is_whitespace() || ":,'\"`‘’\\()[]".contains(it));
+    words.any(|word| word == name)
 }
 
 /// What has gone wrong in a process.
@@ -85,6 +127,8 @@ pub struct JobEnd {
     pub logged: Option<Panic>,
     /// The call that has just failed for lack of support, if one has.
     pub gap: Option<Gap>,
+    /// The last of those lines, if the job has ended because a program or a module is not installed.
+    pub missing_tool: Option<String>,
     /// The names of its other processes, which have ended with it.
     pub left_running: Vec<String>,
 }

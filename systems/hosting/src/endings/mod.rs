@@ -7,7 +7,8 @@
 //! | a process has crashed | [`find_excuse`] | [`describe_crash`] |
 //! | a job has ended | its owner's choice | [`JobEnd::blame_gap`], or else its owner's words for [`describe_exit`] |
 //!
-//! A gap of the simulation comes before any verdict on the program.
+//! A gap of the simulation comes before any verdict on the program. An excuse needs a fact that the kernel has seen, or
+//! the class of an exception. The words of a message can only take an excuse away.
 //!
 //! [`HostedKernel`]: crate::linux::HostedKernel
 //! [`HostedKernel::boot`]: crate::linux::HostedKernel::boot
@@ -25,22 +26,11 @@ use squall_linux::{End, Gap, Limit, Loop, Remedy};
 
 mod kinds;
 
+pub(crate) use kinds::is_about;
 pub use kinds::{Cause, Crash, FatalSignal, JobEnd};
 
 /// The property that a process neither exits nor dies.
 pub const KEEPS_RUNNING: &str = "keeps-running";
-
-/// How runtimes and the dynamic loader say that code is not installed.
-const MISSING_CODE: [&str; 8] = [
-    "Cannot find module '",
-    "Cannot find package '",
-    "ClassNotFoundException: ",
-    "error while loading shared libraries",
-    "executable file not found in $PATH",
-    "Cannot run program \"",
-    ": No module named ",
-    "NoClassDefFoundError: ",
-];
 
 /// Returns why a crash is no failure, if there is a reason that holds for every host.
 pub fn find_excuse(crash: &Crash, follows_disk_error: bool) -> Option<Excuse> {
@@ -115,32 +105,21 @@ fn describe_signal(signal: &FatalSignal) -> String {
     how
 }
 
-/// Returns the end of a run in which `who` has failed because a program or a library is not installed, if its last
-/// words say so. `exception` is the message of the exception that has ended it, if there is one.
-pub fn blame_missing_tool(who: &str, output_tail: &str, exception: Option<&str>) -> Option<Failure> {
-    let says_so = |line: &&str| is_missing_program(line) || MISSING_CODE.iter().any(|words| line.contains(words));
-    // Python and Node.js say of a missing program only that a file is missing.
-    let is_of_spawn = |line: &&str| {
-        line.starts_with("FileNotFoundError") && output_tail.contains(", in _execute_child")
-            || line.contains(": spawn") && line.ends_with(" ENOENT")
-    };
-    let line = match exception {
-        Some(message) => Some(message).filter(|message| says_so(message) || is_of_spawn(message))?,
-        // A program that has said more has done without.
-        None => output_tail.lines().last().filter(says_so)?,
-    };
+/// Returns the end of a run in which `who` has failed because a program or a library is not installed, as `line` says.
+pub fn blame_missing_tool(who: &str, line: &str, output_tail: &str) -> Failure {
     let message = format!(
         "{who} needs something that it cannot find: {}. That says nothing about the servers. Install it, or name its \
          folder in `env`, as with PATH or PYTHONPATH: a command gets none of your variables",
         plain::line(line)
     );
-    Some(Failure {
+    Failure {
         details: quote_output_tail(output_tail),
         ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "missing-tool", message)
-    })
+    }
 }
 
-/// Returns whether a shell, or a tool such as `env`, says in this line that it cannot find a program.
+/// Returns whether a shell, or a tool such as `env`, says in this line that it cannot find a program. That is only
+/// worth a warning, and decides no verdict.
 pub fn is_missing_program(line: &str) -> bool {
     let parts: Vec<&str> = line.split(": ").collect();
     // A program with a path may have been on the simulated disk, and lost in a crash.

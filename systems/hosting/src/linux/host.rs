@@ -8,7 +8,8 @@ use simulator::{Endpoint, Stream};
 use squall_engine::real_files;
 use squall_fs::{Controller, Device};
 use squall_linux::{
-    Channel, Death, Destination, End, Host, HypercallReply, Injection, JobId, Observation, ProcessInfo, Reached,
+    Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, JobId, Observation, ProcessInfo,
+    Reached,
 };
 use squall_net::packet::Packet;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -51,6 +52,9 @@ pub trait Owner {
 
     /// Learns that a process of a job has opened a socket of the Internet, or listens on one of Unix.
     fn note_socket(&mut self, _job: JobId) {}
+
+    /// Learns how a process of a job gets in touch with others.
+    fn note_contact(&mut self, _job: JobId, _contact: Contact) {}
 
     /// Learns that a job has ended by itself.
     fn end_job(&mut self, _job: JobId, _end: JobEnd) {}
@@ -140,6 +144,10 @@ impl Host for EventHost<'_> {
 
     fn note_socket(&mut self, job: JobId) {
         self.owner.note_socket(job);
+    }
+
+    fn note_contact(&mut self, job: JobId, contact: Contact) {
+        self.owner.note_contact(job, contact);
     }
 
     fn end_job(&mut self, job: JobId, first: ProcessInfo<'_>, end: End) {

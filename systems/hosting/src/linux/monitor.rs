@@ -3,8 +3,8 @@
 //! A crash shows in what a process prints, which `panics` reads, or in the signal that the kernel reports. This module
 //! only says what has happened. `endings` says what that means for the run.
 
-use crate::endings::{Cause, Crash, FatalSignal, JobEnd};
-use crate::panics::{Exit, GoPanics, Output, Panic, Watch};
+use crate::endings::{Cause, Crash, FatalSignal, JobEnd, is_about};
+use crate::panics::{Exit, GoPanics, Output, Panic, Watch, is_main_missing};
 use squall_linux::{Channel, Death, Destination, End, JobId, Kernel, ProcessInfo, Suspicion};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +24,8 @@ pub(super) struct Monitor {
     /// The processes whose output must be searched.
     unsearched: BTreeSet<i32>,
     untaken: Vec<Crash>,
+    /// For each job, the line with which an interpreter has ended that lacks the module that it was to run.
+    missing_mains: BTreeMap<Option<JobId>, String>,
     /// The latest causes, each with its time.
     recent: Vec<(Cause, u64)>,
 }
@@ -31,6 +33,7 @@ pub(super) struct Monitor {
 impl Monitor {
     pub(super) fn add_job(&mut self, id: JobId) {
         self.jobs.insert(id, (Output::default(), Channel::Output));
+        self.missing_mains.remove(&Some(id));
     }
 
     /// Takes what a process has written in one call.
@@ -80,6 +83,12 @@ impl Monitor {
     /// Adds the crash with which a process ends, if it does.
     pub(super) fn examine_end(&mut self, process: ProcessInfo<'_>, end: &End, death: Option<Death>) {
         self.search_last_output(process);
+        if *end == End::Exited(1)
+            && let Some(line) = self.watch(process).output.tail().lines().last()
+            && is_main_missing(process.list_arguments(), line)
+        {
+            self.missing_mains.insert(process.job(), line.to_owned());
+        }
         if let Some(exit) = to_exit(end) {
             // A panic says more than the abort that follows it.
             if let Some(panic) = self.find_fatal_panic(process, exit) {
@@ -111,7 +120,18 @@ impl Monitor {
     pub(super) fn describe_end(&self, first: ProcessInfo<'_>, end: End) -> JobEnd {
         let output = self.shared_output(first);
         let output_tail = output.output_tail(first.now());
+        // A job that has printed more since then has done without the tool.
+        let missing_tool = output_tail.lines().last().filter(|line| {
+            first
+                .find_missing_code(Some(&end))
+                .is_some_and(|name| is_about(line, name))
+                || self
+                    .missing_mains
+                    .get(&first.job())
+                    .is_some_and(|of_main| of_main == line)
+        });
         JobEnd {
+            missing_tool: missing_tool.map(str::to_owned),
             logged: to_exit(&end).and_then(|exit| output.find_logged_exception(exit)),
             end,
             explanation: output.find_likely_cause(first.now()),
@@ -217,6 +237,8 @@ impl Monitor {
             child: (!process.is_first()).then(|| process.name()),
             cause,
             gap: suspicion.and_then(|it| process.find_gap(it, &output_tail)).cloned(),
+            connection: process.find_connection(),
+            missing_code: process.find_missing_code(None).map(str::to_owned),
             output_tail,
         });
     }

@@ -1,6 +1,6 @@
 //! The exceptions that end a thread of the JVM.
 
-use super::Panic;
+use super::{Origin, Panic};
 
 /// The ends of the names of the classes that the JVM and its collections throw for a mistake of the program.
 const RUNTIME_ERRORS: [&str; 12] = [
@@ -17,6 +17,8 @@ const RUNTIME_ERRORS: [&str; 12] = [
     "OutOfMemoryError",
     "StackOverflowError",
 ];
+
+const MISSING_CLASSES: [&str; 2] = ["java.lang.ClassNotFoundException: ", "java.lang.NoClassDefFoundError: "];
 
 /// Reads `Exception in thread "NAME" CLASS: MESSAGE`, with frames such as `at pkg.Store.put(Store.java:12)`.
 pub(super) fn read(lines: &[&str]) -> Option<Panic> {
@@ -41,11 +43,17 @@ pub(super) fn read(lines: &[&str]) -> Option<Panic> {
         .iter()
         .take_while(|line| !line.starts_with("Exception in thread "));
     let cause = own_lines.filter_map(|line| line.strip_prefix("Caused by: ")).last();
-    Some(Panic::new(
-        message.to_owned(),
-        place,
-        is_of_runtime(cause.unwrap_or(message)),
-    ))
+    let is_mistake = is_of_runtime(message) || cause.is_some_and(is_of_runtime);
+    let mut panic = Panic::new(message.to_owned(), place, is_mistake);
+    if !is_mistake && MISSING_CLASSES.iter().any(|class| message.starts_with(class)) && !is_of_initializer(message) {
+        panic.origin = Origin::MissingModule;
+    }
+    Some(panic)
+}
+
+/// The JVM also throws `NoClassDefFoundError` for a class that is there, but whose initializer has crashed.
+fn is_of_initializer(message: &str) -> bool {
+    message.contains(": Could not initialize class ")
 }
 
 fn is_of_runtime(message: &str) -> bool {

@@ -60,23 +60,34 @@ pub struct Panic {
     pub message: String,
     /// The file and the line. C++ prints neither for an exception, so that has its type.
     pub place: String,
+    /// The class of an exception of Python.
+    pub class: Option<String>,
     /// Who has raised it.
     pub origin: Origin,
     /// Whether it ends only a thread or a task, and so not the process by itself.
     pub is_of_thread: bool,
 }
 
-/// Who has raised a panic or an exception.
+/// Who has raised a panic or an exception. An origin that can excuse a crash follows from the exception's class, and
+/// never from its message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// The program or a library, as for an error that it cannot handle.
     Program,
     /// The runtime, for a mistake such as a null pointer or an index out of range.
     Runtime,
+    /// An assertion of Python or Node.js, which no error of the network and no missing tool explains.
+    Assertion,
+    /// The runtime has not found a module or a class.
+    MissingModule,
     /// An open connection has broken, and that has ended only the thread or the task of Python that served it.
     BrokenConnection,
     /// A connection could not be made or has failed, and that has ended a script of Python or Node.js.
     FailedConnection,
+    /// A timeout, or an error with which a server may have answered. It is of the network if the process has used that.
+    FailedRequest,
+    /// A library, with a class that we do not know. It is of the network if a connection has just failed.
+    Library,
     /// A script of Python or Node.js has written to a pipe without a reader. A program in C gets `SIGPIPE` there.
     BrokenPipe,
 }
@@ -93,6 +104,7 @@ impl Panic {
         Self {
             message,
             place: place.to_owned(),
+            class: None,
             is_of_thread: false,
             origin: if is_of_runtime {
                 Origin::Runtime
@@ -136,6 +148,29 @@ fn find_fatal(lines: &[&str], exit: Exit) -> Option<Panic> {
             .or_else(|| python::find_syntax_error(lines)),
         Exit::Abort => c::find(lines),
     }
+}
+
+/// Returns whether `line` is how Python or Java, started with these `arguments`, reports that it lacks the module or
+/// the class that it was to run. Neither looks for a file of that name, and neither prints a stack.
+pub fn is_main_missing(arguments: &[Vec<u8>], line: &str) -> bool {
+    let arguments: Vec<_> = arguments.iter().map(|it| String::from_utf8_lossy(it)).collect();
+    let Some((program, rest)) = arguments.split_first() else {
+        return false;
+    };
+    if file_name(program) == "java" {
+        let class = line.strip_prefix("Caused by: java.lang.ClassNotFoundException: ");
+        return rest.iter().any(|argument| Some(argument.as_ref()) == class);
+    }
+    // The options of the interpreter come before a script's name.
+    let Some(option) = rest
+        .iter()
+        .take_while(|it| it.starts_with('-'))
+        .position(|it| it == "-m")
+    else {
+        return false;
+    };
+    let module = rest.get(option + 1).map_or("", |it| it.as_ref());
+    file_name(program).starts_with("python") && python::reports_missing_main(module, line)
 }
 
 /// Returns whether a runtime says in this line that it aborts for a mistake of the program.

@@ -7,7 +7,18 @@ use super::{Origin, Panic, UNKNOWN_PLACE, file_name, remove_column};
 /// How many of the last lines are searched for the version. Handlers of `exit` and other processes may print after it.
 const LAST_LINES: usize = 5;
 const RUNTIME_ERRORS: [&str; 3] = ["RangeError", "ReferenceError", "TypeError"];
-const OF_NETWORK: [&str; 4] = ["ECONNREFUSED", "ECONNRESET", "EHOSTUNREACH", "ETIMEDOUT"];
+/// Node.js has one class for all errors of the system, and tells them apart by the property `code`.
+const OF_NETWORK: [&str; 9] = [
+    "EAI_AGAIN",
+    "ECONNREFUSED",
+    "ECONNRESET",
+    "EHOSTUNREACH",
+    "ENETUNREACH",
+    "ENOTFOUND",
+    "ETIMEDOUT",
+    "UND_ERR_CONNECT_TIMEOUT",
+    "UND_ERR_SOCKET",
+];
 
 /// Finds the exception with which a process has ended.
 pub(super) fn find(lines: &[&str]) -> Option<Panic> {
@@ -38,12 +49,36 @@ pub(super) fn find(lines: &[&str]) -> Option<Panic> {
         place.map_or(UNKNOWN_PLACE, file_name),
         is_of_runtime,
     );
-    if message.contains("EPIPE") {
-        panic.origin = Origin::BrokenPipe;
-    } else if OF_NETWORK.iter().any(|code| message.contains(code)) {
-        panic.origin = Origin::FailedConnection;
-    }
+    let is_of_library = place.is_some_and(|place| place.contains("/node_modules/"));
+    panic.origin = match find_code(thrown) {
+        _ if message.starts_with("AssertionError") => Origin::Assertion,
+        // `fetch` wraps the error in a `TypeError`.
+        Some(code) if OF_NETWORK.contains(&code) => Origin::FailedConnection,
+        _ if is_of_runtime => Origin::Runtime,
+        Some("EPIPE") => Origin::BrokenPipe,
+        Some("MODULE_NOT_FOUND" | "ERR_MODULE_NOT_FOUND") => Origin::MissingModule,
+        _ if is_of_library => Origin::Library,
+        _ => Origin::Program,
+    };
     Some(panic)
+}
+
+/// Returns the property `code` of an error, or else that of its `cause`. Properties follow the stack and its ` {`.
+fn find_code<'a>(thrown: &[&'a str]) -> Option<&'a str> {
+    // A message may quote another error with its stack, so only the last properties count that begin at the margin.
+    let close = thrown.iter().rposition(|line| !line.is_empty())?;
+    let open = thrown
+        .iter()
+        .rposition(|line| line.starts_with("    at ") && line.ends_with(" {"));
+    let properties = thrown.get(open.filter(|_| thrown[close] == "}")?..close)?;
+    let has_cause = properties.iter().any(|line| line.starts_with("  [cause]: "));
+    let read_at = |indent: &str| {
+        let mut values = properties
+            .iter()
+            .filter_map(|line| line.strip_prefix(indent)?.strip_prefix("code: '"));
+        values.find_map(|value| value.trim_end_matches(',').strip_suffix('\''))
+    };
+    read_at("  ").or_else(|| read_at("    ").filter(|_| has_cause))
 }
 
 fn is_version(line: &str) -> bool {

@@ -34,13 +34,52 @@ const RUNTIME_ERRORS: [&str; 9] = [
     "UnboundLocalError",
     "ZeroDivisionError",
 ];
-/// Libraries wrap an error of the network in classes of their own, and only its text tells what it is.
-const OF_NETWORK: [&str; 5] = [
-    "connect",
-    "http error 5",
-    "server error",
-    "no route to host",
-    "timed out",
+/// The classes that always mean that a connection could not be made, or has failed.
+const FAILED_CONNECTIONS: [&str; 13] = [
+    "ConnectionAbortedError",
+    "ConnectionError",
+    "ConnectionRefusedError",
+    "ConnectionResetError",
+    "http.client.RemoteDisconnected",
+    "httpx.ConnectError",
+    "httpx.ConnectTimeout",
+    "redis.exceptions.ConnectionError",
+    "requests.exceptions.ConnectTimeout",
+    "requests.exceptions.ConnectionError",
+    "socket.gaierror",
+    "urllib3.exceptions.MaxRetryError",
+    "valkey.exceptions.ConnectionError",
+];
+/// The classes with which a client gives up on a server that is slow, or that answers that it is not ready yet.
+const FAILED_REQUESTS: [&str; 22] = [
+    "MySQLdb.OperationalError",
+    "TimeoutError",
+    "asyncio.exceptions.TimeoutError",
+    "asyncpg.exceptions.CannotConnectNowError",
+    "httpx.HTTPStatusError",
+    "httpx.ReadTimeout",
+    "psycopg.OperationalError",
+    "psycopg.errors.ConnectionTimeout",
+    "psycopg2.OperationalError",
+    "pymongo.errors.ServerSelectionTimeoutError",
+    "pymysql.err.OperationalError",
+    "redis.exceptions.BusyLoadingError",
+    "redis.exceptions.TimeoutError",
+    "requests.exceptions.HTTPError",
+    "requests.exceptions.ReadTimeout",
+    "socket.timeout",
+    "urllib.error.HTTPError",
+    "urllib.error.URLError",
+    "urllib3.exceptions.ProtocolError",
+    "urllib3.exceptions.ReadTimeoutError",
+    "valkey.exceptions.BusyLoadingError",
+    "valkey.exceptions.TimeoutError",
+];
+/// How urllib, requests and httpx begin the message for a status of 4xx. A server that sends one is up.
+const CLIENT_ERRORS: [&str; 3] = [
+    "HTTPError: HTTP Error 4",
+    "HTTPError: 4",
+    "HTTPStatusError: Client error",
 ];
 
 /// This is true of Java's line too.
@@ -65,6 +104,12 @@ pub(super) fn read_of_thread(lines: &[&str]) -> Option<Panic> {
     }
     if is_of_connection(&panic) {
         panic.origin = Origin::BrokenConnection;
+    } else if matches!(
+        panic.origin,
+        Origin::FailedConnection | Origin::FailedRequest | Origin::Library
+    ) {
+        // Nothing starts a thread again that has failed to reach a server.
+        panic.origin = Origin::Program;
     }
     (!is_request_to_exit(&panic)).then_some(panic)
 }
@@ -88,21 +133,23 @@ pub(super) fn read_of_worker(lines: &[&str]) -> Option<Panic> {
 
 fn read_of_process(lines: &[&str]) -> Option<Panic> {
     let (mut panic, _) = read_any(lines)?;
-    let message = panic.message.to_lowercase();
-    if message.starts_with("brokenpipeerror") {
+    if panic.class.as_deref() == Some("BrokenPipeError") {
         panic.origin = Origin::BrokenPipe;
-    } else if panic.origin == Origin::Program && OF_NETWORK.iter().any(|words| message.contains(words)) {
-        panic.origin = Origin::FailedConnection;
     }
     (!is_request_to_exit(&panic)).then_some(panic)
 }
 
 /// Returns whether an exception only ends the program, as at a signal. That end is judged in its place.
 fn is_request_to_exit(panic: &Panic) -> bool {
-    matches!(
-        panic.message.split(':').next(),
-        Some("KeyboardInterrupt" | "SystemExit")
-    )
+    matches!(panic.class.as_deref(), Some("KeyboardInterrupt" | "SystemExit"))
+}
+
+/// Returns whether `python -m` reports in this line that it lacks `module`, or the package that has it.
+pub(super) fn reports_missing_main(module: &str, line: &str) -> bool {
+    line.split_once(": ").is_some_and(|(interpreter, report)| {
+        let lacks_package = report.starts_with(&format!("Error while finding module specification for '{module}' "));
+        file_name(interpreter).starts_with("python") && (lacks_package || report == format!("No module named {module}"))
+    })
 }
 
 /// Finds the traceback with which a process has ended, whoever has printed it.
@@ -181,41 +228,104 @@ fn read_group(lines: &[&str]) -> Option<(Panic, usize)> {
     Some((panic, lines.len()))
 }
 
+/// Returns the class in a line such as `redis.exceptions.TimeoutError: Timeout reading from socket`.
+fn read_class(line: &str) -> &str {
+    line.split(':').next().unwrap_or(line)
+}
+
+/// Returns the origin of the exception in `line`, which was raised in the file `innermost`.
+fn find_origin(line: &str, innermost: &str) -> Origin {
+    let class = read_class(line);
+    if is_of_runtime(line) {
+        Origin::Runtime
+    } else if class == "AssertionError" {
+        Origin::Assertion
+    } else if class == "ModuleNotFoundError" {
+        Origin::MissingModule
+    } else if FAILED_CONNECTIONS.contains(&class) {
+        Origin::FailedConnection
+    } else if CLIENT_ERRORS.iter().any(|words| line.contains(words)) {
+        Origin::Program
+    } else if FAILED_REQUESTS.contains(&class) {
+        Origin::FailedRequest
+    } else if class == "OSError" || class.contains('.') && innermost.contains("-packages/") {
+        // `EHOSTUNREACH` has no class of its own.
+        Origin::Library
+    } else {
+        Origin::Program
+    }
+}
+
 fn is_of_runtime(message: &str) -> bool {
-    let class = message.split(':').next().unwrap_or(message);
+    let class = read_class(message);
     RUNTIME_ERRORS.contains(&class)
         || class == "ValueError" && message.contains(" values to unpack")
         || class == "RuntimeError" && message.ends_with(" during iteration")
 }
 
 fn is_of_connection(panic: &Panic) -> bool {
-    BROKEN_CONNECTIONS.iter().any(|class| panic.message.starts_with(class))
+    let class = panic.class.as_deref();
+    class.is_some_and(|class| BROKEN_CONNECTIONS.contains(&class))
 }
 
 /// Reads a traceback with those that are chained to it. Also returns the number of their lines.
 fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
-    let end = 1 + lines[1..].iter().position(|line| !line.starts_with(' '))?;
-    if let Some(next) = find_chained(lines, end) {
-        let (mut panic, length) = read_traceback(&lines[next..])?;
-        // `raise … from` only wraps a mistake, whereas an ordinary handler may have expected its `KeyError`.
-        if lines[next - 2].contains("direct cause") && is_of_runtime(lines[end]) {
-            panic.origin = Origin::Runtime;
+    let mut start = 0;
+    let mut cause: Option<(Origin, Frame<'_>)> = None;
+    loop {
+        let end = start + 1 + lines[start + 1..].iter().position(|line| !line.starts_with(' '))?;
+        let frames: Vec<Frame<'_>> = lines[start..end].iter().filter_map(|line| Frame::read(line)).collect();
+        let innermost = frames.last()?;
+        let mut origin = find_origin(lines[end], innermost.file);
+        if let Some((of_cause, catcher)) = cause {
+            let is_direct = lines[start - 2].contains("direct cause");
+            // What a handler calls may fail for a reason of its own.
+            let is_of_handler = catcher.file == innermost.file && catcher.function == innermost.function;
+            origin = match (of_cause, origin) {
+                // `raise … from` only wraps a mistake, whereas an ordinary handler may have expected its `KeyError`.
+                (Origin::Runtime, _) if is_direct => Origin::Runtime,
+                (Origin::FailedConnection | Origin::FailedRequest, Origin::Library) => of_cause,
+                (Origin::FailedConnection | Origin::FailedRequest, Origin::Program) if is_direct || is_of_handler => {
+                    of_cause
+                }
+                _ => origin,
+            };
         }
-        return Some((panic, next + length));
+        if let Some(next) = find_chained(lines, end) {
+            start = next;
+            // A traceback begins at the frame that has caught it.
+            cause = Some((origin, frames[0]));
+            continue;
+        }
+        let own = frames
+            .iter()
+            .rfind(|frame| !is_of_library(frame.file))
+            .unwrap_or(innermost);
+        let panic = Panic {
+            message: lines[end].to_owned(),
+            place: format!("{}:{}", file_name(own.file), own.line),
+            class: Some(read_class(lines[end]).to_owned()),
+            origin,
+            is_of_thread: false,
+        };
+        return Some((panic, end + 1));
     }
-    // A frame begins with a line such as `  File "/srv/store.py", line 12, in put`. The innermost is the last.
-    let frames = lines[..end].iter().rev().filter_map(|line| {
-        let (file, rest) = line.strip_prefix("  File \"")?.split_once("\", line ")?;
-        Some((file, rest.split(',').next()?))
-    });
-    let frames: Vec<(&str, &str)> = frames.collect();
-    let (file, line) = frames
-        .iter()
-        .find(|(file, _)| !is_of_library(file))
-        .or(frames.first())?;
-    let place = format!("{}:{line}", file_name(file));
-    let panic = Panic::new(lines[end].to_owned(), &place, is_of_runtime(lines[end]));
-    Some((panic, end + 1))
+}
+
+#[derive(Clone, Copy)]
+struct Frame<'a> {
+    file: &'a str,
+    line: &'a str,
+    function: &'a str,
+}
+
+impl<'a> Frame<'a> {
+    /// Reads a line such as `  File "/srv/store.py", line 12, in put`. That of a syntax error has no function.
+    fn read(text: &'a str) -> Option<Self> {
+        let (file, rest) = text.strip_prefix("  File \"")?.split_once("\", line ")?;
+        let (line, function) = rest.split_once(',').unwrap_or((rest, ""));
+        Some(Self { file, line, function })
+    }
 }
 
 /// Returns whether a file belongs to the standard library, or to the wrapper in which `--program` runs a script.

@@ -1,12 +1,10 @@
 //! From an ending to an excuse or a failure.
 
 use squall_engine::verdict::FailureKind;
-use squall_hosting::endings::{
-    Cause, Crash, FatalSignal, blame_missing_tool, describe_crash, describe_halt, find_excuse,
-};
+use squall_hosting::endings::{Cause, Crash, FatalSignal, describe_crash, describe_halt, find_excuse};
 use squall_hosting::incidents::Excuse;
 use squall_hosting::panics::{Origin, Panic, SanitizerReport};
-use squall_linux::{End, Limit};
+use squall_linux::{Connection, End, Limit};
 
 fn crash(cause: Cause) -> Crash {
     Crash {
@@ -15,6 +13,8 @@ fn crash(cause: Cause) -> Crash {
         cause,
         output_tail: "its last line".to_owned(),
         gap: None,
+        connection: Connection::Untried,
+        missing_code: None,
     }
 }
 
@@ -122,9 +122,22 @@ fn an_exit_is_left_to_the_owner() {
 }
 
 #[test]
-fn a_missing_tool_is_blamed_only_if_nothing_was_printed_after_it() {
-    let missing = "run.sh: line 3: jq: command not found";
-    let failure = blame_missing_tool("the test", missing, None).unwrap();
-    assert_eq!(failure.kind, FailureKind::Inconclusive);
-    assert!(blame_missing_tool("the test", &format!("{missing}\nFAIL"), None).is_none());
+fn an_unknown_class_is_of_the_network_only_by_what_the_kernel_has_seen() {
+    for (origin, expected) in [
+        (Origin::FailedConnection, [true, true, true]),
+        (Origin::FailedRequest, [false, true, true]),
+        (Origin::Library, [false, false, true]),
+        (Origin::Program, [false; 3]),
+        (Origin::Assertion, [false; 3]),
+        (Origin::Runtime, [false; 3]),
+    ] {
+        let found = [Connection::Untried, Connection::Tried, Connection::JustFailed].map(|connection| {
+            let crash = Crash {
+                connection,
+                ..panic_of(origin)
+            };
+            crash.is_failed_connection()
+        });
+        assert_eq!(found, expected, "{origin:?}");
+    }
 }

@@ -44,8 +44,7 @@ impl Servers {
         }
         // An entry script waits for another server like this, and so does a program that relies on its supervisor.
         let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
-        let of_connection =
-            (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
+        let of_connection = (is_tried_again && crash.is_failed_connection()).then_some(Excuse::FailedConnection);
         let setup = &self.machine.setup;
         let of_stop = slot.stopping.find_excuse(crash, now);
         if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection).or(of_stop) {
@@ -126,7 +125,7 @@ impl Servers {
             // No client and no test can miss a process that has run without a socket.
             if record.with_sockets.contains(&job) || !record.was_ready {
                 record.known_outages.insert((self.node, job), failure);
-                record.known_endings += 1;
+                record.known_endings.push(job);
             }
         }
         if is_for_fault {
@@ -221,7 +220,8 @@ impl Slot {
         let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
         let mut record = machine.setup.record();
         let is_other = |(node, job): &(NodeId, JobId)| machine.me.node() != Some(*node) || *job != self.job;
-        let misses_other = record.known_outages.keys().any(is_other);
+        let mut outages = record.known_outages.keys();
+        let misses_other = outages.any(|down| is_other(down) && record.contacts.may_be_missed(down.1));
         if misses_other && record.with_sockets.contains(&self.job) {
             // It may exit only because it cannot reach the server that a known failure keeps down.
             record.incidents.excuse(&self.process.name, Excuse::KnownOutage);

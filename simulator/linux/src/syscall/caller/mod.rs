@@ -8,6 +8,7 @@ pub(super) mod dispatch;
 mod files;
 mod lifecycle;
 mod memory;
+mod setbacks;
 mod signals;
 mod waits;
 
@@ -15,7 +16,7 @@ pub(super) use memory::{BYTES_MAX, measure, to_iovecs};
 
 use crate::clock::Clock;
 use crate::gaps::Occasion;
-use crate::host::{Destination, Host, disturb};
+use crate::host::{Contact, Destination, Host, disturb};
 use crate::kernel::{Identity, Kernel};
 use crate::outcome::{Effect, Outcome, decode_answer, fail, lose_control, require};
 use crate::process::{Pid, Process, Processes};
@@ -98,6 +99,13 @@ impl Caller<'_> {
     pub(crate) fn announce_socket(&mut self) {
         if let Some(job) = self.process().job {
             self.host.note_socket(job);
+        }
+    }
+
+    /// Tells the host how the caller's job, if it has one, gets in touch with others.
+    pub(crate) fn announce_contact(&mut self, contact: Contact) {
+        if let Some(job) = self.process().job {
+            self.host.note_contact(job, contact);
         }
     }
 
