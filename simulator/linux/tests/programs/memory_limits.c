@@ -59,9 +59,7 @@ static void sum(void) {
 
 static void ask(void) { SHOW(map(LARGE, WRITABLE, MAP_PRIVATE)); }
 
-static char *own_path;
-
-static void ask_after_exec(void) { execl(own_path, "again", "--ask", NULL); }
+static void ask_after_exec(void) { execl("/proc/self/exe", "again", "--ask", NULL); }
 
 static void ask_after_failed_exec(void) {
     SHOW(execl("/no/such/program", "none", NULL));
@@ -102,7 +100,6 @@ static const struct test_case cases[] = {
 };
 
 int main(int argc, char **argv) {
-    own_path = argv[0];
     if (argc == 2 && strcmp(argv[1], "--ask") == 0) {
         ask();
         return 0;

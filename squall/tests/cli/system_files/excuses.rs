@@ -59,6 +59,7 @@ fn python_is_excused_by_its_classes() {
         "raise ValueError('cache: No module named ledger')",
         &format!("{REFUSED}    pass\nraise ValueError('cannot connect the ledger')"),
         &format!("{REFUSED}    assert False"),
+        &format!("def load(): int('x')\n{REFUSED}    load()"),
     ] {
         assert_ends(&run_child(&lab, "python3 -S", source), 100, &["test/t/crash/"]);
     }

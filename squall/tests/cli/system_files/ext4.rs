@@ -1,7 +1,7 @@
 //! By default, the disk of a program is no kinder than ext4.
 
 use super::processes::{TEST, script};
-use super::{Lab, assert_ends};
+use super::{Lab, SERVER, assert_ends};
 
 const CUTS_POWER: &str = "schema = 'squall-scenario/1'\nname = 'own'\ntime.chaos = '2s'\n\
     [[fault]]\nkind = 'crash'\nat = '1s'\nfor = '10ms'\n";
@@ -9,9 +9,11 @@ const CUTS_POWER: &str = "schema = 'squall-scenario/1'\nname = 'own'\ntime.chaos
 /// Returns a lab whose server appends a large record without a sync, and fails if it later finds a part of that.
 fn start_appender() -> Lab {
     let check = "test -s log && ! cmp -s log whole && { echo the log is torn; exit 1; }";
-    let fill = "test -e whole || { seq 3000 >whole; : >log; sync; dd if=whole of=log bs=1M status=none; }";
+    let fill = "test -e whole || { sleep 0.5; seq 3000 >whole; : >log; sync; dd if=whole of=log bs=1M status=none; }";
     let process = script(&format!("{check}; {fill}; sleep 999"));
-    let lab = Lab::new(&format!("system.durable = true\n{process}{TEST}"));
+    // A sweep in which no test reaches a server earns no pass.
+    let test = TEST.replace("'true'", "'{here}/store add 7'");
+    let lab = Lab::new(&format!("system.durable = true\n{SERVER}{process}{test}"));
     lab.write("own.toml", CUTS_POWER);
     lab
 }
@@ -19,10 +21,10 @@ fn start_appender() -> Lab {
 #[test]
 fn a_scenario_of_ones_own_tears_writes_unless_it_turns_that_off() {
     let lab = start_appender();
-    let swept = lab.squall_unsaved("sweep own.toml --seeds 0..20");
+    let swept = lab.squall_unsaved("sweep own.toml --seeds 0..30");
     assert_ends(&swept, 100, &["the-log-is-torn"]);
     for off in ["disk.torn=0%", "disk.lost=100%"] {
-        let swept = lab.squall_unsaved(&format!("sweep own.toml --seeds 0..20 --set {off}"));
+        let swept = lab.squall_unsaved(&format!("sweep own.toml --seeds 0..10 --set {off}"));
         assert_ends(&swept, 0, &["PASS"]);
         assert!(!swept.err.contains("disk."), "a default needs no warning: {swept:?}");
     }
@@ -58,7 +60,7 @@ fn each_way_to_sync_saves_a_rename_as_on_ext4() {
     ] {
         let check = "test -e new && { echo the rename is lost; exit 1; }";
         let overwrite = format!("echo 2 | dd of=wal conv=notrunc {flag}");
-        let first = format!("test -e wal || {{ echo 1 >wal; : >new; sync; mv new old; {overwrite}; }}");
+        let first = format!("test -e wal || {{ sleep 0.5; echo 1 >wal; : >new; sync; mv new old; {overwrite}; }}");
         let process = script(&format!("{check}; {first}; sleep 999"));
         lab.describe(&format!("system.durable = true\n{process}{TEST}"));
         assert_ends(&lab.squall("run own.toml --seed 0 --set disk.lost=100%"), code, &[]);

@@ -139,6 +139,21 @@ fn read_of_process(lines: &[&str]) -> Option<Panic> {
     (!is_request_to_exit(&panic)).then_some(panic)
 }
 
+/// Returns whether the output ends with the sentence that Python prints between two chained tracebacks.
+pub(super) fn announces_chained(output: &[u8]) -> bool {
+    let output = output.trim_ascii_end();
+    output.ends_with(b"another exception occurred:") || output.ends_with(b"direct cause of the following exception:")
+}
+
+/// Gives an exception the origin that follows from its causes. `chain` begins with the traceback of the first.
+pub(super) fn add_causes(panic: Panic, chain: &[&str]) -> Panic {
+    // The first lines may have been dropped for lack of room.
+    let whole = (chain.first() == Some(&TRACEBACK))
+        .then(|| read_of_process(chain))
+        .flatten();
+    whole.filter(|whole| whole.message == panic.message).unwrap_or(panic)
+}
+
 /// Returns whether an exception only ends the program, as at a signal. That end is judged in its place.
 fn is_request_to_exit(panic: &Panic) -> bool {
     matches!(panic.class.as_deref(), Some("KeyboardInterrupt" | "SystemExit"))

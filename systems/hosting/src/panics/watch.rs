@@ -44,6 +44,8 @@ pub struct Watch {
 #[derive(Clone)]
 struct Traceback {
     offset: usize,
+    /// The offset of the first of the tracebacks that are chained to it, or else its own.
+    chain_offset: usize,
     minor_version: u32,
     /// How many lines its second write had, which begins the first frame.
     lines_in_frame: Option<usize>,
@@ -61,6 +63,7 @@ impl Watch {
             if !bytes.trim_ascii_start().starts_with(b"|") {
                 self.traceback = Some(Traceback {
                     offset: self.output.end(),
+                    chain_offset: self.find_open_chain().unwrap_or(self.output.end()),
                     minor_version,
                     lines_in_frame: None,
                     is_reported: false,
@@ -73,6 +76,12 @@ impl Watch {
             traceback.lines_in_frame.get_or_insert(lines);
         }
         self.output.add(bytes, now);
+    }
+
+    /// Returns where a chain of tracebacks begins, if the output announces a further one.
+    fn find_open_chain(&self) -> Option<usize> {
+        let offset = self.traceback.as_ref()?.chain_offset;
+        python::announces_chained(self.output.bytes_from(offset)).then_some(offset)
     }
 
     /// Returns whether a report has just been printed after which the runtime may exit or abort.
@@ -155,6 +164,8 @@ impl Watch {
             is_of_interpreter || may_be_of_interpreter && has_exited && self.output.is_in_last_burst(traceback.offset);
         let of_main_thread = is_uncaught.then(|| python::read_of_main_thread(&lines)).flatten();
         let panic = of_main_thread.or_else(|| python::read_of_worker(&lines))?;
+        let chain = self.read_lines(traceback.chain_offset);
+        let panic = python::add_causes(panic, &chain.lines().collect::<Vec<&str>>());
         self.traceback.as_mut()?.is_reported = true;
         Some(panic)
     }
