@@ -62,13 +62,14 @@ mod timer;
 
 pub use clock::Reading;
 pub use container::Container;
+pub use crash::setbacks::Connection;
 pub use crash::{Death, ProcessInfo};
 pub use fs::image::PROVIDED_FILES;
 pub use fs::mounts::Mounts;
 pub use fs::observation::{Fact, Observation};
 pub use fs::real::is_in_system_folder;
 pub use gaps::{Gap, Suspicion};
-pub use host::{Destination, End, Host, HypercallReply, Injection, Limit, Reached};
+pub use host::{Contact, Destination, End, Host, HypercallReply, Injection, Limit, Reached};
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};

@@ -23,7 +23,7 @@ use settings::Settings;
 use squall_engine::logbook;
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::hooks::{HostHooks, Origin};
+use squall_engine::system::hooks::{HostHooks, Origin, Traits};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
 use squall_engine::system::shorthands::Shorthands;
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
@@ -186,6 +186,10 @@ impl System for Program {
 }
 
 impl HostHooks<Node> for Program {
+    fn traits(&self) -> &'static Traits {
+        &Traits::WITH_FILES
+    }
+
     fn shorthands(&self) -> Option<&'static Shorthands> {
         Some(&maelstrom::options::SHORTHANDS)
     }

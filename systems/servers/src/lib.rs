@@ -10,7 +10,7 @@
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
-//! | `basis`, `endings` | what a pass rests on, and the failures of programs |
+//! | `basis`, `endings`, `contacts` | what a pass rests on, the failures of programs, and who calls whom |
 //! | `order`, `dependencies` | what those with `after` wait for, and the dependencies that have not come back |
 //! | `loops`, `races` | starting a run again for an endless loop, and what holds have covered |
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
@@ -36,6 +36,7 @@ cfg_select! {
         mod boot;
         mod client_machine;
         mod compose;
+        mod contacts;
         mod dependencies;
         mod disk;
         mod driven;

@@ -2,6 +2,7 @@
 
 use crate::assertions::{Assertion, Outcome};
 use crate::basis::Coverage;
+use crate::contacts::Contacts;
 use crate::dependencies::Dependencies;
 use crate::endings::{TEST, place_on};
 use crate::functions::Watches;
@@ -40,8 +41,9 @@ pub(crate) struct Record {
     pub incidents: Incidents,
     /// The processes that a known failure has ended and that are not ready again, each with that failure.
     pub known_outages: BTreeMap<(NodeId, JobId), Failure>,
-    /// How many of those there have been.
-    pub known_endings: u64,
+    /// The process of each of those that there have been.
+    pub known_endings: Vec<JobId>,
+    pub contacts: Contacts,
     /// The processes that have opened a socket, on any node.
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,

@@ -103,6 +103,7 @@ pub(crate) static KNOWN: LazyLock<KnownNames> = LazyLock::new(|| {
         cluster_keys: &CLUSTER_KEYS,
         node_keys: &["nodes"],
         client_connections: true,
+        has_files: true,
     }
 });
 

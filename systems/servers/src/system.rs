@@ -104,7 +104,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
 }
 
 fn describe_traits(file: &File, declaration: Declaration) -> Traits {
-    let mut traits = Traits::USUAL;
+    let mut traits = Traits::WITH_FILES;
     traits.declaration = Some(declaration);
     traits.default_runs = Some(RUNS);
     if file.processes.iter().any(|process| process.is_dependency) {

@@ -125,7 +125,9 @@ fn blame_dependency(setup: &Setup, failure: &Failure) -> Option<Failure> {
 fn find_cause_of_stall(setup: &Setup, stall: &Failure) -> Option<Failure> {
     let scenario = &setup.scenario;
     let mut record = setup.record();
-    if let Some(known) = record.known_outages.values().next().cloned() {
+    let mut outages = record.known_outages.iter();
+    if let Some((_, known)) = outages.find(|((_, job), _)| record.contacts.may_be_missed(*job)) {
+        let known = known.clone();
         record.incidents.excuse("the recovery", Excuse::KnownOutage);
         return Some(known);
     }

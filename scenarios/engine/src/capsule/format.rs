@@ -123,6 +123,7 @@ impl Capsule {
         // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
         // than that setting, and so needs the first version.
         imply_first_editions(&mut scenario, &file.scenario);
+        scenario.imply_old_disk(&file.scenario);
         scenario.set_source(file.source);
         super::system_text::replace_by_hash(&mut scenario);
         scenario.set_real_files(file.real_files);

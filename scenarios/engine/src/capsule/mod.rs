@@ -306,6 +306,7 @@ impl Capsule {
             &self.scenario.known,
         );
         let mut original = parsed.map_err(|error| error.to_string())?;
+        original.imply_old_disk(&source.scenario);
         binding::bind(&mut original, binding::Origin::StoredRun)?;
         Ok(Some(original))
     }

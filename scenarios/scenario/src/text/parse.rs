@@ -41,6 +41,7 @@ use crate::text::skip;
 ///     cluster_keys: &["nodes", "spares", "election", "heartbeat", "apply"],
 ///     node_keys: &["nodes"],
 ///     client_connections: true,
+///     has_files: false,
 /// };
 /// let overrides = [("cluster.nodes".to_owned(), "5".to_owned())];
 /// let text = "schema = \"squall-scenario/1\"\nname = \"calm\"\n";

@@ -297,6 +297,7 @@ impl Record {
         let known = &self.run.find_system(usual)?.known;
         // The text has the overrides already. They are passed again because they must also win over what a swarm draws.
         let mut scenario = scenario::parse(&self.run.scenario, toml, &self.run.set, known)?;
+        scenario.imply_old_disk(toml);
         binding::bind(&mut scenario, Origin::StoredRun).map_err(LoadError::Unbound)?;
         let bug = self.run.bug.as_deref().map(|bug| system::of(&scenario).bug(bug));
         Ok(Subject {

@@ -84,6 +84,24 @@ pub(crate) fn list_mappings(tracee: &Tracee) -> Vec<Mapping> {
         .collect()
 }
 
+/// Marks the shared mappings as private whose files were opened only for reading. Linux treats them so, but only the
+/// flags in `smaps` show that.
+pub(crate) fn mark_read_only_as_private(tracee: &Tracee, mappings: &mut [Mapping]) {
+    let smaps = std::fs::read(format!("/proc/{}/smaps", tracee.id())).unwrap_or_default();
+    let mut start = 0;
+    for line in String::from_utf8_lossy(&smaps).lines() {
+        if let Some(flags) = line.strip_prefix("VmFlags:") {
+            if let Some(mapping) = mappings.iter_mut().find(|it| it.addresses.start == start)
+                && !flags.split(' ').any(|flag| flag == "sh")
+            {
+                mapping.access = mapping.access.replace('s', "p");
+            }
+        } else if let Some(mapping) = Mapping::parse(line) {
+            start = mapping.addresses.start;
+        }
+    }
+}
+
 /// What the threads of a process have in common with each other, and with a child of `vfork`.
 #[derive(Clone)]
 pub(crate) struct AddressSpace {

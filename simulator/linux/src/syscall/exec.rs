@@ -2,7 +2,7 @@
 
 use super::arguments::{Flags, Ptr, Text};
 use super::caller::Caller;
-use super::loader;
+use super::{loader, memory_limits};
 use crate::abi::PAGE_BYTES;
 use crate::fd::table::Fd;
 use crate::fs::address_space::list_mappings;
@@ -68,7 +68,10 @@ pub(super) fn execveat(
     let real = caller.put_in_scratch(format!("{real_path}\0").as_bytes())?;
     // With the program's own words, Linux makes the stack large enough for them.
     let call = Call::new(libc::SYS_execve, &[real, arguments.0, environment.0]);
+    // The tracer must map a page of its own into the new program, whatever the limits are.
+    memory_limits::lift(caller)?;
     if let Err(errno) = decode_answer(caller.thread().tracee.exec(call).map_err(lose_control)?) {
+        memory_limits::restore(caller)?;
         let error = std::io::Error::from(errno);
         if let Some(advice) = limits::explain(&error) {
             return Err(limits::exceed(advice).into());
@@ -83,6 +86,8 @@ pub(super) fn execveat(
     }
     build_stack(caller, &program, &name, real_path.len())?;
     begin_program(caller, program, &name);
+    memory_limits::restore(caller)?;
+    memory_limits::check_new_program(caller);
     // The thread that has the turn goes straight on in the new program, unless that thread is gone.
     if own == leader {
         return Err(SyscallError::RegistersReplaced);

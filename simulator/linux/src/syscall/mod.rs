@@ -22,6 +22,7 @@ mod loader;
 mod locks;
 mod machine;
 mod memory;
+mod memory_limits;
 mod messages;
 mod names;
 mod open;

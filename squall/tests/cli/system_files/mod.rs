@@ -11,6 +11,8 @@ mod crashes;
 mod definite_errors;
 mod dependencies;
 mod directory;
+mod excuses;
+mod ext4;
 mod failed_boots;
 mod failpoints;
 mod failures;

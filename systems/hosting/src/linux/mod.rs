@@ -157,6 +157,8 @@ impl HostedKernel {
             cause: Cause::Panic(panic),
             output_tail: output_tail.unwrap_or_default(),
             gap: gap.cloned(),
+            connection: squall_linux::Connection::Untried,
+            missing_code: None,
         }
     }
 

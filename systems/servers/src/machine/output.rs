@@ -19,7 +19,7 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Channel, Injection, JobId, Observation, Reached};
+use squall_linux::{Channel, Contact, Injection, JobId, Observation, Reached};
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -286,6 +286,11 @@ impl Owner for EventOwner<'_> {
         job.is_ready |= job
             .process
             .is_some_and(|process| matches!(process.ready, Readiness::Listens));
+    }
+
+    fn note_contact(&mut self, id: JobId, contact: Contact) {
+        let server = self.job(id).process.map(|_| id);
+        self.setup.record().contacts.note(server, contact);
     }
 
     fn note_socket(&mut self, id: JobId) {

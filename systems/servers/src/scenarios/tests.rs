@@ -97,7 +97,7 @@ fn only_servers_that_claim_to_be_durable_are_restarted_among_other_faults() {
     let volatile = fit_to(CLUSTER);
     assert_eq!(list_kinds(&load(&volatile, "halves")), ["partition"]);
     assert_eq!(list_kinds(&load(&volatile, "failing-disks")), ["disk-stall"]);
-    assert_eq!(load(&volatile, "storm").disk.torn_ppm, 0);
+    assert_eq!(load(&volatile, "storm").disk.lost_ppm, 500_000);
     assert_eq!(load(&volatile, "swarm").swarm_edition(), 3);
     assert_eq!(list_kinds(&load(&volatile, "crashes")), ["crash"]);
     assert!(volatile.restarting.contains(&"crashes") && !volatile.restarting.contains(&"calm"));

@@ -64,9 +64,7 @@ impl Stopping {
             Cause::Panic(panic) => Some(panic),
             _ => None,
         };
-        let class = panic
-            .and_then(|panic| panic.message.split(':').next())
-            .unwrap_or_default();
+        let class = panic.and_then(|panic| panic.class.as_deref()).unwrap_or_default();
         // A worker reads from its parent, which has ended first. In a container both would have died together.
         if self.is_in_force() && crash.child.is_some() && class == "EOFError" {
             return Some(Excuse::BrokenConnection);

@@ -52,6 +52,7 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
         let fields = json!({ "pid": caller.pid.0, "tid": tid.0, "call": shown, "result": show_outcome(&outcome) });
         caller.host.trace("syscall", &|| fields.clone());
     }
+    caller.note_setbacks(&outcome);
     let effect = settle_effect(caller, &outcome);
     // A program says why it ends, and that may take many calls. So printing does not take it further from a gap.
     let is_counted = effect != Effect::Private && caller.effect != Effect::Printing;

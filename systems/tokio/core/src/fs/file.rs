@@ -87,7 +87,7 @@ impl File {
     pub async fn sync_data(&self) -> io::Result<()> {
         match self.inner()? {
             Either::Real(real) => real.sync_data().await,
-            Either::Simulated(file) => file.sync().await,
+            Either::Simulated(file) => file.sync_data().await,
         }
     }
 

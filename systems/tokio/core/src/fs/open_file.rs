@@ -106,10 +106,17 @@ impl OpenFile {
     }
 
     pub fn sync(&self) -> Ticket<()> {
+        self.submit_sync(Extent::Whole(self.entry.clone()))
+    }
+
+    pub fn sync_data(&self) -> Ticket<()> {
+        self.submit_sync(Extent::data_of(self.entry.clone()))
+    }
+
+    fn submit_sync(&self, extent: Extent) -> Ticket<()> {
         self.order_write();
-        let entry = self.entry.clone();
         self.machine
-            .submit(|files| async move { Ok(files.sync(Extent::Whole(entry)).await?) })
+            .submit(|files| async move { Ok(files.sync(extent).await?) })
     }
 
     pub fn set_mode(&self, mode: u32) -> Ticket<()> {
