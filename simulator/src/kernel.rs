@@ -32,6 +32,7 @@ use crate::queue::Queue;
 use crate::random::Stream;
 use crate::step::Halt;
 use crate::step::{Departure, Traffic};
+use crate::supervisor::Restart;
 use crate::time::{Duration, LocalTime, Time};
 use crate::timer::{Fired, Timer};
 use crate::trace::Recorder;
@@ -191,6 +192,8 @@ pub(crate) struct Kernel<M, Q, R> {
     pub traffic: Option<Traffic>,
     /// The node that faults take for the primary while none says that it is.
     pub presumed_primary: Option<NodeId>,
+    /// The crashes and power cuts of whole nodes.
+    pub restarts: Vec<Restart>,
     /// Messages delayed by impaired links.
     pub late: LateMessages<M, Q, R>,
     /// Old messages retained for redelivery.
@@ -292,6 +295,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             departures: None,
             traffic: None,
             presumed_primary: None,
+            restarts: Vec::new(),
             late: LateMessages::default(),
             memory: Memory::new(stream(StreamName::Replay)),
             armed_crashes: 0,

@@ -4,7 +4,8 @@
 //! only chooses the node, gives the supervisor an [`Order`], and fires the node's timer so that it is carried out.
 
 use crate::fault::{FaultAction, Target};
-use crate::time::Duration;
+use crate::id::NodeId;
+use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
 /// The part of a node that starts and stops its processes.
@@ -14,6 +15,10 @@ pub trait Supervisor {
 
     /// Returns whether a fault has stopped a process that has not been started again.
     fn has_stopped_process(&self) -> bool;
+
+    /// Like [`has_stopped_process`](Self::has_stopped_process), but leaves out dependencies. An application has no
+    /// quorum with those, so they do not count against `max_down`.
+    fn lacks_own_process(&self) -> bool;
 
     /// Returns whether a process has been started again, and may yet get ready.
     fn has_starting_process(&self) -> bool;
@@ -55,6 +60,32 @@ pub enum StopSignal {
     Term,
     /// The process ends at once.
     Kill,
+}
+
+/// How a process has ended, from the gentlest way to the harshest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Shutdown {
+    /// It has ended by itself, after `SIGTERM` or with the exit code 0.
+    Gentle,
+    /// It has had `SIGTERM` and its whole grace period, and was then killed.
+    Overdue,
+    /// It has had no chance to save anything. What it had written is still in the page cache.
+    Kill,
+    /// What it had not synced may be lost too.
+    PowerCut,
+}
+
+/// The end of a process, after which it is started again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Restart {
+    /// When the process ended.
+    pub at: Time,
+    /// Where it ran.
+    pub node: NodeId,
+    /// How it ended.
+    pub shutdown: Shutdown,
+    /// Whether it was only a child of a server, which has lived on.
+    pub is_of_child: bool,
 }
 
 /// The fault `stop`.

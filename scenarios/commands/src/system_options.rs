@@ -218,7 +218,14 @@ pub(crate) fn take(mut matches: &ArgMatches) {
     // The option is global, so the innermost command has it wherever it was written.
     let system = matches.try_get_one::<String>("system").ok().flatten();
     let declaration = system.filter(|given| names_file(given)).cloned();
-    binding::give(list_settings().filter_map(given).collect(), declaration, warn);
+    let overrides = matches.try_get_many::<(String, String)>("set").ok().flatten();
+    let overrides = overrides.into_iter().flatten().cloned().collect();
+    binding::give(
+        list_settings().filter_map(given).collect(),
+        declaration,
+        overrides,
+        warn,
+    );
 
     let mut given = Vec::new();
     for option in shorthands::find_declared().map_or(&[][..], |declared| declared.options) {

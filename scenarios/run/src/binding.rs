@@ -22,6 +22,8 @@ struct Given {
     options: Vec<(&'static str, String)>,
     /// The value of `--system`, if it names a file.
     declaration: Option<String>,
+    /// The values of `--set`.
+    overrides: Vec<(String, String)>,
     warn: fn(&str),
 }
 
@@ -59,12 +61,18 @@ pub fn find_declared_in(path: &str) -> Option<&'static Info> {
     registry::all().into_iter().find(is_declared)
 }
 
-/// Records the systems' own options that the user gave, the file that `--system` names, and where warnings go. The
-/// first call wins.
-pub fn give(options: Vec<(&'static str, String)>, declaration: Option<String>, warn: fn(&str)) {
+/// Records the systems' own options that the user gave, the file that `--system` names, the values of `--set`, and
+/// where warnings go. The first call wins.
+pub fn give(
+    options: Vec<(&'static str, String)>,
+    declaration: Option<String>,
+    overrides: Vec<(String, String)>,
+    warn: fn(&str),
+) {
     GIVEN.get_or_init(|| Given {
         options,
         declaration,
+        overrides,
         warn,
     });
 }
@@ -72,6 +80,11 @@ pub fn give(options: Vec<(&'static str, String)>, declaration: Option<String>, w
 /// Returns the file that the user gave with `--system`, which a further command must name again.
 pub fn find_given_declaration() -> Option<&'static str> {
     GIVEN.get()?.declaration.as_deref()
+}
+
+/// Returns the values of `--set`. A file that describes a system is read as if it had them.
+pub fn list_given_overrides() -> &'static [(String, String)] {
+    GIVEN.get().map_or(&[], |given| &given.overrides)
 }
 
 /// Returns the value that the user gave on the command line for the setting `name`.

@@ -23,8 +23,6 @@ pub struct Fitting {
     given: Table,
     /// Every key, as it was before any change.
     unchanged: Table,
-    /// The properties that are left out.
-    skipped: Vec<&'static str>,
 }
 
 impl Fitting {
@@ -37,7 +35,6 @@ impl Fitting {
         Ok(Self {
             given: to_table(text),
             unchanged: to_table(&write_every_key(&scenario)),
-            skipped: Vec::new(),
             scenario,
         })
     }
@@ -77,11 +74,6 @@ impl Fitting {
         self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
     }
 
-    /// Leaves out a property, which the names that the scenario was read with need not have.
-    pub fn skip_property(&mut self, name: &'static str) {
-        self.skipped.push(name);
-    }
-
     /// Sets `swarm.edition`.
     pub fn set_swarm_edition(&mut self, edition: u32) {
         self.scenario.settings.extensions.swarm_edition = edition;
@@ -106,20 +98,6 @@ impl Fitting {
             if let Value::Table(section) = written.entry(name).or_insert_with(|| Table::new().into()) {
                 section.insert(key.to_owned(), value.clone());
             }
-        }
-        if !self.skipped.is_empty()
-            && let Value::Table(expect) = written.entry("expect").or_insert_with(|| Table::new().into())
-            && let Value::Array(skipped) = expect.entry("skip").or_insert_with(|| Value::Array(Vec::new()))
-        {
-            // The overrides may leave it out already, and a name must not stand twice.
-            let is_new = |name: &Value| !skipped.contains(name);
-            let new: Vec<Value> = self
-                .skipped
-                .iter()
-                .map(|name| Value::from(*name))
-                .filter(is_new)
-                .collect();
-            skipped.extend(new);
         }
         written.to_string()
     }

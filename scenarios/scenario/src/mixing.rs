@@ -8,7 +8,6 @@ use crate::spec::extensions::{FaultExtras, StopExtras};
 use crate::spec::fault::Fault;
 use crate::spec::limits::MAX_FAULTS;
 use crate::spec::scenario::Scenario;
-use simulator::supervisor::StopSignal;
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
 
@@ -45,8 +44,8 @@ pub fn is_overridden(scenario: &Scenario, path: &str) -> bool {
     overrides.iter().any(|(key, _)| key == path)
 }
 
-/// Adds a fault of a group. With a signal, a `crash` becomes a `stop`.
-pub fn add_fault(scenario: &mut Scenario, group: Group, fault: Fault, stop: Option<StopSignal>) {
+/// Adds a fault of a group. With `stop`, a `crash` becomes a `stop`.
+pub fn add_fault(scenario: &mut Scenario, group: Group, fault: Fault, stop: Option<StopExtras>) {
     let index = scenario.faults.len();
     if index == MAX_FAULTS {
         return;
@@ -54,10 +53,7 @@ pub fn add_fault(scenario: &mut Scenario, group: Group, fault: Fault, stop: Opti
     scenario.faults.push(fault);
     let extras = FaultExtras {
         stream: Some(FIRST_STREAM + group as u32 * GROUP_STREAMS + index as u32),
-        stop: stop.map(|signal| StopExtras {
-            signal,
-            ..StopExtras::default()
-        }),
+        stop,
         ..FaultExtras::default()
     };
     scenario.set_extras(index, extras);

@@ -20,7 +20,7 @@ use crate::launcher::Launcher;
 use crate::process::Pid;
 use shutdown::Shutdown;
 use squall_tracer::exchange;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::time::Duration;
@@ -77,6 +77,8 @@ pub(crate) struct Jobs {
     running: BTreeMap<JobId, Job>,
     /// When each job has last got an error of the disk. The entry outlives its job.
     disk_errors: BTreeMap<JobId, KernelTime>,
+    /// The jobs that have got `EIO` since their host last asked.
+    with_io_error: BTreeSet<JobId>,
 }
 
 impl Jobs {
@@ -84,6 +86,7 @@ impl Jobs {
         Self {
             running: self.running.iter().map(|(id, job)| (*id, job.copy(copier))).collect(),
             disk_errors: self.disk_errors.clone(),
+            with_io_error: self.with_io_error.clone(),
         }
     }
 
@@ -221,6 +224,16 @@ impl Kernel {
             .disk_errors
             .get(&id)
             .is_some_and(|at| self.clock.now() <= *at + Duration::from_nanos(within))
+    }
+
+    /// Returns whether a call of the job has failed with `EIO` since this was last asked.
+    pub fn take_io_error(&mut self, id: JobId) -> bool {
+        self.jobs.with_io_error.remove(&id)
+    }
+
+    pub(crate) fn note_io_error(&mut self, pid: Pid) {
+        let job = self.processes.find(pid).and_then(|process| process.job);
+        self.jobs.with_io_error.extend(job);
     }
 
     pub(crate) fn note_disk_error(&mut self, pid: Pid) {

@@ -10,6 +10,7 @@ use crate::event::NO_ENDPOINT;
 use crate::id::NodeId;
 use crate::process::Payload;
 use crate::random::{Ratio, Stream};
+use crate::supervisor::{Restart, Shutdown};
 use crate::time::Time;
 use crate::trace::object;
 use serde_json::Value;
@@ -111,6 +112,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if !self.decide_to_keep_cache(node, ending) {
             return self.cut_power(node, cause);
         }
+        self.note_restart(node, Shutdown::Kill);
         let state = &mut self.nodes[node.index()];
         state.each_file(Disk::kill);
         let counts = state.each_file(|disk| disk.count_volatile());
@@ -119,6 +121,15 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         names += state.files.count_changes();
         let fields = object(&[("writes", &writes), ("names", &names)]);
         self.note_cache(node, "squall:cache-kept", cause, fields);
+    }
+
+    pub(super) fn note_restart(&mut self, node: NodeId, shutdown: Shutdown) {
+        self.restarts.push(Restart {
+            at: self.now,
+            node,
+            shutdown,
+            is_of_child: false,
+        });
     }
 
     /// Hands the page cache to a process that starts in event `cause`.

@@ -13,6 +13,7 @@ use crate::id::NodeId;
 use crate::process::Payload;
 use crate::random::Stream;
 use crate::step::Halt;
+use crate::supervisor::Shutdown;
 use crate::time::Duration;
 use crate::trace::object;
 use serde_json::{Value, json};
@@ -291,6 +292,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     /// Decides which of a node's volatile writes survive a power cut, whose trace number is `crash`.
     pub fn cut_power(&mut self, node: NodeId, crash: u64) {
+        self.note_restart(node, Shutdown::PowerCut);
         if !self.disk_model.phantom.is_zero() {
             self.lose_phantoms(node, crash);
         }

@@ -387,7 +387,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// `victim` of the fault, which is counted anyway.
     fn count_down(&self, victim: Option<NodeId>) -> usize {
         let is_down = |node: NodeId| !self.is_up(node) && !self.is_retired(node);
-        let is_stopped = |node: NodeId| Some(node) != victim && self.has_stopped_process(node);
+        let is_stopped = |node: NodeId| Some(node) != victim && self.lacks_own_process(node);
         self.nodes().filter(|node| is_down(*node) || is_stopped(*node)).count()
     }
 

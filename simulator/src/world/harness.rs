@@ -7,6 +7,7 @@ use crate::disk::Disk;
 use crate::id::NodeId;
 use crate::process::Process;
 use crate::step::{Departure, Traffic};
+use crate::supervisor::Restart;
 use crate::volume::FileRule;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
@@ -35,6 +36,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     #[doc(hidden)]
     pub fn take_traffic(&mut self) -> Traffic {
         self.kernel.traffic.as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
+    /// Returns the crashes and power cuts of whole nodes, in order. Only a supervisor knows of single processes.
+    #[doc(hidden)]
+    pub fn restarts(&self) -> &[Restart] {
+        &self.kernel.restarts
     }
 
     /// Makes faults that aim at the primary hit `node`, and those that aim at a backup spare it.

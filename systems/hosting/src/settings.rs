@@ -79,3 +79,14 @@ pub fn make_delays(ppm: u64, scenario: &Scenario) -> Delays {
         longest: DELAY_MAX.min(scenario.cluster.election.min_ns / 8),
     }
 }
+
+/// The time for a crash that comes long after a start. As noise, it is among the first things that a shrinker removes.
+pub const SOAK: Setting = Setting::duration(
+    "soak",
+    0,
+    (0, 3_600_000_000_000),
+    "how long the servers run on without clients once they have recovered, so that a late crash shows",
+)
+.noise()
+.fixed()
+.added_later();

@@ -6,8 +6,8 @@ use squall_engine::scenario::SettingValue::{self, Number};
 use squall_engine::scenario::{CLUSTER_KEYS, KnownNames, Model, Scenario, Setting};
 use squall_engine::situations::Situation;
 use squall_engine::{machine, swarm};
-use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
-use squall_hosting::workload;
+use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, SOAK, TASK_DELAYS};
+use squall_hosting::workload::{self, Durability};
 use squall_scenario::harness::register_processes;
 use std::sync::LazyLock;
 
@@ -21,6 +21,13 @@ pub(crate) const FILE: Setting = Setting::text(
 pub(crate) const IMAGES: Setting = Setting::text(
     "images",
     "the digests of the container images of the system file, which Squall fills in",
+)
+.added_later();
+
+/// The same for the overrides with which the file was read, so that a replay or a worker reads it alike.
+pub(crate) const OVERRIDES: Setting = Setting::text(
+    "overrides",
+    "the values of `--set` that count as a part of the system file, which Squall fills in",
 )
 .added_later();
 
@@ -59,9 +66,11 @@ pub(crate) const HOLDS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 14] = [
+const OF_MACHINES: [Setting; 16] = [
     FILE,
     IMAGES,
+    OVERRIDES,
+    SOAK,
     Setting::CHOICES,
     Setting::BOOT,
     FIRST_BOOT_FAULTS,
@@ -106,8 +115,9 @@ pub(crate) static KNOWN: LazyLock<KnownNames> = LazyLock::new(|| {
     }
 });
 
+/// Returns whether the servers claim to keep their data over some kind of restart.
 pub(crate) fn is_durable(scenario: &Scenario) -> bool {
-    scenario.settings.get(&scenario.known, "durable") == Some(SettingValue::Flag(true))
+    Durability::of(scenario) >= Durability::Stop
 }
 
 pub(crate) fn has_first_boot_faults(scenario: &Scenario) -> bool {

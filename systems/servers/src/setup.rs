@@ -3,6 +3,7 @@
 use crate::file::{File, Names};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
+use simulator::supervisor::Restart;
 use simulator::{Duration, Endpoint, Time};
 use squall_engine::prelude::Cluster;
 use squall_engine::scenario::{NamedChoices, Scenario};
@@ -31,6 +32,8 @@ pub(crate) struct Setup {
     /// Whether the user wants all lines on standard error.
     pub prints: bool,
     record: RefCell<Record>,
+    /// The ends of single processes since the boot.
+    pub restarts: RefCell<Vec<Restart>>,
 }
 
 impl Setup {
@@ -55,6 +58,7 @@ impl Setup {
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
             record: RefCell::default(),
+            restarts: RefCell::default(),
         }
     }
 

@@ -5,19 +5,18 @@ use crate::file::{self, File, Phase};
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
-use crate::scenarios::mix::Mixer;
+use crate::variants::{Variant, Variants};
 use crate::{binding, dump, scenarios, secrets, settings};
-use simulator::Endpoint;
-use squall_base::names::LINEARIZABLE;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{self, Scenario};
+use squall_engine::system::binding::list_given_overrides;
 use squall_engine::system::hooks::{Declaration, Origin, Traits};
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_engine::system::{self, Info};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, Description, HostedSystem};
 use squall_hosting::network;
-use squall_hosting::workload::{self, Workload};
+use squall_hosting::workload::{self, Durability, Workload};
 use squall_scenario::harness::{HostedProcess, register_processes};
 use squall_scenario::mixing::register_mixer;
 use std::rc::Rc;
@@ -44,17 +43,14 @@ the usual causes:
   an order of addresses, if a container forbids the call `personality`";
 
 struct Described {
-    file: &'static File,
+    variants: &'static Variants,
     description: Description,
-    /// The built-in scenarios that have no fault but restarts.
-    restarting: Vec<&'static str>,
-    /// The host names, each with a node that has it.
-    names: &'static [(String, Endpoint)],
 }
 
 /// Reads a system file and registers its system. A process can hold several, if their names differ.
 pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> {
-    let file: &'static File = Box::leak(Box::new(file::read(path, text)?));
+    let variants: &'static Variants = Box::leak(Box::new(Variants::read(path, text, list_given_overrides())?));
+    let file = &variants.given.file;
     if system::find(&file.name).is_ok() {
         let what = format!("Squall has a system \"{}\" of its own", file.name);
         return Err(file.locate("name", what, "choose another name"));
@@ -63,39 +59,41 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     // The first call asks the real processor, which is slow on a thread that traces.
     squall_linux::describe_processor();
     let defaults = scenarios::list_defaults(file).into_iter();
-    let defaults: Vec<_> = defaults.map(|(path, value)| (path, value.to_string())).collect();
+    let mut defaults: Vec<_> = defaults.map(|(path, value)| (path, value.to_string())).collect();
+    let mut stated = defaults.clone();
+    stated.retain(|(path, _)| file.find_default(path).is_some() && !variants.given.is_overridden(path));
     let traits = describe_traits(
         file,
         Declaration {
             path: path.to_owned(),
             defaults: defaults.clone(),
+            stated,
             stray_names: file.list_stray_names(),
         },
     );
     register_processes(&file.name, list_processes(file).leak());
-    let catalogue = scenarios::fit(file);
     let described = Described {
-        file,
+        variants,
         description: Description {
             name: &file.name,
             about: &file.about,
             nodes: file.nodes,
             has_clients: file.client.is_some(),
             traits: Box::leak(Box::new(traits)),
-            scenarios: catalogue.fitted,
+            scenarios: variants.given.catalogue.fitted.clone(),
             settings: settings::list().leak(),
             situations: file.list_situations().leak(),
             properties: &PROPERTIES,
             nondeterminism_causes: CAUSES,
         },
-        restarting: catalogue.restarting,
-        names: list_host_names(file).leak(),
     };
     let info = hosted::register(described, &OnLastingThread);
-    let builtins: Vec<_> = info.scenarios.iter().map(|it| (it.name, it.text)).collect();
-    let mixer = Mixer::new(file, &builtins);
-    let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| mixer.mix(given, drawn, seed);
+    let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| {
+        variants.of(given).mixer(&given.known).mix(given, drawn, seed);
+    };
     register_mixer(&file.name, Box::leak(Box::new(mix)));
+    // A mistake in an override is reported as one, when a scenario is loaded.
+    defaults.retain(|(path, _)| !variants.given.is_overridden(path));
     let empty = format!("schema = \"{}\"\nname = \"defaults\"\n", scenario::SCHEMA);
     match scenario::parse(path, &empty, &defaults, &info.known) {
         Ok(_) => Ok(info),
@@ -139,23 +137,6 @@ fn list_processes(file: &'static File) -> Vec<HostedProcess> {
     file.processes.iter().map(describe).collect()
 }
 
-fn list_host_names(file: &File) -> Vec<(String, Endpoint)> {
-    // The first name of a machine is the one that messages use.
-    let mut names: Vec<_> = (0..file.nodes)
-        .map(NodeId)
-        .map(|node| (node.to_string(), node.into()))
-        .collect();
-    for process in &file.processes {
-        names.extend(
-            process
-                .nodes
-                .iter()
-                .map(|node| (process.name.clone(), Endpoint::from(*node))),
-        );
-    }
-    names
-}
-
 impl HostedSystem for Described {
     type Cluster = Run;
 
@@ -164,35 +145,39 @@ impl HostedSystem for Described {
     }
 
     fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-        binding::bind(self.file, scenario, origin)
+        if origin == Origin::Scenario {
+            self.variants.record_in(scenario);
+        }
+        binding::bind(&self.variants.find(scenario)?.file, scenario, origin)
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        if scenario.name == "races" && self.file.forbids_holds() {
+        let Variant { file, catalogue, .. } = self.variants.of(scenario);
+        if scenario.name == "races" && file.forbids_holds() {
             return false;
         }
-        settings::is_durable(scenario) || !self.restarting.contains(&scenario.name.as_str())
+        !catalogue.unclaimed.contains(&scenario.name.as_str())
     }
 
-    /// The nodes may run different programs, so none can be lost for good.
+    /// The nodes may run different programs, so none can be lost for good. A swarm's restarts may cut the power, so
+    /// servers with a weaker claim get theirs from the mix.
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         Assumptions::usual(cluster.scenario)
-            .claim_recovery(settings::is_durable(cluster.scenario))
+            .claim_recovery(Durability::of(cluster.scenario) == Durability::PowerCut)
             .survive_directory_sync()
             .fixed()
             .lose_at_most(0, (0..cluster.nodes()).map(NodeId))
     }
 
     fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.file.client.as_ref()?;
-        let settings = workload::Settings::read(scenario).ok()?;
-        let mut workload = Workload::new(settings, scenario);
-        if settings::has_first_boot_faults(scenario) {
-            workload = workload.maybe_idle();
-        }
-        // The engine leaves out only the check of `lin-kv` by that name, but `kills` and `deploys` mean any history.
-        let is_left_out = !settings::is_durable(scenario) && scenario.unchecked_properties().contains(&LINEARIZABLE);
-        Some(Arc::new(if is_left_out { workload.unjudged() } else { workload }))
+        let file = &self.variants.given.file;
+        file.client.as_ref()?;
+        let workload = Workload::new(workload::Settings::read(scenario).ok()?, scenario);
+        Some(Arc::new(if file.processes.len() > 1 {
+            workload.for_several_processes()
+        } else {
+            workload
+        }))
     }
 
     fn recovery_time(&self, scenario: &Scenario) -> Duration {
@@ -200,11 +185,12 @@ impl HostedSystem for Described {
         let wait = workload::Settings::read(scenario).map_or(Duration::ZERO, |settings| settings.wait());
         let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + wait;
         // The tests and a loop of restarts have deadlines of their own.
-        let is_supervised = self.file.processes.iter().any(|process| process.is_supervised);
+        let file = &self.variants.given.file;
+        let is_supervised = file.processes.iter().any(|process| process.is_supervised);
         if settings::has_first_boot_faults(scenario) {
             // The last fault may have sent the servers back to their very start.
             of_clients + Duration(scenario.time.settle_ns)
-        } else if self.file.tests.is_empty() && !is_supervised {
+        } else if file.tests.is_empty() && !is_supervised {
             of_clients
         } else {
             of_clients.max(Duration(scenario.time.settle_ns))
@@ -212,7 +198,8 @@ impl HostedSystem for Described {
     }
 
     fn create_cluster(&self, cluster: &Cluster<'_>) -> Rc<Run> {
-        let run = Rc::new(Run::new(self.file, self.names, cluster));
+        let Variant { file, names, .. } = self.variants.of(cluster.scenario);
+        let run = Rc::new(Run::new(file, names, cluster));
         dump::follow(&run);
         run
     }

@@ -4,9 +4,10 @@ use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
 use crate::endings::TEST;
 use crate::servers::Servers;
-use crate::settings::{has_first_boot_faults, is_durable};
+use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::{loops, races};
+use simulator::supervisor::Restart;
 use simulator::{Duration, NodeId};
 use squall_base::plain;
 use squall_base::signatures::covers;
@@ -16,6 +17,7 @@ use squall_fs::Volume;
 use squall_hosting::add_lines;
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
+use squall_hosting::workload::Durability;
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
 const LAST_LINES: usize = 3;
@@ -89,7 +91,9 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     }
     // An application keeps its data in its dependency, which loses nothing.
     let has_dependency = setup.file.processes.iter().any(|process| process.is_dependency);
-    let may_have_forgotten = setup.record().has_stopped_process && !is_durable(&setup.scenario) && !has_dependency;
+    let durability = Durability::of(&setup.scenario);
+    let is_unclaimed = |restart: &Restart| !durability.survives(restart.shutdown);
+    let may_have_forgotten = setup.restarts.borrow().iter().any(is_unclaimed) && !has_dependency;
     // Each node that is up asks.
     if failure.property == TEST && may_have_forgotten && !failure.details.contains(NOT_DURABLE) {
         failure.details = format!("{}\n{NOT_DURABLE}", failure.details).trim().to_owned();

@@ -16,8 +16,23 @@ const COMMANDS_MAX: usize = 32;
 /// How many commands are drawn to find reads that the client has not sent yet.
 const DRAWS: usize = 32;
 
-/// Returns at least one command.
+/// Returns at least one command. Reads are followed by a write, since a system that only reads has not recovered.
 pub(super) fn choose<S, C, R>(commands: &Commands<S, C, R>, draw: &Draw<C, R>, past: &Past<C, R>) -> Vec<C>
+where
+    C: Clone + Debug + Serialize,
+{
+    let mut last = choose_reads(commands, draw, past);
+    if last.iter().all(|command| commands.is_read(command)) {
+        let mut random = Stream::new(0, "final-write", past.client().into());
+        let drawn: Vec<C> = (0..DRAWS).map(|_| draw(&mut random, past)).collect();
+        let writes = drawn.iter().filter(|command| !commands.is_read(command));
+        last.extend(begin_with_answered(writes, past).into_iter().take(1));
+    }
+    last
+}
+
+/// Returns the commands that show what was lost. They are no reads if the user has declared none.
+fn choose_reads<S, C, R>(commands: &Commands<S, C, R>, draw: &Draw<C, R>, past: &Past<C, R>) -> Vec<C>
 where
     C: Clone + Debug + Serialize,
 {

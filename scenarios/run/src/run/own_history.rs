@@ -38,7 +38,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns all operations, in the order of their calls.
-    fn list_records(&self) -> Vec<OperationRecord> {
+    pub(super) fn list_records(&self) -> Vec<OperationRecord> {
         let mut records: Vec<OperationRecord> = self.list_clients().flat_map(Client::history).collect();
         sort::by_any_key(&mut records, |record| record.event);
         records

@@ -104,6 +104,7 @@ impl<S: System> Run<'_, S> {
     fn finish(&mut self) -> Checked {
         self.world.pulse().set_stalled(false);
         self.at_rest()?;
+        self.soak()?;
         self.wait_for_bounds()
     }
 
@@ -173,6 +174,7 @@ impl<S: System> Run<'_, S> {
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;
+        self.restart_broken_nodes()?;
         self.apply_permanent_losses(&down_before_healing)
     }
 

@@ -10,7 +10,8 @@ use super::own_client::OwnClient;
 use super::own_workload::{FinishedRun, OwnWorkload};
 use super::shorthands::Shorthands;
 use crate::verdict::Failure;
-use simulator::{ClientId, ClientOf, Exposure, FaultAction, NodeId, Process, Time, World};
+use simulator::supervisor::Restart;
+use simulator::{ClientId, ClientOf, Duration, Exposure, FaultAction, NodeId, Process, Time, World};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
@@ -69,6 +70,21 @@ pub trait HostHooks<P: Process> {
     /// a narrow link can carry the load, and demands nothing behind one.
     fn replication_sizes(&self, _leader: &P) -> Option<ReplicationSizes> {
         None
+    }
+
+    /// Returns whether a node must be restarted when the faults end, because it need not work again without that.
+    fn needs_restart(&self, _node: &P) -> bool {
+        false
+    }
+
+    /// Returns how long a run goes on once the cluster has recovered.
+    fn soak(&self, _scenario: &Scenario) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Returns the restarts of single processes, which the world does not see, given a node's configuration.
+    fn list_restarts(&self, _config: &P::Config) -> Vec<Restart> {
+        Vec::new()
     }
 
     /// Holds a run of an [own workload](Self::own_workload) to what is demanded beside a correct history, such as

@@ -11,6 +11,7 @@ use crate::verdict::Failure;
 use checker::history::History;
 use serde::Serialize;
 use serde_json::Value;
+use simulator::supervisor::Restart;
 use simulator::trace::events::HistoryChecked;
 use simulator::{ClientId, Duration, Exposure, NodeId, Stream, Time};
 use squall_scenario::parameters::Parameters;
@@ -112,6 +113,18 @@ pub trait OwnWorkload: Send + Sync {
     ) {
     }
 
+    /// Decides whether `restarts`, which are in order, explain the `failure` of a run. `records` has all operations,
+    /// and `judge` checks any others as the run has checked those.
+    fn excuse(
+        &self,
+        _failure: &Failure,
+        _records: &[OperationRecord],
+        _restarts: &[Restart],
+        _judge: &dyn Fn(&[OperationRecord]) -> Option<Failure>,
+    ) -> Option<Loss> {
+        None
+    }
+
     /// Returns whether `judge` may blame a correct system for a history that ends early, as by missing a last read.
     fn needs_whole_run(&self) -> bool {
         true
@@ -119,6 +132,17 @@ pub trait OwnWorkload: Send + Sync {
 
     /// Returns what a run has cost, or `None` if no operation has completed.
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures>;
+}
+
+/// What becomes of a wrong history, after a restart that the system has not claimed to survive.
+#[derive(Debug)]
+pub enum Loss {
+    /// The restart explains it, and the system has said that it may lose writes there.
+    Allowed,
+    /// The restart explains it, but the system has not said what it may lose. The run ends with this doubt.
+    Unclaimed(Failure),
+    /// The history has this failure, whatever the restart has lost.
+    Unexplained(Failure),
 }
 
 /// What the run has seen of when an operation took effect. It suggests orders to try, and decides no verdict.
@@ -158,6 +182,11 @@ pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
 
     /// Returns how long the client waits after the faults have ended, before its last operations.
     fn wait(&self) -> Duration;
+
+    /// Returns when the next of the last operations is due. If that is after `now`, the client asks again then.
+    fn find_due(&mut self, faults_end: Time, _now: Time) -> Time {
+        faults_end + self.wait()
+    }
 
     /// Returns the next of the last operations, and the node that must answer it, if it matters. The script moves on
     /// when it reads a reply.

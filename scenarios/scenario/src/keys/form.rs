@@ -35,6 +35,8 @@ pub enum Form {
     Rate,
     /// `true` or `false`.
     Flag,
+    /// `true`, `false` or one of these words.
+    FlagOr(Vec<&'static str>),
     /// A whole number.
     Count {
         /// The inclusive lower bound.
@@ -68,6 +70,7 @@ impl Form {
             Self::Expected => "a list of names, or of { name = ..., rate = \"1/50\" }".to_owned(),
             Self::Rate => "a share of the runs such as \"1/50\" or \"2%\", or \"off\"".to_owned(),
             Self::Flag => "true | false".to_owned(),
+            Self::FlagOr(words) => format!("true | {} | false", words.join(" | ")),
             Self::Count { min, max } => format!("{min} to {max}"),
             Self::Quantity {
                 min,

@@ -11,8 +11,10 @@ use crate::spec::scenario::Scenario;
 use crate::spec::setting::{Setting, SettingKind, SettingValue};
 use crate::syntax::choices::NamedChoices;
 use crate::syntax::date;
+use crate::syntax::document::{TomlNode, TomlValue};
 use crate::syntax::error::{ReadError, Result, shown};
 use crate::syntax::section::{Section, numbered};
+use crate::syntax::value::quoted;
 use squall_base::{names, program};
 
 /// Declares `system.name`. Reading it replaces `known` with the names of that system.
@@ -47,6 +49,11 @@ pub(crate) fn declare_setting(keys: &mut Keys<'_>, setting: &Setting, current: S
             key.flag(&mut flag, default)?;
             SettingValue::Flag(flag)
         }
+        (SettingKind::FlagOr(words), default) if key.pass() == Pass::Describe => {
+            key.describe(Form::FlagOr(words.to_vec()), "");
+            default
+        }
+        (SettingKind::FlagOr(words), default) => key.read(default, &|node, path| read_flag_or(node, path, words))?,
         (SettingKind::Word(words), SettingValue::Word(default)) => {
             let mut word = default;
             key.one_of(&mut word, default, words)?;
@@ -103,6 +110,21 @@ pub(crate) fn declare_setting(keys: &mut Keys<'_>, setting: &Setting, current: S
         }
         _ => unreachable!("the constructors give a setting a default of its own type"),
     })
+}
+
+fn read_flag_or(node: &TomlNode, path: &str, words: &'static [&'static str]) -> Result<SettingValue> {
+    match &node.value {
+        TomlValue::Flag(flag) => Ok(SettingValue::Flag(*flag)),
+        TomlValue::Text(text) if let Some(word) = words.iter().find(|word| *word == text) => {
+            Ok(SettingValue::Word(word))
+        }
+        _ => {
+            let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+            let remedy = format!("write one of true, {}, false", words.join(", "));
+            let what = format!("`{}` cannot have this value", shown(path));
+            Err(ReadError::unfit(node.mark, what, remedy))
+        }
+    }
 }
 
 /// Reads a setting from `section`.

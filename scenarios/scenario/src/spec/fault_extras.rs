@@ -90,8 +90,8 @@ impl Scenario {
             return nodes;
         }
         let limit = |(index, fault): (usize, &Fault)| match fault.kind {
-            // The limit of a stop is its own: see `find_aim`.
-            FaultKind::Crash { .. } if self.extras(index).stop.is_some() => 1,
+            // A stop itself keeps only to its own limit: see `find_aim`.
+            FaultKind::Crash { max_down, .. } if self.extras(index).stop.is_some() => max_down.unwrap_or(1),
             // A group that the file names must be able to go down, even if it is more than half of the nodes.
             FaultKind::Crash { max_down, .. } => {
                 FaultKind::max_down_of(max_down, nodes).max(self.extras(index).group.len())
@@ -186,7 +186,12 @@ pub fn find_aim(scenario: &Scenario, index: usize) -> FaultAim {
     aim.cuts_power = matches!(kind, Some(FaultKind::PowerLoss { .. }));
     aim.group = extras.group.mask();
     match kind {
-        Some(FaultKind::Crash { max_down, .. }) if extras.stop.is_some() => aim.max_stopped = max_down.map(small),
+        Some(FaultKind::Crash { max_down, .. }) if let Some(stop) = extras.stop => {
+            // A stopped dependency does not count against the limit, so its stop needs no room.
+            let mut processes = find_processes(scenario).unwrap_or_default().iter();
+            let is_of_dependency = processes.any(|it| it.is_dependency && stop.process == Some(it.name));
+            aim.max_stopped = max_down.filter(|_| !is_of_dependency).map(small);
+        }
         Some(FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }) if find_processes(scenario).is_some() => {
             // Nobody knows beforehand how long a process takes to shut down.
             aim.max_stopped = Some(small(extras.max_down.unwrap_or(1)));

@@ -39,6 +39,7 @@ impl Form {
             }
             Self::Rate => rate_schema("|off"),
             Self::Flag => json!({ "type": "boolean" }),
+            Self::FlagOr(words) => json!({ "anyOf": [{ "type": "boolean" }, { "enum": words }] }),
             Self::Count { min, max } => json!({ "type": "integer", "minimum": min, "maximum": max }),
             Self::Quantity {
                 units,

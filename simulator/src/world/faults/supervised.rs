@@ -31,6 +31,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.supervisor(node).is_some_and(Supervisor::has_stopped_process)
     }
 
+    pub(super) fn lacks_own_process(&self, node: NodeId) -> bool {
+        self.supervisor(node).is_some_and(Supervisor::lacks_own_process)
+    }
+
     /// Returns whether an order would hit a process of this node. A paused machine carries out nothing.
     pub(super) fn has_victim(&self, node: NodeId, order: &Order) -> bool {
         let is_paused = self.kernel.nodes[node.index()].paused;
@@ -42,10 +46,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Returns whether the aim of a stop or an upgrade allows one more node to be out of service.
     pub(super) fn has_room(&self, aim: FaultAim) -> bool {
-        // A rollout also waits until the last node serves. Other stops are meant to hit a recovery too.
-        let is_awaited =
-            |node| aim.waits_for_room && self.supervisor(node).is_some_and(Supervisor::has_starting_process);
-        let is_out = |node: &NodeId| !self.is_up(*node) || self.has_stopped_process(*node) || is_awaited(*node);
+        // A rollout also waits until the last node serves, with its dependencies. Other stops are meant to hit a
+        // recovery too.
+        let is_busy = |it: &dyn Supervisor| it.has_stopped_process() || it.has_starting_process();
+        let is_awaited = |node| aim.waits_for_room && self.supervisor(node).is_some_and(is_busy);
+        let is_out = |node: &NodeId| !self.is_up(*node) || self.lacks_own_process(*node) || is_awaited(*node);
         aim.max_stopped
             .is_none_or(|most| self.nodes().filter(is_out).count() < most.into())
     }

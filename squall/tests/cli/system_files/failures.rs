@@ -127,7 +127,7 @@ fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
     assert_ends(
         &swept,
         0,
-        &["left out, since they restart nodes, and `system.durable` is off: crashes"],
+        &["left out, since `system.durable` does not claim that writes survive their faults: crashes"],
     );
 }
 

@@ -3,9 +3,12 @@
 use super::client::Client;
 use super::node::{Node, Shared};
 use super::{BootRequest, HostedCluster, HostedSystem};
+use crate::settings::SOAK;
+use crate::workload::settings::read_number;
 use crate::workload::to_body;
 use send_wrapper::SendWrapper;
 use serde_json::json;
+use simulator::supervisor::Restart;
 use simulator::{ClientOf, Endpoint, Exposure, TraceEvent, World};
 use squall_base::names::{BOOT_EVENT, BOOTED, intern};
 use squall_engine::prelude::*;
@@ -208,6 +211,14 @@ impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
         if let Some(took) = report.took {
             world.note(None, BOOTED, || json!({ "took": took.0 }));
         }
+    }
+
+    fn soak(&self, scenario: &Scenario) -> Duration {
+        Duration(read_number(scenario, &SOAK))
+    }
+
+    fn list_restarts(&self, shared: &Shared<H::Cluster>) -> Vec<Restart> {
+        shared.cluster.list_restarts()
     }
 
     fn count_activity(&self, shared: &Shared<H::Cluster>, counts: &mut Exposure) {

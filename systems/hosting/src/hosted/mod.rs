@@ -20,7 +20,7 @@ pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext
 
 use crate::network::Network;
 use serde_json::Value;
-use simulator::supervisor::Order;
+use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, TraceEvent};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
@@ -126,6 +126,12 @@ pub trait HostedCluster: 'static {
 
     /// Returns whether a fault has stopped a process of a node, which has not been started again.
     fn has_stopped_process(&self, node: NodeId) -> bool;
+
+    /// As [`Supervisor::lacks_own_process`](simulator::supervisor::Supervisor::lacks_own_process), for a node.
+    fn lacks_own_process(&self, node: NodeId) -> bool;
+
+    /// Returns the ends of single processes on all nodes.
+    fn list_restarts(&self) -> Vec<Restart>;
 
     /// Returns whether a process of a node has been started again, and may yet get ready.
     fn has_starting_process(&self, node: NodeId) -> bool;

@@ -119,6 +119,10 @@ impl<C: HostedCluster> Supervisor for Node<C> {
         self.cluster.has_stopped_process(self.id)
     }
 
+    fn lacks_own_process(&self) -> bool {
+        self.cluster.lacks_own_process(self.id)
+    }
+
     fn has_starting_process(&self) -> bool {
         self.cluster.has_starting_process(self.id)
     }

@@ -49,7 +49,8 @@ pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> Histo
             Name::Read | Name::Add => record.client(),
         };
         let id = history.invoke(client, record.call.0, op);
-        if (service.is_set() || service.is_counter()) && record.call >= settings.faults_end {
+        let is_of_total = (service.is_set() || service.is_counter()) && matches!(name, Name::Read);
+        if is_of_total && record.call >= settings.faults_end {
             history.mark_last_as_final();
         }
         if let Some((time, _)) = record.returned {

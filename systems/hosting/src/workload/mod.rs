@@ -1,14 +1,17 @@
 //! Maelstrom's workloads: `script` draws the requests and reads the replies, `history` and `judge` check what the
 //! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's. `settings` chooses one of
 //! the workloads in `service`, `levels` maps the consistency models, and `protocol` has what clients and nodes share.
+//! `durability` has what a system claims to keep over a restart, and `losses` what a restart then excuses.
 //!
 //! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
 //! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
 
+mod durability;
 pub mod figures;
 mod history;
 mod judge;
 pub mod levels;
+mod losses;
 mod paced;
 pub mod protocol;
 mod refusals;
@@ -17,6 +20,7 @@ mod script;
 mod service;
 pub mod settings;
 
+pub use durability::{DURABLE, Durability, keep_page_cache};
 pub use paced::START_SPREAD;
 pub use service::Service;
 pub use settings::{Settings, SettingsError};
@@ -25,14 +29,15 @@ use checker::history::History;
 use checker::transactions::Isolation;
 use protocol::strip_numbers;
 use serde_json::{Value, json};
-use simulator::{ClientId, Ratio};
+use simulator::supervisor::Restart;
+use simulator::{ClientId, Ratio, Time};
 use squall_base::plain;
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::parameters::Parameters;
 use squall_engine::scenario::{Scenario, nearest};
 use squall_engine::system::Answer;
-use squall_engine::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::system::own_workload::{Figures, Loss, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
+use squall_engine::verdict::Failure;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
@@ -44,9 +49,9 @@ pub struct Workload {
     settings: Settings,
     /// Whether the nodes speak Maelstrom's protocol themselves. A real server has a client that translates.
     is_for_program: bool,
-    is_judged: bool,
-    /// Whether a run passes although no add has succeeded in it.
-    may_be_idle: bool,
+    durability: Durability,
+    /// Whether a restart ends all of the system at once.
+    is_one_process: bool,
     /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// With `workload.chained`, the share of reads in `lin-kv`. All other requests are then compare-and-sets.
@@ -54,6 +59,8 @@ pub struct Workload {
     /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
     key_pool: Arc<Mutex<paced::KeyPool>>,
+    /// When each client has got its last write through.
+    last_writes: Arc<Mutex<Vec<Time>>>,
 }
 
 impl Workload {
@@ -71,12 +78,13 @@ impl Workload {
         Self {
             settings,
             is_for_program: false,
-            is_judged: true,
-            may_be_idle: false,
+            durability: Durability::of(scenario),
+            is_one_process: scenario.cluster.nodes.largest() == 1,
             edge_values: Ratio::from_ppm(edge_values_ppm),
             chained_reads: is_chained.then_some(reads),
             acknowledged: Arc::default(),
             key_pool: Arc::default(),
+            last_writes: Arc::default(),
         }
     }
 
@@ -89,21 +97,11 @@ impl Workload {
         }
     }
 
-    /// Returns the workload for servers that may forget what they have confirmed. Any history passes.
+    /// Returns the workload for a system with several processes, even if it has only one node.
     #[must_use]
-    pub fn unjudged(self) -> Self {
+    pub fn for_several_processes(self) -> Self {
         Self {
-            is_judged: false,
-            ..self
-        }
-    }
-
-    /// Returns the workload for a run that tests whether servers come up at all. The clients may have had no chance to
-    /// add anything before the faults end, and then only read.
-    #[must_use]
-    pub fn maybe_idle(self) -> Self {
-        Self {
-            may_be_idle: true,
+            is_one_process: false,
             ..self
         }
     }
@@ -163,14 +161,17 @@ impl OwnWorkload for Workload {
     }
 
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {
-        let failure = self.is_judged.then(|| judge::judge(self, records, history))??;
-        let service = self.settings.service;
-        let has_added = |record: &&OperationRecord| {
-            let is_read = to_body(&record.operation).is_some_and(|body| body["type"] == "read");
-            !is_read && record.returned.is_some() && !record.is_refused()
-        };
-        let is_idle = (service.is_set() || service.is_counter()) && !records.iter().any(has_added);
-        Some(failure).filter(|failure| !(self.may_be_idle && is_idle && failure.kind == FailureKind::Inconclusive))
+        judge::judge(self, records, history)
+    }
+
+    fn excuse(
+        &self,
+        failure: &Failure,
+        records: &[OperationRecord],
+        restarts: &[Restart],
+        judge: &dyn Fn(&[OperationRecord]) -> Option<Failure>,
+    ) -> Option<Loss> {
+        losses::excuse(self, failure, records, restarts, judge)
     }
 
     fn explain_refusals(

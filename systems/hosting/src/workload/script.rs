@@ -1,7 +1,8 @@
 //! One client's requests, and what it makes of the replies.
 //!
 //! While there are faults, the client draws random requests. Afterwards it makes its *last operations*: a fixed list
-//! that visits nodes or keys, to show that the cluster works again and has lost nothing.
+//! that visits nodes or keys, to show that the cluster works again and has lost nothing. Each client's list has a
+//! write. Where reads may lag, that comes first, and the time to converge counts from the last client's write.
 
 use super::paced::{self, Paced};
 use super::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, round_up_clients};
@@ -38,7 +39,7 @@ pub(super) struct Script {
     /// Present if the scenario sets a rate of requests. The client then imitates Maelstrom's.
     paced: Option<Paced>,
     keys: u16,
-    /// How long after the end of the faults the next of the last operations is due.
+    /// How long after the faults, or after the last writes, the next of the last operations is due.
     wait: Duration,
     /// The number of values that this client has made up.
     count: u64,
@@ -48,8 +49,9 @@ pub(super) struct Script {
     positions: BTreeMap<String, u64>,
     /// The nodes or keys that the last operations have yet to visit. The next one is at the end.
     left: Vec<u32>,
-    /// Whether the last operations have begun.
-    is_ending: bool,
+    stage: Stage,
+    /// When each client has got its last write through.
+    last_writes: Arc<Mutex<Vec<Time>>>,
     /// How often a request has an edge value, which programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// With `workload.chained`, the share of reads in `lin-kv`.
@@ -64,6 +66,20 @@ pub(super) struct Script {
     /// The number of nodes, and the one that was last polled again.
     nodes: u16,
     polled_node: u16,
+}
+
+/// How far a client has got. Only a workload whose reads may lag has the three stages in the middle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Faults,
+    /// It tries to get one write through.
+    Writing,
+    /// It has done so in this event.
+    Written,
+    /// It waits for the writes of the other clients, and then for the nodes to converge.
+    Waiting,
+    /// It visits the nodes or keys that are left.
+    Visiting,
 }
 
 /// The kinds of request of `lin-kv`.
@@ -84,9 +100,12 @@ impl Script {
             parameters.keys
         };
         // They are reversed because `left` is taken from its end.
-        let own_targets = (0..target_count)
-            .rev()
-            .filter(|target| target % parameters.clients == client.0);
+        let mut own_targets: Vec<u16> = (0..target_count).rev().collect();
+        own_targets.retain(|target| target % parameters.clients == client.0);
+        if own_targets.is_empty() && !service.is_eventual() {
+            // This client must get a write through too. It reads first, so its write hides no loss.
+            own_targets.push(client.0 % target_count);
+        }
         // A key of `lin-kv` is visited twice: it is read, and then written.
         let visits = if service == Service::LinKv { 2 } else { 1 };
         let paced = settings.rate.map(|rate| {
@@ -108,9 +127,11 @@ impl Script {
             seen: BTreeMap::new(),
             positions: BTreeMap::new(),
             left: own_targets
+                .into_iter()
                 .flat_map(|target| std::iter::repeat_n(target.into(), visits))
                 .collect(),
-            is_ending: false,
+            stage: Stage::Faults,
+            last_writes: Arc::clone(&workload.last_writes),
             edge_values: workload.edge_values,
             chained_reads: workload.chained_reads,
             acknowledged: Arc::clone(&workload.acknowledged),
@@ -313,10 +334,22 @@ impl Script {
         acknowledged.keys().filter_map(|key| key.parse().ok()).collect()
     }
 
-    /// Switches to the operations after the faults, which show what the nodes have ended up with.
-    fn begin_last_operations(&mut self) {
-        self.is_ending = true;
-        self.count = LAST_COUNT;
+    /// Returns the write that shows that a set, a counter or a log takes writes again.
+    fn make_last_write(&mut self) -> Value {
+        match self.service {
+            Service::Broadcast => json!({ "type": "broadcast", "message": self.make_value() }),
+            Service::GSet => json!({ "type": "add", "element": self.make_value() }),
+            Service::Kafka => {
+                let key = self.client % u64::from(self.keys);
+                json!({ "type": "send", "key": key.to_string(), "msg": self.make_value() })
+            }
+            _ => json!({ "type": "add", "delta": 1 }),
+        }
+    }
+
+    /// Switches to the operations that show what the nodes have ended up with.
+    fn begin_visits(&mut self) {
+        self.stage = Stage::Visiting;
         // The last polls read each log from its start.
         self.positions.clear();
         if self.paced.is_some() && self.service == Service::Kafka {
@@ -400,11 +433,35 @@ impl OwnScript for Script {
         self.wait
     }
 
+    fn find_due(&mut self, faults_end: Time, now: Time) -> Time {
+        if !self.service.is_eventual() || matches!(self.stage, Stage::Faults | Stage::Writing) {
+            return faults_end;
+        }
+        let mut last_writes = self.last_writes.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.stage == Stage::Written {
+            self.stage = Stage::Waiting;
+            last_writes.push(now);
+        }
+        match last_writes.last() {
+            Some(last) if last_writes.len() == usize::from(self.clients) => *last + self.wait,
+            // Another client has yet to write, so the reads cannot be due any sooner.
+            _ => now + self.wait.max(Duration(1)),
+        }
+    }
+
     /// Returns the request for the next node or key in `left`, and the node that must answer it, if that matters. It
     /// stays the next until `read_reply` moves on.
     fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)> {
-        if !self.is_ending {
-            self.begin_last_operations();
+        if self.stage == Stage::Faults {
+            self.count = LAST_COUNT;
+            if self.service.is_eventual() {
+                self.stage = Stage::Writing;
+            }
+        }
+        match self.stage {
+            Stage::Writing => return Some((to_operation(&self.make_last_write()), None)),
+            Stage::Visiting => {}
+            _ => self.begin_visits(),
         }
         let next = *self.left.last()?;
         let body = match self.service {
@@ -432,7 +489,12 @@ impl OwnScript for Script {
     }
 
     fn count_left(&self) -> usize {
-        self.left.len()
+        // How many keys of `kafka` there are to visit is not known before, so the earlier stages count as more than any.
+        match self.stage {
+            Stage::Faults | Stage::Writing => usize::MAX - 1,
+            Stage::Written | Stage::Waiting => usize::MAX - 2,
+            Stage::Visiting => self.left.len(),
+        }
     }
 
     /// Classifies a response as a refusal, an unknown outcome or a result, and updates what the client knows.
@@ -459,9 +521,12 @@ impl OwnScript for Script {
         }
         // Among the last operations, a poll is repeated for as long as it brings new messages. A paced client stops
         // sooner, once it has seen all that were acknowledged.
-        let has_caught_up = self.is_ending && self.paced.is_some() && !self.is_behind();
-        if self.is_ending && (!has_new_messages || has_caught_up) {
-            self.finish_or_poll_again();
+        match self.stage {
+            Stage::Writing => self.stage = Stage::Written,
+            Stage::Visiting if !has_new_messages || self.paced.is_some() && !self.is_behind() => {
+                self.finish_or_poll_again();
+            }
+            _ => {}
         }
         Ok(match self.service {
             Service::LinKv => self.take_kv_result(operation, &response),

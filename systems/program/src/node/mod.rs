@@ -50,6 +50,7 @@ use squall_fs::{Controller, Device, FileError, Files, Volume};
 use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
 use squall_hosting::to_file_error;
+use squall_hosting::workload::Durability;
 use squall_hosting::workload::START_SPREAD;
 use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -126,9 +127,8 @@ impl NodeConfig {
             .map(|node| Identity::new(cluster, Endpoint::Node(NodeId(node)), 0, None))
             .collect();
         // A user who has chosen other scenarios than the default ones has also chosen their faults.
-        let warns_of_files = settings
-            .as_ref()
-            .is_ok_and(|settings| !settings.workload.is_durable && settings.must_survive(&cluster.scenario.name));
+        let warns_of_files = Durability::of(cluster.scenario) == Durability::Unstated
+            && settings.as_ref().is_ok_and(|it| it.must_survive(cluster.scenario));
         // A test with a rate is graded by its latencies, to which Maelstrom adds no such delays.
         let is_graded = settings.as_ref().is_ok_and(|settings| settings.workload.rate.is_some());
         let delays = make_delays(if is_graded { 0 } else { DELAYS_PPM }, cluster.scenario);
@@ -193,6 +193,8 @@ pub(crate) struct Node {
     device: Device,
     disk: Controller,
     disk_service: DiskService,
+    /// Whether a sync has failed since its start.
+    pub has_failed_sync: bool,
     traffic: Traffic,
     /// For each type of reply to clients, how many have lacked `in_reply_to`. `None` once that type is not suspect.
     unnumbered: BTreeMap<&'static str, Option<u32>>,
@@ -253,6 +255,7 @@ impl Process for Node {
             device: files.device.clone(),
             disk: Controller::default(),
             disk_service: DiskService::default(),
+            has_failed_sync: false,
             traffic: Traffic::default(),
             unnumbered: BTreeMap::new(),
             reached: Vec::new(),
@@ -320,6 +323,7 @@ impl Process for Node {
 
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
         self.disk.failed_at = Some(ctx.now());
+        self.has_failed_sync = true;
         self.end_sync(token, Err(to_file_error(error)), ctx);
     }
 

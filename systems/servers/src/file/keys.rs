@@ -16,7 +16,13 @@ pub(crate) const SECTIONS_MAX: usize = 64;
 pub(super) const SITUATIONS_MAX: usize = 24;
 
 /// The keys of a scenario that Squall fills in itself, or that no real servers can have.
-pub(super) const RESERVED: [&str; 4] = ["system.name", "system.file", "system.images", "cluster.spares"];
+pub(super) const RESERVED: [&str; 5] = [
+    "system.name",
+    "system.file",
+    "system.images",
+    "system.overrides",
+    "cluster.spares",
+];
 
 #[derive(Clone, Copy)]
 pub(super) struct Key {

@@ -24,7 +24,7 @@ pub(crate) use after::Step;
 pub(crate) use braces::keep_as_text;
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
-pub(crate) use read::{is_name_of_machine, read};
+pub(crate) use read::{can_override, is_name_of_machine, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
 
@@ -58,7 +58,7 @@ pub(crate) struct File {
     /// Whether its programs can read only what it declares.
     pub confines_reads: bool,
     pub nodes: u16,
-    /// Its values for the keys of a scenario, by their dotted paths.
+    /// Its values for the keys of a scenario, by their dotted paths. Those of `--set` are among them.
     pub defaults: Vec<(String, toml::Value)>,
     pub processes: Vec<Process>,
     pub client: Option<Command>,
@@ -167,6 +167,25 @@ impl File {
         }
         let own = self.find_default("workload.clients").and_then(toml::Value::as_integer);
         own.map_or(CLIENTS, |own| own.clamp(1, WARM_CLIENTS_MAX) as u16)
+    }
+
+    /// Refuses a client without a workload, and a workload without a client. This is no part of [`read`], since a
+    /// stored run may bring the workload along in its overrides.
+    pub(crate) fn check_workload(&self) -> Result<(), String> {
+        let (key, what, remedy) = match (&self.client, self.find_default("system.workload")) {
+            (Some(_), None) => (
+                "client",
+                "there is a [client], but no `system.workload`",
+                "say what it is asked, as with workload = \"lin-kv\" under [system]",
+            ),
+            (None, Some(_)) => (
+                "system.workload",
+                "no client carries this workload out",
+                "add a [client] with a `command`, or remove the workload",
+            ),
+            _ => return Ok(()),
+        };
+        Err(self.locate(key, what.to_owned(), remedy))
     }
 
     /// Returns the text of `system.choices`, which is empty if the file has none.

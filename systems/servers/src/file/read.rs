@@ -15,6 +15,21 @@ use toml::{Table, Value};
 
 /// Reads the text of the file at `path`. The error has its line and a remedy.
 pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> {
+    read_with(path, text, &[])
+}
+
+/// Returns whether a system file can have the key at a dotted path, if scenarios have it.
+pub(crate) fn can_override(path: &str) -> bool {
+    let Some((section, name)) = path.split_once('.') else {
+        return false;
+    };
+    let mut sections = TOP.iter().filter(|key| matches!(key.form, Form::OfScenario(_)));
+    sections.any(|key| key.name == section) && !name.contains('.') && !RESERVED.contains(&path)
+}
+
+/// Reads the file as if it had these values, for keys that it [can have](can_override). They go into its table before
+/// anything is read, so nothing can tell them from its own.
+pub(crate) fn read_with(path: &str, text: &str, overrides: &[(String, String)]) -> std::result::Result<File, String> {
     // TOML keeps the line ends of Windows in a long text, where they would break a script or a configuration.
     let text = &text.replace("\r\n", "\n");
     if let Some(error) = ScenarioError::of_syntax(path, text) {
@@ -25,11 +40,24 @@ pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> 
                       what,
                       remedy,
                   }| ScenarioError::at(path, text, &key, what, &remedy).to_string();
-    let table: Table = text.parse().map_err(|error: toml::de::Error| {
+    let mut table: Table = text.parse().map_err(|error: toml::de::Error| {
         let what = format!("this is not TOML: {}", shown(error.message()));
         ScenarioError::at(path, text, "", what, "check its numbers and dates").to_string()
     })?;
-    read_top(&table, path, text).map_err(locate)
+    for (key, value) in overrides {
+        if let Some((section, key)) = key.split_once('.')
+            && let Value::Table(section) = table.entry(section).or_insert_with(|| Table::new().into())
+        {
+            // As in any override, what is not TOML is a string.
+            section.insert(key.to_owned(), value.parse().unwrap_or_else(|_| value.as_str().into()));
+        }
+    }
+    read_top(&table, path, text).map_err(
+        |mistake| match overrides.iter().rfind(|(key, _)| *key == mistake.path) {
+            Some((key, value)) => format!("--set {key}={}: {}\n  {}", shown(value), mistake.what, mistake.remedy),
+            None => locate(mistake),
+        },
+    )
 }
 
 fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
@@ -82,7 +110,7 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         note_strays(&section, &mut file);
     }
     after::read(top, &mut file)?;
-    check_workload(top, &file)?;
+    check_spelling_of_workload(top, &file)?;
     file.mounts = Arc::new(layout.mounts);
     file.programs = layout.programs;
     Ok(file)
@@ -293,28 +321,12 @@ fn read_test(section: &Section<'_>, file: &File, layout: &mut Layout) -> Result<
     })
 }
 
-fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
-    match (&file.client, file.find_default("system.workload")) {
-        (Some(_), None) => {
-            // The reader of scenarios, which names misspelt keys, only comes later.
-            if let Some(key) = find_misspelt_workload(file) {
-                let what = format!("[system] has no key `{}`", shown(key));
-                return top.refuse(&format!("system.{key}"), what, "did you mean `workload`?");
-            }
-            let remedy = "say what it is asked, as with workload = \"lin-kv\" under [system]";
-            top.refuse(
-                "client",
-                "there is a [client], but no `system.workload`".to_owned(),
-                remedy,
-            )
-        }
-        (None, Some(_)) => {
-            let remedy = "add a [client] with a `command`, or remove the workload";
-            top.refuse(
-                "system.workload",
-                "no client carries this workload out".to_owned(),
-                remedy,
-            )
+/// The reader of scenarios names other misspelt keys.
+fn check_spelling_of_workload(top: &Section<'_>, file: &File) -> Result<()> {
+    match find_misspelt_workload(file) {
+        Some(key) if file.client.is_some() && file.find_default("system.workload").is_none() => {
+            let what = format!("[system] has no key `{}`", shown(key));
+            top.refuse(&format!("system.{key}"), what, "did you mean `workload`?")
         }
         _ => Ok(()),
     }

@@ -334,3 +334,25 @@ fn the_manual_has_exactly_the_declared_keys() {
     }
     assert!(plain.is_empty(), "the manual lacks {plain:?}");
 }
+
+/// All that follows from a system file follows from the values that its reader has collected.
+#[test]
+fn every_key_is_read_from_an_override_as_from_the_file() {
+    use squall_engine::scenario::keys;
+    let paths: Vec<String> = keys(&KNOWN).into_iter().map(|key| key.path).collect();
+    let mut compared = 0;
+    for path in paths.iter().filter(|path| path.split('.').count() == 2) {
+        // Only the reader of scenarios looks at the types, so one value does for all.
+        let in_file = read("system.toml", &format!("{HEAD}{path} = 2\n{SERVER}"));
+        assert_eq!(super::can_override(path), in_file.is_ok(), "{path}");
+        let Ok(in_file) = in_file else { continue };
+        let overrides = [(path.clone(), "2".to_owned())];
+        let overridden = super::read_with("system.toml", &format!("{HEAD}{SERVER}"), &overrides).unwrap();
+        assert_eq!(
+            (overridden.nodes, &overridden.defaults),
+            (in_file.nodes, &in_file.defaults)
+        );
+        compared += 1;
+    }
+    assert!(compared > 70, "{compared}");
+}

@@ -9,6 +9,8 @@ use simulator::Stream;
 use simulator::supervisor::StopSignal;
 use squall_engine::scenario::{DiskKind, DurationRange, Fault, FaultKind, Fires, Side, Target, Trigger, When};
 use squall_engine::scenario::{Impaired, Impairment, Scenario};
+use squall_hosting::workload::Durability;
+use squall_scenario::harness::StopExtras;
 use squall_scenario::mixing::{Group, add_fault};
 
 /// A long fault phase gets no more, and is left to its timers afterwards.
@@ -26,11 +28,15 @@ pub(super) struct Episodes<'a> {
     pub file: &'static File,
     pub scenario: &'a mut Scenario,
     pub stream: Stream,
-    /// Whether the servers claim to survive restarts.
-    pub may_crash: bool,
+    /// No restart is harsher than what the servers claim to survive.
+    pub durability: Durability,
 }
 
 impl Episodes<'_> {
+    pub(super) fn may_restart(&self) -> bool {
+        self.durability >= Durability::Stop
+    }
+
     pub(super) fn fill_fault_phase(&mut self) {
         // A cluster needs a moment for its first requests, and a fault at the very end would not last.
         let mut at = self.draw_elections(5, 25);
@@ -125,15 +131,15 @@ impl Episodes<'_> {
             7..9 => return self.add_absence_and_failover(at),
             9 => return self.add_failover_twice(at, target),
             10 => self.add(Group::Plain, at, FaultKind::Pause { target, lasts }),
-            11..14 if self.may_crash => self.add(Group::Plain, at, crash_at_disk(target, lasts, OPERATIONS_FEW)),
-            14 if self.may_crash => self.add_stop(Group::Plain, at, target, lasts),
+            11..14 if self.may_restart() => self.add(Group::Plain, at, crash_at_disk(target, lasts, OPERATIONS_FEW)),
+            14 if self.may_restart() => self.add_stop(Group::Plain, at, target, lasts),
             _ => self.add(Group::Plain, at, isolate(target, lasts)),
         }
         length
     }
 
     fn add_to_lone_server(&mut self, at: u64) -> u64 {
-        if !self.may_crash || self.stream.below(4) == 0 {
+        if !self.may_restart() || self.stream.below(4) == 0 {
             return self.add_long_stall(at, Target::Any);
         }
         self.add(
@@ -221,7 +227,7 @@ impl Episodes<'_> {
         let lasts = exactly(length);
         match self.stream.below(3) {
             0 => FaultKind::Pause { target, lasts },
-            1 if self.may_crash => crash_at_disk(target, lasts, OPERATIONS_FEW),
+            1 if self.may_restart() => crash_at_disk(target, lasts, OPERATIONS_FEW),
             _ => isolate(target, lasts),
         }
     }
@@ -269,25 +275,40 @@ impl Episodes<'_> {
         }
     }
 
-    /// Kills processes, which leaves the page cache. So a system that syncs late loses nothing by it.
+    /// Puts one stop of each process in the place of the scenario's own faults.
+    pub(super) fn stop_each_process(&mut self) {
+        self.scenario.retain_faults(|_, _| false);
+        let interval = self.scenario.time.chaos_ns / (self.file.processes.len() as u64 + 1);
+        for (number, process) in (1..).zip(&self.file.processes) {
+            let mut stop = stop_with(StopSignal::Term);
+            stop.process = Some(&process.name);
+            let kind = crash(Target::Any, OUTAGE_SHORT, Some(1));
+            self.add_timed(Group::Plain, round(number * interval), kind, Some(stop));
+        }
+    }
+
+    /// Stops processes, which leaves the page cache. So a system that syncs late loses nothing by it.
     fn add_stop(&mut self, group: Group, at: u64, target: Target, lasts: DurationRange) {
-        let kind = FaultKind::Crash {
-            target,
-            lasts,
-            max_down: Some(if group == Group::LastRestart {
-                self.file.nodes.into()
-            } else {
-                1
-            }),
+        // A limit of all nodes would count for the scenario's crashes too.
+        let max_down = (group != Group::LastRestart).then_some(1);
+        let signal = if self.durability == Durability::Stop {
+            StopSignal::Term
+        } else {
+            StopSignal::Kill
         };
-        self.add_timed(group, at, kind, Some(StopSignal::Kill));
+        self.add_timed(group, at, crash(target, lasts, max_down), Some(stop_with(signal)));
     }
 
     fn add(&mut self, group: Group, at: u64, kind: FaultKind) {
-        self.add_timed(group, at, kind, None);
+        match kind {
+            FaultKind::CrashAtDisk { target, lasts, .. } if self.durability == Durability::Stop => {
+                self.add_stop(group, at, target, lasts);
+            }
+            _ => self.add_timed(group, at, kind, None),
+        }
     }
 
-    fn add_timed(&mut self, group: Group, at: u64, kind: FaultKind, stop: Option<StopSignal>) {
+    fn add_timed(&mut self, group: Group, at: u64, kind: FaultKind, stop: Option<StopExtras>) {
         let fault = Fault {
             when: When::At { ns: at },
             kind,
@@ -344,6 +365,20 @@ fn isolate(target: Target, lasts: DurationRange) -> FaultKind {
         clients: false,
         keeps: 0,
     }
+}
+
+fn crash(target: Target, lasts: DurationRange, max_down: Option<u32>) -> FaultKind {
+    FaultKind::Crash {
+        target,
+        lasts,
+        max_down,
+    }
+}
+
+fn stop_with(signal: StopSignal) -> StopExtras {
+    let mut stop = StopExtras::default();
+    stop.signal = signal;
+    stop
 }
 
 fn crash_at_disk(target: Target, lasts: DurationRange, within: u32) -> FaultKind {

@@ -6,11 +6,12 @@
 use super::episodes::Episodes;
 use super::{CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, round, stretch};
 use crate::file::File;
-use crate::settings::{HOLDS, PARTIAL_IO, is_durable};
+use crate::settings::{HOLDS, PARTIAL_IO};
 use simulator::{Exposure, Ratio, Stream};
 use squall_engine::run::activity::Counter;
-use squall_engine::scenario::{self, Choice, Scenario, Setting, SettingValue, When};
-use squall_hosting::settings::RESETS;
+use squall_engine::scenario::{self, Choice, DiskKind, Fault, FaultKind, Scenario, Setting, SettingValue, When};
+use squall_hosting::settings::{RESETS, SOAK};
+use squall_hosting::workload::{Durability, keep_page_cache};
 use squall_scenario::fitting::list_paces;
 use squall_scenario::mixing::is_overridden;
 use std::collections::BTreeMap;
@@ -21,6 +22,9 @@ const ELECTIONS_WITH_EPISODES: u64 = 6;
 const ELECTIONS_WITHOUT: u64 = 3;
 /// The length of the lists in `kills` and `deploys`.
 const STOPS_SHAPES: u64 = 5;
+/// One of so many seeds of a scenario with restarts goes on for this long after the recovery.
+const SOAK_EVERY: u64 = 10;
+const SOAK_LENGTH: u64 = 65 * SECOND;
 /// The longest sync of a busy server.
 const BUSY_SYNC_MAX: u64 = 80 * MILLISECOND;
 const BUSY_PARTIAL_IO: u64 = 500_000;
@@ -80,14 +84,21 @@ impl Mix<'_> {
     fn apply(mut self) {
         let name = self.given.name.as_str();
         let is_cluster = self.file.nodes > 1;
+        let has_dependency = self.file.processes.iter().any(|it| it.is_dependency);
+        if has_dependency && [KILLS.0, DEPLOYS.0].contains(&name) {
+            self.keep_outage_single();
+        }
+        self.add_soak();
         // A lone server gets many runs, so each scenario first runs as it is written, which gives the simplest story.
         // The first seeds of `kills` and `deploys` have long outages for the timers of an application, which no other
         // fault must cut short. A cluster that only serves a client would be idle in those.
-        let has_timers =
-            !is_cluster || !self.file.tests.is_empty() || self.file.processes.iter().any(|it| it.is_dependency);
+        let has_timers = !is_cluster || !self.file.tests.is_empty() || has_dependency;
         let is_of_stops = (has_timers || self.file.has_upgrade()) && [KILLS.0, DEPLOYS.0].contains(&name);
         if !is_cluster && self.seed == 0 || is_of_stops && self.seed < STOPS_SHAPES {
             return;
+        }
+        if self.drawn.faults.iter().any(is_full_disk) && self.has_own_faults() && self.has_share("full-disks", 1, 4) {
+            return self.keep_only_full_disks();
         }
         if is_cluster && name == RACES.0 {
             self.make_dense(ELECTIONS_WITHOUT);
@@ -117,15 +128,10 @@ impl Mix<'_> {
         if has_episodes && self.builtin.setting(&RESETS) == RESETS.default() && self.has_share("resets", 3, 4) {
             self.set_if_free(&RESETS, SettingValue::Number(RARE_RESETS));
         }
-        let may_crash = is_durable(self.drawn);
-        let aims_crashes = may_crash && self.has_share("aimed-crashes", 1, 3);
-        let restarts_all = may_crash && self.has_share("last-restart", 1, 4);
-        let mut episodes = Episodes {
-            file: self.file,
-            stream: self.open_stream("faults"),
-            may_crash,
-            scenario: self.drawn,
-        };
+        let durability = Durability::of(self.drawn);
+        let aims_crashes = durability >= Durability::Kill && self.has_share("aimed-crashes", 1, 3);
+        let restarts_all = durability >= Durability::Stop && self.has_share("last-restart", 1, 4);
+        let mut episodes = self.open_episodes();
         if has_episodes {
             episodes.fill_fault_phase();
         }
@@ -134,6 +140,74 @@ impl Mix<'_> {
         }
         if restarts_all {
             episodes.restart_all();
+        }
+        let has_crashes = self
+            .drawn
+            .faults
+            .iter()
+            .any(|it| matches!(it.kind, FaultKind::CrashAtDisk { .. }));
+        if durability == Durability::Kill && has_crashes && self.is_free("disk.kill", |it| it.disk_model().kill) {
+            keep_page_cache(self.drawn);
+        }
+    }
+
+    fn open_episodes(&mut self) -> Episodes<'_> {
+        Episodes {
+            file: self.file,
+            stream: self.open_stream("faults"),
+            durability: Durability::of(self.drawn),
+            scenario: self.drawn,
+        }
+    }
+
+    /// Lets a few runs go on for over a minute after their last restart. A default sweep has at least three seeds of
+    /// each scenario, and so one such run after each kind of restart.
+    fn add_soak(&mut self) {
+        let is_deploy = self.given.name == DEPLOYS.0;
+        let turn = match self.given.name.as_str() {
+            name if name == KILLS.0 => 0,
+            "crashes" => 1,
+            _ if is_deploy => 2,
+            _ => return,
+        };
+        if self.seed % SOAK_EVERY != turn {
+            return;
+        }
+        self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
+        // Drawn victims may leave a process out.
+        if is_deploy && self.file.processes.len() > 1 && !self.file.has_upgrade() && self.has_own_faults() {
+            self.open_episodes().stop_each_process();
+        }
+    }
+
+    /// Keeps a long outage the only one. `max_down` does that for other processes, but not for a dependency.
+    fn keep_outage_single(&mut self) {
+        let chaos = self.drawn.time.chaos_ns;
+        let Some(Fault {
+            when: When::Every(every),
+            kind,
+            ..
+        }) = self.drawn.faults.first()
+        else {
+            return;
+        };
+        if kind.lasts().is_some_and(|lasts| lasts.min_ns >= chaos) && self.has_own_faults() {
+            let ns = round(self.open_stream("outage").range(every.min_ns, every.max_ns));
+            self.drawn.retain_faults(|index, _| index == 0);
+            self.drawn.faults[0].when = When::At { ns };
+        }
+    }
+
+    /// Returns whether no override has changed the scenario's faults.
+    fn has_own_faults(&self) -> bool {
+        self.given.faults == self.builtin.faults
+    }
+
+    /// Leaves only the full disks. The restart after any other fault would cure a server that has not got over one.
+    fn keep_only_full_disks(&mut self) {
+        self.drawn.retain_faults(|_, fault| is_full_disk(fault));
+        if self.is_free("disk.error", |it| it.disk.error_ppm) {
+            self.drawn.disk.error_ppm = 0;
         }
     }
 
@@ -206,6 +280,10 @@ impl Mix<'_> {
         }
         self.set_if_free(&PARTIAL_IO, SettingValue::Number(BUSY_PARTIAL_IO));
     }
+}
+
+fn is_full_disk(fault: &Fault) -> bool {
+    matches!(fault.kind, FaultKind::Disk(DiskKind::Full { .. }))
 }
 
 /// Counts a run that has had a busy server. The engine counts the added faults, by their effects.

@@ -12,13 +12,14 @@ mod tests;
 
 use crate::file::{self, File};
 use crate::settings::KNOWN;
-use squall_base::names::LINEARIZABLE;
+use simulator::Ratio;
 use squall_engine::scenario::{
     self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Fires, Flips, Scenario, Target, Trigger,
     When,
 };
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
-use squall_scenario::fitting::{Fitting, list_paces, may_restart_nodes};
+use squall_hosting::workload::{Durability, keep_page_cache};
+use squall_scenario::fitting::{Fitting, list_paces};
 use toml::Value;
 
 /// All durations here are in nanoseconds, as in a scenario.
@@ -54,8 +55,8 @@ const UNFIT: [&str; 3] = ["steady", "steady-operator", "pairwise"];
 pub(crate) struct Catalogue {
     /// The name and text of each scenario.
     pub fitted: Vec<(&'static str, &'static str)>,
-    /// Those of them that have no fault but restarts.
-    pub restarting: Vec<&'static str>,
+    /// Those of them that a default sweep leaves out, since `system.durable` does not cover their faults.
+    pub unclaimed: Vec<&'static str>,
 }
 
 /// The times of a system file, by which its scenarios are scaled.
@@ -113,7 +114,7 @@ pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
 
 pub(crate) fn fit(file: &File) -> Catalogue {
     let pace = Pace::of(file);
-    let is_durable = file.find_default("system.durable") == Some(&true.into());
+    let durability = find_durability(file);
     let mut overrides = list_defaults(file);
     // With the size that it was written for, the engine can tell which of a scenario's faults name too many nodes.
     overrides.retain(|(path, _)| path != "cluster.nodes");
@@ -126,7 +127,12 @@ pub(crate) fn fit(file: &File) -> Catalogue {
     for (name, text) in list_builtins(file) {
         let mut fitting = Fitting::read(name, text, &KNOWN).expect("a built-in scenario is valid");
         if [KILLS.0, DEPLOYS.0].contains(&name) {
-            fit_stops(&mut fitting, file, &pace, is_durable);
+            fit_stops(&mut fitting, file, &pace);
+            // Any server must come back after a kill, and the check of the history knows what it may have lost. A
+            // test that relies on a gentle stop does not.
+            if name == KILLS.0 && durability == Durability::Stop && !file.tests.is_empty() {
+                catalogue.unclaimed.push(name);
+            }
             catalogue.fitted.push((name, fitting.write(&overrides).leak()));
             continue;
         }
@@ -135,12 +141,11 @@ pub(crate) fn fit(file: &File) -> Catalogue {
             add_thread_holds(&mut fitting, file);
         }
         let faults = &fitting.scenario.faults;
-        let restarts = faults.iter().filter(|fault| may_restart_nodes(&fault.kind)).count();
-        if restarts > 0 && restarts == faults.len() {
+        if !faults.is_empty() && !faults.iter().any(|fault| is_claimed(fault, durability)) {
             // Nothing would be left of it. So it stays whole, for a user who asks for it by name.
-            catalogue.restarting.push(name);
-        } else if restarts > 0 && !is_durable {
-            remove_restarts(&mut fitting);
+            catalogue.unclaimed.push(name);
+        } else if durability < Durability::PowerCut {
+            keep_to_claim(&mut fitting, durability);
         }
         slow_down(&mut fitting, &pace);
         if name == RACES.0 {
@@ -181,18 +186,12 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
 }
 
 /// Fits `kills` or `deploys`. Their times are those of libraries' timers, and do not depend on any election.
-fn fit_stops(fitting: &mut Fitting, file: &File, pace: &Pace, is_durable: bool) {
+fn fit_stops(fitting: &mut Fitting, file: &File, pace: &Pace) {
     let scenario = &mut fitting.scenario;
     scenario.workload.think = find_think(pace.chaos.unwrap_or(STOPS_CHAOS));
     if pace.chaos.is_none() {
         // The seeds with a long fault phase are there for timers, and not for more operations.
         scenario.workload.operations = Choice::one(2 * OPERATIONS / CLIENTS);
-    }
-    let has_state = file.client.is_some() && file.find_default("system.workload") != Some(&"echo".into());
-    if has_state && !is_durable {
-        // Servers that have promised to keep nothing must still come back, but may have forgotten everything.
-        scenario.about += " The file does not say `durable`, so the history is not checked.";
-        fitting.skip_property(LINEARIZABLE);
     }
     if fitting.scenario.name == DEPLOYS.0 && file.has_upgrade() {
         add_upgrades(fitting);
@@ -293,9 +292,37 @@ fn strike_after(situation: &'static str, kind: FaultKind, probability_ppm: u32, 
     }
 }
 
-/// Removes the faults that restart nodes, and what the scenario says of unsynced writes in a crash.
-fn remove_restarts(fitting: &mut Fitting) {
-    fitting.retain_faults(|fault| !may_restart_nodes(&fault.kind));
+/// Returns the file's `system.durable`, or the weakest in a list.
+fn find_durability(file: &File) -> Durability {
+    let claims = read_options(file, "system.durable").map(|scenario| Durability::of(&scenario));
+    claims.min().unwrap_or(Durability::Unstated)
+}
+
+fn is_claimed(fault: &Fault, durability: Durability) -> bool {
+    Durability::needed_for(&fault.kind) <= Some(durability)
+}
+
+/// For servers that need not survive a power cut, removes the faults that they need not survive, and what the scenario
+/// says of unsynced writes in a crash.
+fn keep_to_claim(fitting: &mut Fitting, durability: Durability) {
+    let mut kinds = fitting.scenario.faults.iter().map(|fault| &fault.kind);
+    if kinds.all(|kind| Durability::needed_for(kind).is_none()) {
+        return;
+    }
+    fitting.retain_faults(|fault| is_claimed(fault, durability));
+    if durability >= Durability::Stop {
+        // A failed sync loses writes from the page cache, as a power cut does.
+        fitting.scenario.disk.error_ppm = 0;
+        let mut model = fitting.scenario.disk_model();
+        model.phantom = Ratio::ZERO;
+        fitting.scenario.set_disk_model(model);
+        fitting.drop_list("disk.error");
+        fitting.drop_list("disk.phantom");
+    }
+    if durability == Durability::Kill {
+        keep_page_cache(&mut fitting.scenario);
+        fitting.drop_list("disk.kill");
+    }
     let usual = read_overrides(&[]).expect("the defaults are valid").disk;
     let disk = &mut fitting.scenario.disk;
     disk.lost_ppm = usual.lost_ppm;
@@ -350,15 +377,20 @@ fn find_think(chaos: u64) -> DurationRange {
 
 /// Returns the duration that the file gives a key, or the longest in a list. `field` takes it out of a scenario.
 fn find_longest(file: &File, path: &str, field: fn(&Scenario) -> u64) -> Option<u64> {
-    let options = match file.find_default(path)? {
-        Value::Array(options) => options,
-        one => std::slice::from_ref(one),
+    read_options(file, path).map(|scenario| field(&scenario)).max()
+}
+
+/// Returns a scenario for the value that the file gives a key, or for each value in a list.
+fn read_options(file: &File, path: &str) -> impl Iterator<Item = Scenario> {
+    let options = match file.find_default(path) {
+        Some(Value::Array(options)) => options,
+        Some(one) => std::slice::from_ref(one),
+        None => &[],
     };
     // A mistake in the file is reported later, with its line, when the system is registered.
-    let read = options
+    options
         .iter()
-        .filter_map(|option| read_overrides(&[(path.to_owned(), option.to_string())]));
-    read.map(|scenario| field(&scenario)).max()
+        .filter_map(move |option| read_overrides(&[(path.to_owned(), option.to_string())]))
 }
 
 /// Returns the scenario that has only these keys, if it is valid.

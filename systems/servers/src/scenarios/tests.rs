@@ -1,6 +1,7 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
 use squall_engine::run::activity::Counter;
+use squall_scenario::fitting::may_restart_nodes;
 
 const DURABLE: &str = "system.durable = true\n";
 const CLUSTER: &str = "cluster.nodes = 3\n";
@@ -100,7 +101,7 @@ fn only_servers_that_claim_to_be_durable_are_restarted_among_other_faults() {
     assert_eq!(load(&volatile, "storm").disk.torn_ppm, 0);
     assert_eq!(load(&volatile, "swarm").swarm_edition(), 3);
     assert_eq!(list_kinds(&load(&volatile, "crashes")), ["crash"]);
-    assert!(volatile.restarting.contains(&"crashes") && !volatile.restarting.contains(&"calm"));
+    assert!(volatile.unclaimed.contains(&"crashes") && !volatile.unclaimed.contains(&"calm"));
 }
 
 #[test]
@@ -273,4 +274,50 @@ fn an_override_holds_even_if_it_has_the_default_value() {
             .iter()
             .any(has_holds)
     );
+}
+
+#[test]
+fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
+    use squall_scenario::harness::name_fault;
+    for (claim, allowed) in [
+        ("stop", &["stop", "rolling-restart"][..]),
+        (
+            "kill",
+            &["stop", "rolling-restart", "crash", "crash-at-disk", "disk-full"],
+        ),
+    ] {
+        for size in ["", CLUSTER] {
+            let keys = format!("{size}system.durable = '{claim}'");
+            let catalogue = fit_to(&keys);
+            let mut names = list_names(&catalogue);
+            // Any server must come back in `kills`, and the claim of a swarm comes from the registered system.
+            names.retain(|name| !catalogue.unclaimed.contains(name) && !["kills", "deploys", "swarm"].contains(name));
+            let mut restarts = 0;
+            for mixed in names.iter().flat_map(|name| mix_seeds(&keys, name, &[])) {
+                let faults = mixed.faults.iter().enumerate();
+                for (index, _) in faults.filter(|(_, fault)| may_restart_nodes(&fault.kind)) {
+                    let kind = name_fault(&mixed, index);
+                    assert!(allowed.contains(&kind), "{kind} in {}", mixed.name);
+                    assert!(!kind.starts_with("crash") || mixed.disk_model().kill == Ratio::ONE);
+                    restarts += 1;
+                }
+                assert!(claim == "kill" || !mixed.to_toml().contains("KILL"), "{}", mixed.name);
+            }
+            assert!(restarts > 0);
+        }
+    }
+}
+
+#[test]
+fn one_of_the_first_three_seeds_of_each_kind_of_restart_has_a_soak() {
+    use squall_hosting::settings::SOAK;
+    use squall_hosting::workload::settings::read_number;
+    for keys in [DURABLE, "cluster.nodes = 3\ntime.chaos = '2s'\nsystem.durable = true"] {
+        for name in ["kills", "deploys", "crashes"] {
+            let seeds = mix_seeds(keys, name, &[]);
+            let has_soak = |mixed: &&Scenario| read_number(mixed, &SOAK) > 60 * SECOND;
+            assert_eq!(seeds[..3].iter().filter(has_soak).count(), 1, "{name}");
+            assert_eq!(seeds.iter().filter(has_soak).count(), 3, "{name}");
+        }
+    }
 }

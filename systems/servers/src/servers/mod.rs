@@ -47,6 +47,10 @@ pub(crate) struct Servers {
     slots: Vec<Slot>,
     /// The nanoseconds by which steps had moved its clock at the last event.
     stepped: i64,
+    /// Whether a fault has ever stopped all its threads.
+    was_suspended: bool,
+    /// Whether a sync has failed since its last event.
+    pub has_failed_sync: bool,
 }
 
 /// One `[[process]]` on this node.
@@ -86,6 +90,8 @@ pub(crate) struct Slot {
     /// Whether a crash or an exit of it has failed the run.
     pub has_failed_run: bool,
     stopping: Stopping,
+    /// Whether it has been restarted for an I/O error.
+    was_reset: bool,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(End, String)>,
 }
@@ -113,6 +119,7 @@ impl Servers {
             has_come_up: false,
             has_failed_run: false,
             stopping: Stopping::default(),
+            was_reset: false,
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
@@ -127,6 +134,8 @@ impl Servers {
             node,
             slots,
             stepped,
+            was_suspended: false,
+            has_failed_sync: false,
         })
     }
 
@@ -137,6 +146,8 @@ impl Servers {
             node: self.node,
             slots: self.slots.clone(),
             stepped: self.stepped,
+            was_suspended: self.was_suspended,
+            has_failed_sync: self.has_failed_sync,
         })
     }
 
@@ -286,6 +297,7 @@ impl Servers {
                 .watches
                 .plan(setup.file, &setup.scenario, context.stream());
         }
+        self.restart_after_io_errors(context);
         self.carry_out_orders(now, context);
         for slot in &mut self.slots {
             if slot.looks_at.is_some_and(|at| at <= now) {
@@ -322,12 +334,21 @@ impl Servers {
         }
         let notices = self.machine.advance(packet, context);
         let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), context.read_clock().local);
+        let has_failed_sync = std::mem::take(&mut self.has_failed_sync);
+        for slot in &mut self.slots {
+            let kernel = &mut self.machine.kernel;
+            slot.stopping.has_io_error |=
+                kernel.take_io_error(slot.job) || has_failed_sync && kernel.has_met_disk_error(slot.job, GRACE.0);
+        }
         for notice in notices {
             let follows_disk_error =
                 |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
             match notice {
                 Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error(job), now),
-                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error(job), context),
+                Notice::Ended(job, ended) => {
+                    self.note_restart(job, &ended.end, follows_disk_error(job), context);
+                    self.judge_end(job, &ended, follows_disk_error(job), context);
+                }
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }

@@ -5,12 +5,13 @@
 
 use super::{Servers, Slot};
 use crate::machine::Machine;
-use simulator::supervisor::{Order, StopSignal};
+use simulator::supervisor::{Order, Restart, Shutdown, StopSignal};
 use simulator::{Duration, LocalTime, Topic};
 use squall_hosting::endings::{Cause, Crash};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::is_recent;
+use squall_linux::{End, JobId};
 
 /// How long a process may take to shut down. Docker gives it as long.
 const GRACE_PERIOD: Duration = Duration::from_millis(10_000);
@@ -32,6 +33,12 @@ pub(super) struct Stopping {
     lost_child_at: Option<LocalTime>,
     /// What it had last printed when a fault last hit it.
     earlier_tail: String,
+    /// What its end counts as, once it has had a signal.
+    shutdown: Option<Shutdown>,
+    /// Whether the end of the run leaves it less than the usual time to shut down.
+    has_short_grace: bool,
+    /// Whether it has got `EIO` or seen a sync fail, since its start.
+    pub has_io_error: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -116,6 +123,11 @@ impl Servers {
         self.slots.iter().any(|slot| slot.stopping.is_in_force())
     }
 
+    pub(crate) fn lacks_own_process(&self) -> bool {
+        let mut own = self.slots.iter().filter(|slot| !slot.process.is_dependency);
+        own.any(|slot| slot.stopping.is_in_force())
+    }
+
     pub(crate) fn has_starting_process(&self) -> bool {
         self.slots.iter().any(|slot| slot.awaited_until.is_some())
     }
@@ -166,7 +178,10 @@ impl Servers {
                     self.machine.kernel.release_holds();
                 }
             }
-            Order::Suspend => self.machine.kernel.suspend(true),
+            Order::Suspend => {
+                self.was_suspended = true;
+                self.machine.kernel.suspend(true);
+            }
             Order::Resume => self.machine.kernel.suspend(false),
         }
     }
@@ -178,16 +193,19 @@ impl Servers {
         for slot in &mut self.slots {
             let name = &slot.process.name;
             let mut record = machine.setup.record();
-            record.has_stopped_process |= slot.stopping.is_in_force();
             slot.stopping.phase = match slot.stopping.phase {
                 Phase::Ordered(StopSignal::Term) => {
                     record.incidents.inject("sigterm");
                     machine.kernel.terminate_job(slot.job);
                     slot.stopping.earlier_tail = machine.kernel.job_tail(slot.job);
-                    Phase::ShuttingDown(LocalTime(now.0 + find_grace_period(machine, context).0))
+                    let grace_period = find_grace_period(machine, context);
+                    slot.stopping.shutdown = Some(Shutdown::Gentle);
+                    slot.stopping.has_short_grace = grace_period < GRACE_PERIOD;
+                    Phase::ShuttingDown(LocalTime(now.0 + grace_period.0))
                 }
                 Phase::Ordered(StopSignal::Kill) => {
                     record.incidents.inject("sigkill");
+                    slot.stopping.shutdown = Some(Shutdown::Kill);
                     machine.kernel.doom_job(slot.job);
                     Phase::Killed
                 }
@@ -197,6 +215,12 @@ impl Servers {
                     record.incidents.excuse(name, Excuse::SlowShutdown);
                     let words = format!("kills its process {name}, which has not ended in time after SIGTERM");
                     context.tell("process-killed", &words);
+                    let is_cut_short = slot.stopping.has_short_grace || self.was_suspended;
+                    slot.stopping.shutdown = Some(if is_cut_short {
+                        Shutdown::Kill
+                    } else {
+                        Shutdown::Overdue
+                    });
                     machine.kernel.doom_job(slot.job);
                     Phase::Killed
                 }
@@ -207,6 +231,50 @@ impl Servers {
                 phase => phase,
             };
         }
+    }
+
+    /// Once the faults are over, restarts each process that has had an I/O error, as an operator would. It may have
+    /// stayed read-only until then. A lack of space is no such error.
+    pub(super) fn restart_after_io_errors(&mut self, context: &mut dyn MachineContext) {
+        let chaos = self.machine.setup.scenario.time.chaos_ns;
+        if context.true_time().is_none_or(|now| now.0 < chaos) {
+            return;
+        }
+        for slot in &mut self.slots {
+            let is_running = self.machine.is_running(slot.job) && !slot.stopping.is_in_force();
+            // An unreadable sector gives an error after each start.
+            if is_running && slot.stopping.has_io_error && !std::mem::replace(&mut slot.was_reset, true) {
+                let words = format!("kills its process {}, which has had an I/O error", slot.process.name);
+                context.tell("process-killed", &words);
+                slot.stopping.phase = Phase::Ordered(StopSignal::Kill);
+                slot.stopping.downtime = Some(Duration::ZERO);
+            }
+        }
+    }
+
+    /// Notes how a process has ended, for the check of the history.
+    pub(super) fn note_restart(&self, job: JobId, end: &End, follows_disk_error: bool, context: &dyn MachineContext) {
+        let slot = self
+            .slots
+            .iter()
+            .find(|slot| slot.job == job)
+            .expect("each job has one");
+        let shutdown = match slot.stopping.shutdown {
+            // A failed sync loses writes from the page cache.
+            _ if slot.stopping.has_io_error => Shutdown::PowerCut,
+            // It had no room for what it was to save.
+            _ if follows_disk_error => Shutdown::Kill,
+            Some(shutdown) => shutdown,
+            None if *end == End::Exited(0) => Shutdown::Gentle,
+            None => Shutdown::Kill,
+        };
+        let restart = context.true_time().map(|at| Restart {
+            at,
+            node: self.node,
+            shutdown,
+            is_of_child: false,
+        });
+        self.machine.setup.restarts.borrow_mut().extend(restart);
     }
 
     /// Draws one among the children of all processes that an order has named.
@@ -232,6 +300,16 @@ impl Servers {
             StopSignal::Kill => "SIGKILL",
         };
         self.machine.kernel.signal_child(*id, *signal);
+        let restart = context.true_time().map(|at| Restart {
+            at,
+            node: self.node,
+            shutdown: match signal {
+                StopSignal::Term => Shutdown::Gentle,
+                StopSignal::Kill => Shutdown::Kill,
+            },
+            is_of_child: true,
+        });
+        self.machine.setup.restarts.borrow_mut().extend(restart);
         self.machine.setup.record().incidents.inject("child-killed");
         let parent = &slot.process.name;
         context.tell(

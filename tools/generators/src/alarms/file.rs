@@ -205,7 +205,7 @@ impl Writer<'_> {
         let quote = |text: &str| format!("\"{text}\"");
         match value {
             Value::OfSchema => match &key.form {
-                Form::Flag => self.is(50).to_string(),
+                Form::Flag | Form::FlagOr(_) => self.is(50).to_string(),
                 Form::WordOr(..) if self.is(20) => self.write_value(key, Value::Groups),
                 Form::Word(words) | Form::WordOr(words, _) => quote(self.pick(words)),
                 form => panic!(

@@ -88,7 +88,12 @@ impl Client {
         let operation = match self.waits_for() {
             Some(operation) => operation,
             // Between two tries of one of the last operations nothing is in flight, but the client is still waiting.
-            None if self.own.is_some() && !self.has_served() => &self.history.last()?.operation,
+            None if self.own.is_some() && !self.has_served() => {
+                let last = self.history.last()?;
+                // After its last write, it only waits for those of the other clients.
+                let has_written = self.is_write(&last.operation) && last.returned.is_some() && !last.is_refused();
+                (!has_written).then_some(&last.operation)?
+            }
             None => return None,
         };
         Some(match &self.own {
@@ -157,7 +162,7 @@ impl Client {
         let now = ctx.now();
         // The script may give the cluster time to settle after the faults. A try without a result is followed by a
         // pause too.
-        let begin = self.config.faults_end + own.script.wait();
+        let begin = own.script.find_due(self.config.faults_end, now);
         if now < begin || std::mem::take(&mut own.must_pause) {
             return ctx.set_timer(Some(begin.max(now + PAUSE.max(self.retry_pause))));
         }

@@ -59,7 +59,7 @@ impl WriteCursor {
 
 impl Client {
     #[inline]
-    fn is_write(&self, operation: &Operation) -> bool {
+    pub(super) fn is_write(&self, operation: &Operation) -> bool {
         match &self.own {
             Some(own) => own.script.is_write(operation),
             None => operation.is_write(),

@@ -71,7 +71,7 @@ pub(super) fn declare_stop(
     declare_for(keys, lasts)?;
     keys.key(
         "max_down",
-        "skips a stop while this many nodes are down or have a stopped process",
+        "skips a stop while this many nodes are down or have a stopped process other than a dependency",
     )
     .default_in_words("no limit")
     .optional_count(max_down, 1, 1..=MAX_NODES)

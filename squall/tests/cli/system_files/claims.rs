@@ -1,0 +1,170 @@
+//! `system.durable`, the writes after the faults, and the runs that wait for a late crash.
+
+use super::{CLIENT, Lab, SERVER, assert_ends};
+use crate::Called;
+
+const TERM: &str = "kind = 'stop'";
+const KILL: &str = "kind = 'stop', signal = 'KILL'";
+const POWER_CUT: &str = "kind = 'power-loss'";
+
+/// One workload of each kind, and how it fails for a value that nobody wrote.
+const WORKLOADS: [(&str, &str); 7] = [
+    ("g-set", "g-set/unexpected"),
+    ("g-counter", "g-counter/"),
+    ("lin-kv", "linearizable/kv"),
+    ("txn-rw-register", "txn-rw-register/unwritten-read"),
+    ("txn-list-append", "txn-list-append/unwritten-read"),
+    ("kafka", "kafka/unexpected"),
+    ("unique-ids", "unique-ids/duplicate"),
+];
+
+/// Describes `keeper.py`, which serves in this way.
+fn describe(lab: &Lab, way: &str, workload: &str) {
+    lab.write("keeper.py", include_str!("keeper.py"));
+    lab.describe(&format!(
+        "system = {{ workload = '{workload}', commits = false, converge = '1s', isolation = 'strict-serializable' }}\n\
+         workload = {{ clients = 2, keys = 1, think = '20ms..100ms' }}\n\
+         [[process]]\nname = 'keeper'\ncommand = '/usr/bin/python3 -S {{here}}/keeper.py {way} {workload}'\n\
+         [client]\ncommand = '/usr/bin/python3 -S {{here}}/keeper.py client'\n"
+    ));
+}
+
+/// Runs a scenario of the user's own, with one fault after a second.
+fn run(lab: &Lab, fault: &str, options: &str) -> Called {
+    let head = "schema = 'squall-scenario/1'\nname = 'own'\ntime.chaos = '2s'\ndisk.lost = '100%'\n";
+    let disk = "disk.torn = '0%'\ndisk.reorder = '0%'\n";
+    lab.write(
+        "own.toml",
+        &format!("{head}{disk}fault = [{{ at = '1s', for = '100ms', {fault} }}]\n"),
+    );
+    lab.squall(format!("run own.toml --seed 0 {options}").trim())
+}
+
+fn claim(durable: &str) -> String {
+    format!("--set system.durable={durable}")
+}
+
+#[test]
+fn a_loss_fails_only_at_a_restart_that_the_claim_covers() {
+    let lab = Lab::new("");
+    for (way, fault, strongest_kept, broken) in [
+        ("memory", TERM, "false", "stop"),
+        ("deaf", TERM, "false", "stop"),
+        ("saves", KILL, "stop", "kill"),
+        ("writes", POWER_CUT, "kill", "true"),
+    ] {
+        describe(&lab, way, "g-set");
+        assert_ends(
+            &run(&lab, fault, &claim(strongest_kept)),
+            0,
+            &["as `system.durable` allows"],
+        );
+        assert_ends(&run(&lab, fault, &claim(broken)), 100, &["g-set/lost"]);
+    }
+}
+
+#[test]
+fn without_a_claim_a_loss_at_a_restart_is_inconclusive_also_in_a_replay() {
+    let lab = Lab::new("");
+    describe(&lab, "memory", "g-set");
+    let parts = [
+        "durable/unstated",
+        "Set `system.durable` to true, \"kill\", \"stop\" or false",
+    ];
+    assert_ends(&run(&lab, KILL, "--capsule run.capsule.json"), 98, &parts);
+    assert_ends(&lab.squall("replay run.capsule.json"), 0, &["REPRODUCED", parts[0]]);
+    describe(&lab, "writes", "g-set");
+    assert_ends(&run(&lab, KILL, ""), 0, &["PASS"]);
+    let wrong = run(&lab, KILL, &claim("crash"));
+    assert_ends(&wrong, 3, &["--set", "true, \"kill\", \"stop\", false"]);
+}
+
+#[test]
+fn a_grace_period_that_the_scenario_cuts_short_is_a_kill() {
+    let lab = Lab::new("");
+    describe(&lab, "saves", "g-set");
+    let whole = run(&lab, TERM, &claim("stop"));
+    assert!(whole.code == Some(0) && !whole.out.contains("allows"), "{}", whole.out);
+    let short = run(&lab, TERM, &format!("{} --set time.settle=3s", claim("stop")));
+    assert_ends(&short, 0, &["did not end after SIGTERM", "as `system.durable` allows"]);
+}
+
+#[test]
+fn in_every_workload_a_store_in_memory_may_forget_but_not_invent() {
+    let lab = Lab::new("");
+    for (workload, of_invention) in WORKLOADS {
+        describe(&lab, "memory", workload);
+        assert_ends(&run(&lab, KILL, &claim("false")), 0, &["PASS"]);
+        describe(&lab, "invents", workload);
+        assert_ends(&run(&lab, KILL, &claim("false")), 100, &[of_invention]);
+    }
+}
+
+#[test]
+fn no_restart_explains_the_loss_of_a_later_write() {
+    let lab = Lab::new("");
+    for (workload, _) in WORKLOADS {
+        describe(&lab, "drops", workload);
+        assert_ends(&run(&lab, KILL, ""), 100, &["does not explain this"]);
+    }
+}
+
+#[test]
+fn in_every_workload_a_store_that_only_reads_has_not_recovered() {
+    let lab = Lab::new("");
+    for (workload, _) in WORKLOADS {
+        describe(&lab, "read-only", workload);
+        assert_ends(&run(&lab, KILL, "--set time.settle=2s"), 102, &["recovers/"]);
+    }
+}
+
+#[test]
+fn a_store_may_stay_read_only_after_a_failed_sync_but_not_after_a_full_disk() {
+    let lab = Lab::new("");
+    describe(&lab, "sulks", "g-set");
+    let options = "--set system.durable=true --set time.settle=5s --set fault.0.for=500ms";
+    assert_ends(
+        &run(&lab, "kind = 'disk-error', target = 'n0'", options),
+        0,
+        &["sync-error", "sigkill"],
+    );
+    assert_ends(
+        &run(&lab, "kind = 'disk-full', target = 'n0'", options),
+        102,
+        &["recovers/"],
+    );
+}
+
+#[test]
+fn the_first_run_of_kills_waits_for_a_late_crash() {
+    let lab = Lab::new("");
+    describe(&lab, "dies", "lin-kv");
+    let called = lab.squall("run kills --seed 0 --set time.chaos=2s --set time.settle=5s");
+    assert_ends(&called, 100, &["keeps-running/dies"]);
+}
+
+#[test]
+fn the_limit_of_a_stop_counts_and_a_stopped_dependency_does_not() {
+    let lab = Lab::new("");
+    let run_both = |is_dependency: bool, first: &str, second: &str| {
+        let other = SERVER.replace("name = \"store\"", "name = 'other'");
+        lab.describe(&format!(
+            "cluster.nodes = 2\n{CLIENT}{SERVER}nodes = ['n0']\n{other}nodes = ['n1']\ndependency = {is_dependency}\n"
+        ));
+        lab.write(
+            "both.toml",
+            &format!(
+                "schema = 'squall-scenario/1'\nname = 'both'\ntime.chaos = '1s'\nfault = [\n\
+             {{ kind = 'stop', target = 'other', at = '100ms', for = '800ms', {first} }},\n\
+             {{ target = 'n0', at = '500ms', for = '100ms', {second} }}]\n"
+            ),
+        );
+        let called = lab.squall("run both.toml --seed 0");
+        assert_ends(&called, 0, &[]);
+        !called.out.contains("was skipped")
+    };
+    assert!(!run_both(false, "max_down = 1", "kind = 'crash'"));
+    assert!(run_both(false, "max_down = 2", "kind = 'crash'"));
+    assert!(run_both(true, "max_down = 1", "kind = 'crash'"));
+    assert!(run_both(true, "max_down = 1", "kind = 'stop', max_down = 1"));
+}

@@ -1,0 +1,113 @@
+"""A store for every workload, and its client. `keeper.py WAY` serves, and `keeper.py client` calls it.
+
+The ways:
+  memory     keeps nothing
+  saves      saves its state at SIGTERM, which takes two seconds
+  deaf       would save it, but ignores SIGTERM
+  writes     writes each change before it confirms it, and never syncs
+  invents    keeps nothing, and after a restart reads values that nobody wrote
+  drops      keeps nothing, and after a restart confirms writes without making them
+  read-only  keeps nothing, and after a restart refuses all writes
+  sulks      syncs each change, and refuses all writes after an error of its disk
+  dies       keeps nothing, and aborts 55 s after a restart
+"""
+
+import copy, json, os, signal, socket, sys, time
+
+WAY = sys.argv[1]
+
+
+def call():
+    for line in sys.stdin:
+        message = json.loads(line)
+        try:
+            with socket.create_connection(("n0", 7000), 0.4) as server:
+                server.sendall(json.dumps(message["body"]).encode() + b"\n")
+                body = json.loads(server.makefile().readline())
+        except (OSError, ValueError):
+            body = {"type": "error", "code": 13}
+        body["in_reply_to"] = message["body"]["msg_id"]
+        print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+
+
+def apply(state, request, invents):
+    kind, key, extra = request["type"], str(request.get("key")), [-7] * invents
+    if kind == "generate":
+        state["id"] = state.get("id", 0) + (not invents)
+        return {"id": state["id"]}
+    if kind == "add":
+        state.setdefault("added", []).append(request.get("element", request.get("delta")))
+    elif kind == "read" and "key" in request:
+        return {"value": -7 if invents else state.get(key)}
+    elif kind == "read":
+        added = state.get("added", [])
+        return {"value": sum(added) + 10**6 * invents if sys.argv[2] == "g-counter" else added + extra}
+    elif kind == "cas" and state.get(key) != request["from"]:
+        return {"type": "error", "code": 22}
+    elif kind in ("write", "cas"):
+        state[key] = request.get("value", request.get("to"))
+    elif kind == "send":
+        state.setdefault(key, []).append(request["msg"])
+        return {"offset": len(state[key]) - 1}
+    elif kind == "poll":
+        return {"msgs": {k: list(enumerate(state.get(k, []) + extra))[at:] for k, at in request["offsets"].items()}}
+    elif kind == "txn":
+        for step in request["txn"]:
+            key = str(step[1])
+            if step[0] != "r":
+                state[key] = step[2] if step[0] == "w" else state.get(key, []) + [step[2]]
+            elif sys.argv[2] == "txn-list-append":
+                step[2] = state.get(key, []) + extra
+            else:
+                step[2] = -7 if invents else state.get(key)
+        return {"txn": request["txn"]}
+    return {}
+
+
+def serve():
+    is_restarted = os.path.exists("/log")
+    flaw = WAY if is_restarted else None
+    log = os.open("/log", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+    os.fsync(os.open("/", os.O_RDONLY))
+    lines = [line for line in open("/log") if line.endswith("}\n")]
+    state = json.loads(lines[-1]) if lines else {}
+
+    def save():
+        # Each record needs a new page, so a full disk refuses it.
+        os.write(log, b"\n" + json.dumps(state).rjust(4096).encode() + b"\n")
+
+    def shut_down(*_):
+        time.sleep(2)
+        save()
+        os._exit(0)
+
+    signal.signal(signal.SIGTERM, {"saves": shut_down, "deaf": signal.SIG_IGN}.get(WAY, signal.SIG_DFL))
+    if flaw == "dies":
+        signal.signal(signal.SIGALRM, lambda *_: os.abort())
+        signal.alarm(55)
+    listener = socket.create_server(("", 7000))
+    while True:
+        client, _ = listener.accept()
+        try:
+            client.settimeout(0.3)
+            request = json.loads(client.makefile().readline())
+            changed = copy.deepcopy(state)
+            reply = {"type": request["type"] + "_ok", **apply(changed, request, flaw == "invents")}
+            if changed != state and flaw == "read-only":
+                reply = {"type": "error", "code": 11}
+            elif changed != state and flaw != "drops":
+                state = changed
+                try:
+                    if WAY in ("writes", "sulks"):
+                        save()
+                    if WAY == "sulks":
+                        os.fsync(log)
+                except OSError:
+                    flaw, reply = "read-only", {"type": "error", "code": 13}
+            client.sendall(json.dumps(reply).encode() + b"\n")
+        except (OSError, ValueError):
+            pass
+        client.close()
+
+
+call() if WAY == "client" else serve()
