@@ -71,6 +71,15 @@ fn the_last_commands_show_what_was_lost() {
 }
 
 #[test]
+fn a_system_that_only_reads_after_the_faults_has_not_recovered() {
+    let failure = fail(Flaw::ReadsInTheEnd, describe_shop().draw(draw));
+    assert_eq!(
+        (failure.kind, failure.property.as_str()),
+        (FailureKind::Liveness, "recovers")
+    );
+}
+
+#[test]
 fn a_command_is_sent_once_unless_the_workload_asks_for_retries() {
     let unserved = fail(Flaw::AnswersOnlyRetries, describe_shop().draw(draw));
     assert_eq!(unserved.property, "recovers");

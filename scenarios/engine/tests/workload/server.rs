@@ -38,6 +38,8 @@ pub enum Flaw {
     NeverAnswersCancel,
     /// The shop is empty again once the faults of [`describe`] have ended.
     ForgetsInTheEnd,
+    /// From then on it answers only reads.
+    ReadsInTheEnd,
     /// Every second request is refused, and has no effect.
     RefusesHalf,
 }
@@ -113,6 +115,7 @@ impl Node {
             (Flaw::NeverAnswersCancel, Command::Cancel { .. }) => None,
             (Flaw::KeepsCancelled, Command::Cancel { .. }) => Some(self.shop.clone().apply(command)),
             (Flaw::ForgetsInTheEnd, _) if now.0 >= 2_000_000_000 => Some(Shop::default().apply(command)),
+            (Flaw::ReadsInTheEnd, _) if now.0 >= 2_000_000_000 && !matches!(command, Command::Count) => None,
             _ => Some(self.shop.apply(command)),
         }
     }

@@ -1,7 +1,7 @@
 //! `system.durable`, the writes after the faults, and the runs that wait for a late crash.
 
 use super::{CLIENT, Lab, SERVER, assert_ends};
-use crate::Called;
+use crate::{Called, command};
 
 const TERM: &str = "kind = 'stop'";
 const KILL: &str = "kind = 'stop', signal = 'KILL'";
@@ -22,21 +22,25 @@ const WORKLOADS: [(&str, &str); 7] = [
 fn describe(lab: &Lab, way: &str, workload: &str) {
     lab.write("keeper.py", include_str!("keeper.py"));
     lab.describe(&format!(
-        "system = {{ workload = '{workload}', commits = false, converge = '1s', isolation = 'strict-serializable' }}\n\
+        "system = {{ workload = '{workload}', commits = false, converge = '11s', isolation = 'strict-serializable' }}\n\
          workload = {{ clients = 2, keys = 1, think = '20ms..100ms' }}\n\
          [[process]]\nname = 'keeper'\ncommand = '/usr/bin/python3 -S {{here}}/keeper.py {way} {workload}'\n\
          [client]\ncommand = '/usr/bin/python3 -S {{here}}/keeper.py client'\n"
     ));
 }
 
-/// Runs a scenario of the user's own, with one fault after a second.
-fn run(lab: &Lab, fault: &str, options: &str) -> Called {
+/// Writes a scenario of the user's own, with one fault after a second.
+fn write_scenario(lab: &Lab, fault: &str) {
     let head = "schema = 'squall-scenario/1'\nname = 'own'\ntime.chaos = '2s'\ndisk.lost = '100%'\n";
     let disk = "disk.torn = '0%'\ndisk.reorder = '0%'\n";
     lab.write(
         "own.toml",
         &format!("{head}{disk}fault = [{{ at = '1s', for = '100ms', {fault} }}]\n"),
     );
+}
+
+fn run(lab: &Lab, fault: &str, options: &str) -> Called {
+    write_scenario(lab, fault);
     lab.squall(format!("run own.toml --seed 0 {options}").trim())
 }
 
@@ -76,7 +80,7 @@ fn without_a_claim_a_loss_at_a_restart_is_inconclusive_also_in_a_replay() {
     describe(&lab, "writes", "g-set");
     assert_ends(&run(&lab, KILL, ""), 0, &["PASS"]);
     let wrong = run(&lab, KILL, &claim("crash"));
-    assert_ends(&wrong, 3, &["--set", "true, \"kill\", \"stop\", false"]);
+    assert_ends(&wrong, 2, &["--set", "true, \"kill\", \"stop\", false"]);
 }
 
 #[test]
@@ -133,6 +137,37 @@ fn a_store_may_stay_read_only_after_a_failed_sync_but_not_after_a_full_disk() {
         102,
         &["recovers/"],
     );
+}
+
+#[test]
+fn a_maelstrom_node_is_held_to_the_same_rules() {
+    let lab = Lab::new("");
+    lab.write("keeper.py", include_str!("keeper.py"));
+    for (way, fault, durable, code, said) in [
+        ("memory", POWER_CUT, None, 98, "durable/unstated"),
+        ("memory", POWER_CUT, Some("false"), 0, "as `system.durable` allows"),
+        ("read-only", POWER_CUT, Some("false"), 102, "recovers/"),
+        (
+            "sulks",
+            "kind = 'disk-error', target = 'n0'",
+            Some("true"),
+            0,
+            "sync-error",
+        ),
+    ] {
+        write_scenario(&lab, fault);
+        let mut squall = command();
+        squall.args([
+            "run",
+            "--program",
+            &format!("/usr/bin/python3 -S keeper.py {way} g-set node"),
+        ]);
+        let mut line = "own.toml --seed 0 --native -w g-set --set cluster.nodes=1 --set workload.think=30ms \
+                        --set network.clients=connections"
+            .to_owned();
+        line.extend(durable.map(|durable| format!(" {}", claim(durable))));
+        assert_ends(&lab.call_with(squall, &line), code, &[said]);
+    }
 }
 
 #[test]

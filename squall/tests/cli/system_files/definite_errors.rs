@@ -10,6 +10,8 @@ fn run(workload: &str, cases: &str) -> crate::Called {
         r#"#!/bin/sh
 field() {{ value=${{line#*\"$1\":}}; value=${{value%%[,\}}]*}}; }}
 sure='"type":"error","code":11'
+# One add in five is confirmed, so that the client still gets through its last operations.
+mostly_refuse() {{ tries=$((tries + 1)); body=$sure; [ $((tries % 5)) = 0 ] && body='"type":"add_ok"'; }}
 while read -r line; do
     case $line in {cases} esac
     field msg_id
@@ -26,7 +28,7 @@ done
 
 #[test]
 fn an_element_of_a_refused_add_is_not_said_to_come_from_nobody() {
-    let cases = r#"*'"add"'*) field element; all=${all:+$all,}$value; body=$sure;;
+    let cases = r#"*'"add"'*) field element; all=${all:+$all,}$value; mostly_refuse;;
         *) body='"type":"read_ok","value":['$all']';;"#;
     let called = run("g-set", cases);
     assert_ends(
@@ -41,7 +43,8 @@ fn an_element_of_a_refused_add_is_not_said_to_come_from_nobody() {
 fn the_client_is_not_doubted_for_an_element_that_nobody_added() {
     let called = run(
         "g-set",
-        r#"*'"add"'*) body=$sure;; *) body='"type":"read_ok","value":[-7]';;"#,
+        r#"*'"add"'*) field element; mostly_refuse && all=$all,$value;;
+        *) body='"type":"read_ok","value":[-7'$all']';;"#,
     );
     assert_ends(&called, 100, &["nobody added it"]);
     assert!(!called.out.contains("may be wrong"), "{called:?}");
@@ -49,7 +52,7 @@ fn the_client_is_not_doubted_for_an_element_that_nobody_added() {
 
 #[test]
 fn a_total_that_refused_adds_explain_casts_doubt_on_the_client() {
-    let cases = r#"*'"add"'*) field delta; sum=$((sum + value)); body=$sure;;
+    let cases = r#"*'"add"'*) field delta; sum=$((sum + value)); mostly_refuse;;
         *) body='"type":"read_ok","value":'$((sum));;"#;
     assert_ends(&run("g-counter", cases), 100, &BLAME);
 }
@@ -58,7 +61,7 @@ fn a_total_that_refused_adds_explain_casts_doubt_on_the_client() {
 fn a_total_that_no_add_explains_casts_none() {
     let called = run(
         "g-counter",
-        r#"*'"add"'*) body=$sure;; *) body='"type":"read_ok","value":-7';;"#,
+        r#"*'"add"'*) mostly_refuse;; *) body='"type":"read_ok","value":-7';;"#,
     );
     assert_ends(&called, 100, &["g-counter/"]);
     assert!(!called.out.contains("may be wrong"), "{called:?}");

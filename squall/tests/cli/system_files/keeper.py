@@ -1,4 +1,6 @@
-"""A store for every workload, and its client. `keeper.py WAY` serves, and `keeper.py client` calls it.
+"""A store for every workload, and its client.
+
+`keeper.py WAY WORKLOAD` serves, and `keeper.py client` calls it. `keeper.py WAY WORKLOAD node` is a Maelstrom node.
 
 The ways:
   memory     keeps nothing
@@ -17,15 +19,19 @@ import copy, json, os, signal, socket, sys, time
 WAY = sys.argv[1]
 
 
-def call():
+def call(request):
+    try:
+        with socket.create_connection(("n0", 7000), 0.4) as server:
+            server.sendall(json.dumps(request).encode() + b"\n")
+            return json.loads(server.makefile().readline())
+    except (OSError, ValueError):
+        return {"type": "error", "code": 13}
+
+
+def answer_lines(answer):
     for line in sys.stdin:
         message = json.loads(line)
-        try:
-            with socket.create_connection(("n0", 7000), 0.4) as server:
-                server.sendall(json.dumps(message["body"]).encode() + b"\n")
-                body = json.loads(server.makefile().readline())
-        except (OSError, ValueError):
-            body = {"type": "error", "code": 13}
+        body = answer(message["body"])
         body["in_reply_to"] = message["body"]["msg_id"]
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 
@@ -72,42 +78,50 @@ def serve():
     lines = [line for line in open("/log") if line.endswith("}\n")]
     state = json.loads(lines[-1]) if lines else {}
 
-    def save():
+    def save(state):
         # Each record needs a new page, so a full disk refuses it.
         os.write(log, b"\n" + json.dumps(state).rjust(4096).encode() + b"\n")
 
     def shut_down(*_):
         time.sleep(2)
-        save()
+        save(state)
         os._exit(0)
 
     signal.signal(signal.SIGTERM, {"saves": shut_down, "deaf": signal.SIG_IGN}.get(WAY, signal.SIG_DFL))
     if flaw == "dies":
         signal.signal(signal.SIGALRM, lambda *_: os.abort())
         signal.alarm(55)
+
+    def answer(request):
+        nonlocal state, flaw
+        changed = copy.deepcopy(state)
+        reply = {"type": request["type"] + "_ok", **apply(changed, request, flaw == "invents")}
+        if changed == state or flaw == "drops":
+            return reply
+        if flaw == "read-only":
+            return {"type": "error", "code": 11}
+        try:
+            if WAY in ("writes", "sulks"):
+                save(changed)
+            if WAY == "sulks":
+                os.fsync(log)
+        except OSError:
+            flaw = "read-only"
+            return {"type": "error", "code": 13}
+        state = changed
+        return reply
+
+    if "node" in sys.argv:
+        return answer_lines(answer)
     listener = socket.create_server(("", 7000))
     while True:
         client, _ = listener.accept()
         try:
             client.settimeout(0.3)
-            request = json.loads(client.makefile().readline())
-            changed = copy.deepcopy(state)
-            reply = {"type": request["type"] + "_ok", **apply(changed, request, flaw == "invents")}
-            if changed != state and flaw == "read-only":
-                reply = {"type": "error", "code": 11}
-            elif changed != state and flaw != "drops":
-                state = changed
-                try:
-                    if WAY in ("writes", "sulks"):
-                        save()
-                    if WAY == "sulks":
-                        os.fsync(log)
-                except OSError:
-                    flaw, reply = "read-only", {"type": "error", "code": 13}
-            client.sendall(json.dumps(reply).encode() + b"\n")
+            client.sendall(json.dumps(answer(json.loads(client.makefile().readline()))).encode() + b"\n")
         except (OSError, ValueError):
             pass
         client.close()
 
 
-call() if WAY == "client" else serve()
+answer_lines(call) if WAY == "client" else serve()

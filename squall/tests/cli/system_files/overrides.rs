@@ -11,7 +11,7 @@ const KEYS: [(&str, &str); 9] = [
     ("system.workload", "'g-set'"),
     ("system.durable", "'kill'"),
     ("system.holds", "false"),
-    ("system.choices", "'mode=sync'"),
+    ("system.choices", "'flush=sync'"),
     ("network.latency", "'3ms'"),
     ("workload.clients", "2"),
     ("workload.operations", "3"),
@@ -19,7 +19,7 @@ const KEYS: [(&str, &str); 9] = [
 
 #[test]
 fn a_run_is_the_same_with_its_keys_in_the_file_or_on_the_command_line() {
-    let bare = format!("{CLIENT}{}", SERVER.replace("serve sync", "serve {mode}"));
+    let bare = format!("{CLIENT}{}", SERVER.replace("serve sync", "serve {flush}"));
     let lab = Lab::new("");
     let in_file: String = KEYS.map(|(key, value)| format!("{key} = {value}\n")).concat();
     let set: String = KEYS.map(|(key, value)| format!(" --set {key}={value}")).concat();
@@ -49,8 +49,12 @@ fn a_run_is_the_same_with_its_keys_in_the_file_or_on_the_command_line() {
 #[test]
 fn a_mistake_in_an_override_is_not_blamed_on_the_file() {
     let lab = Lab::new(&format!("system.workload = 'g-set'\n{CLIENT}{SERVER}"));
-    for mistake in ["cluster.nodes=0", "cluster.election=soon", "disk.snyc=1ms"] {
+    for (mistake, code) in [
+        ("cluster.nodes=0", 3),
+        ("cluster.election=soon", 2),
+        ("disk.snyc=1ms", 2),
+    ] {
         let called = lab.squall(&format!("run calm --seed 0 --set {mistake}"));
-        assert_ends(&called, 3, &[&format!("--set {mistake}")]);
+        assert_ends(&called, code, &[&format!("--set {mistake}")]);
     }
 }

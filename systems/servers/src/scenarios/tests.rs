@@ -1,7 +1,6 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
 use squall_engine::run::activity::Counter;
-use squall_scenario::fitting::may_restart_nodes;
 
 const DURABLE: &str = "system.durable = true\n";
 const CLUSTER: &str = "cluster.nodes = 3\n";
@@ -242,7 +241,7 @@ fn no_mix_restarts_servers_that_do_not_claim_to_be_durable() {
         let seeds = mix_seeds(keys, "pauses", &[]);
         assert!(seeds.iter().any(|mixed| count_added(mixed) > 0));
         let mut faults = seeds.iter().flat_map(|mixed| &mixed.faults);
-        assert!(faults.all(|fault| !may_restart_nodes(&fault.kind)));
+        assert!(faults.all(|fault| Durability::needed_for(&fault.kind).is_none()));
     }
 }
 
@@ -283,7 +282,14 @@ fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
         ("stop", &["stop", "rolling-restart"][..]),
         (
             "kill",
-            &["stop", "rolling-restart", "crash", "crash-at-disk", "disk-full"],
+            &[
+                "stop",
+                "rolling-restart",
+                "crash",
+                "crash-at-disk",
+                "crash-loop",
+                "disk-full",
+            ],
         ),
     ] {
         for size in ["", CLUSTER] {
@@ -295,7 +301,7 @@ fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
             let mut restarts = 0;
             for mixed in names.iter().flat_map(|name| mix_seeds(&keys, name, &[])) {
                 let faults = mixed.faults.iter().enumerate();
-                for (index, _) in faults.filter(|(_, fault)| may_restart_nodes(&fault.kind)) {
+                for (index, _) in faults.filter(|(_, fault)| Durability::needed_for(&fault.kind).is_some()) {
                     let kind = name_fault(&mixed, index);
                     assert!(allowed.contains(&kind), "{kind} in {}", mixed.name);
                     assert!(!kind.starts_with("crash") || mixed.disk_model().kill == Ratio::ONE);
