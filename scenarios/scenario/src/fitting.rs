@@ -4,7 +4,6 @@
 //! `--set disk.sync=1s` would contradict `disk.slow_max`. So a [`Fitting`] writes only the keys that its text had, and
 //! those that have changed.
 
-use crate::spec::disk_fault::DiskKind;
 use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::known::KnownNames;
@@ -115,18 +114,6 @@ fn look_up<'t>(table: &'t Table, section: &str, key: &str) -> Option<&'t Value> 
 fn split_fault_path(path: &str) -> Option<(usize, &str)> {
     let (position, key) = path.strip_prefix("fault.")?.split_once('.')?;
     Some((position.parse().ok()?, key))
-}
-
-/// Returns whether a fault restarts a node, or gives a correct server a reason to exit.
-pub fn may_restart_nodes(kind: &FaultKind) -> bool {
-    let FaultKind::Disk(of_disk) = kind else {
-        return kind.restarts_nodes();
-    };
-    match of_disk {
-        DiskKind::Error { .. } | DiskKind::Full { .. } => true,
-        // These make no write or sync fail.
-        DiskKind::Stall { .. } | DiskKind::Lie { .. } | DiskKind::Rot { .. } | DiskKind::Misdirect => false,
-    }
 }
 
 /// Returns the durations that set the pace of a fault: `every`, `for` and `gap`, as far as it has them.

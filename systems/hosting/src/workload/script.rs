@@ -489,7 +489,7 @@ impl OwnScript for Script {
     }
 
     fn count_left(&self) -> usize {
-        // How many keys of `kafka` there are to visit is not known before, so the earlier stages count as more than any.
+        // The number of keys of `kafka` to visit is not known yet, so the earlier stages count as more than any.
         match self.stage {
             Stage::Faults | Stage::Writing => usize::MAX - 1,
             Stage::Written | Stage::Waiting => usize::MAX - 2,
