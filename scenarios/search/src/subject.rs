@@ -166,8 +166,18 @@ impl Loader<'_> {
 
     /// Returns the values of a system file for the keys that neither the scenario `name` nor an override has.
     fn list_defaults(self, name: &str, text: &str) -> Vec<(String, String)> {
-        let file = binding::find_declaration(self.system.name).filter(|_| self.system.scenario(name).is_err());
-        let mut defaults = file.map(|file| file.defaults.clone()).unwrap_or_default();
+        let Some(file) = binding::find_declaration(self.system.name) else {
+            return Vec::new();
+        };
+        if self.system.scenario(name).is_ok() {
+            // A built-in text has the file's values already. But only an override wins over what a swarm draws, and
+            // makes a generic scenario demand faults or situations.
+            let is_swarm = scenario::has_key(text, "swarm");
+            let mut stated = file.stated.clone();
+            stated.retain(|(path, _)| is_swarm || ["expect.fired", "expect.reach"].contains(&path.as_str()));
+            return stated;
+        }
+        let mut defaults = file.defaults.clone();
         defaults.retain(|(path, _)| !scenario::has_key(text, path) && self.set.iter().all(|(set, _)| set != path));
         defaults
     }
@@ -455,7 +465,9 @@ impl Subject {
     /// Formats the `--set` and `--bug` options, each preceded by a space.
     pub fn changes_line(&self) -> String {
         let mut line = String::new();
-        for (key, value) in &self.set {
+        // The line names the system file, and need not repeat what that says.
+        let stated = binding::find_declaration(self.scenario.known.system).map_or(&[][..], |file| &file.stated);
+        for (key, value) in self.set.iter().filter(|pair| !stated.contains(pair)) {
             line += &format_override(key, value);
         }
         if let Some(bug) = self.bug {

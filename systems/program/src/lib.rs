@@ -27,6 +27,7 @@ use squall_engine::system::hooks::{HostHooks, Origin};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
 use squall_engine::system::shorthands::Shorthands;
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
+use squall_hosting::workload::Durability;
 use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 use squall_hosting::workload::{self, Workload};
 use std::sync::Arc;
@@ -114,7 +115,7 @@ impl System for Program {
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         let settings = Settings::read(cluster.scenario).ok();
         let usual = Assumptions::usual(cluster.scenario)
-            .claim_recovery(settings.is_some_and(|settings| settings.workload.is_durable))
+            .claim_recovery(Durability::of(cluster.scenario) == Durability::PowerCut)
             .survive_directory_sync()
             .require(
                 cluster.scenario.network.client_connections,
@@ -191,11 +192,16 @@ impl HostHooks<Node> for Program {
     }
 
     fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        let is_built_in = origin == Origin::Scenario && scenario.name == "crashes" && scenario.is_generic();
+        if is_built_in && Durability::of(scenario) == Durability::Kill {
+            scenario.retain_faults(|_, fault| Durability::needed_for(&fault.kind) <= Some(Durability::Kill));
+            workload::keep_page_cache(scenario);
+        }
         settings::bind(scenario, origin)
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        Settings::read(scenario).is_ok_and(|settings| settings.must_survive(&scenario.name))
+        Settings::read(scenario).is_ok_and(|settings| settings.must_survive(scenario))
     }
 
     fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
@@ -205,6 +211,11 @@ impl HostHooks<Node> for Program {
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         let settings = Settings::read(scenario).ok()?;
         Some(Arc::new(Workload::new(settings.workload, scenario).for_program()))
+    }
+
+    /// A store may stay read-only after a failed sync.
+    fn needs_restart(&self, node: &Node) -> bool {
+        node.has_failed_sync
     }
 
     fn grade(&self, node: &Node, run: &FinishedRun<'_>) -> Option<Failure> {

@@ -11,9 +11,10 @@ use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::binding::{self, Origin};
 use squall_hosting::workload::settings::{
-    CAS, COMMITS, CONVERGE, DURABLE, ISOLATION, RATE, read_number, read_optional, read_word,
+    CAS, COMMITS, CONVERGE, ISOLATION, RATE, read_number, read_optional, read_word,
 };
 use squall_hosting::workload::{self, Service};
+use squall_hosting::workload::{DURABLE, Durability};
 
 const SECOND: u64 = 1_000_000_000;
 const MIB: u64 = 1 << 20;
@@ -203,13 +204,14 @@ impl Settings {
         })
     }
 
-    /// Returns whether a correct program with these settings passes the built-in scenario of this name.
-    pub(crate) fn must_survive(&self, scenario: &str) -> bool {
-        match scenario {
+    /// Returns whether a correct program with these settings passes this built-in scenario.
+    pub(crate) fn must_survive(&self, scenario: &Scenario) -> bool {
+        match scenario.name.as_str() {
             "calm" => true,
             "slow-links" => !matches!(self.workload.service, Service::Echo | Service::UniqueIds),
             "partitions" | "swarm" => !matches!(self.workload.service, Service::Echo | Service::Kafka),
-            "crashes" | "failing-disks" => self.workload.is_durable,
+            "crashes" => Durability::of(scenario) >= Durability::Kill,
+            "failing-disks" => Durability::of(scenario) == Durability::PowerCut,
             _ => false,
         }
     }

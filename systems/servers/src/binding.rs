@@ -16,6 +16,7 @@ const MACHINES_MAX: u32 = 126;
 
 /// Returns a warning if the scenario was recorded with another text of the file.
 pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+    file.check_workload()?;
     check_fit(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);
@@ -91,10 +92,10 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
         .all(|nodes| *nodes == u32::from(file.nodes));
     if !has_own_size || cluster.spares.largest() > 0 {
         let what = format!(
-            "this system has {} and no spares, but `{name}` or `--set` asks for others",
+            "this system has {} and no spares, but `{name}` asks for others",
             counted(file.nodes.into(), "node")
         );
-        let remedy = "change the size here: the commands depend on it, so no scenario and no `--set` can";
+        let remedy = "change the size here or with `--set`: the commands depend on it, so no scenario can";
         return Err(file.locate("cluster.nodes", what, remedy));
     }
     if scenario.operator.is_some() || !scenario.orders.is_empty() {

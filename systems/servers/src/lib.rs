@@ -22,6 +22,7 @@
 //! | `verdict` | whose fault a failure is, and what the nodes know of it |
 //! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
 //! | `binding` | the checks of a scenario before its first run |
+//! | `variants` | the file as `--set` has changed it |
 //! | `system` | all that, as a hosted system |
 //!
 //! On other targets than Linux with glibc on x86-64, it accepts no file.
@@ -63,6 +64,7 @@ cfg_select! {
         mod shown;
 mod system;
         mod test_programs;
+        mod variants;
         mod verdict;
     }
     _ => {}

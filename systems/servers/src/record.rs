@@ -56,8 +56,6 @@ pub(crate) struct Record {
     pub is_set_up: bool,
     /// Whether a server has crashed or exited without an excuse, even if that is known or unchecked.
     pub has_process_failed: bool,
-    /// Whether a fault has stopped a process.
-    pub has_stopped_process: bool,
     /// Whether a cluster that has not come up under faults was booted once more without them.
     pub was_tried: bool,
     /// Whether the cluster has recovered, and its processes were looked at for the last time.

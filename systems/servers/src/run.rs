@@ -13,7 +13,7 @@ use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
 use crate::{loops, shown, verdict};
-use simulator::supervisor::Order;
+use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
 use squall_engine::system::own_client::Outcome;
@@ -208,6 +208,7 @@ impl HostedCluster for Run {
 
     fn end_sync(&self, node: NodeId, token: SyncToken, result: Result<(), FileError>, now: LocalTime) {
         if let Some(servers) = &mut *self.nodes[node.index()].borrow_mut() {
+            servers.has_failed_sync |= result.is_err();
             servers.machine.end_sync(token, result, now);
         }
     }
@@ -234,6 +235,15 @@ impl HostedCluster for Run {
     fn has_stopped_process(&self, node: NodeId) -> bool {
         let servers = self.nodes[node.index()].borrow();
         servers.as_ref().is_some_and(Servers::has_stopped_process)
+    }
+
+    fn lacks_own_process(&self, node: NodeId) -> bool {
+        let servers = self.nodes[node.index()].borrow();
+        servers.as_ref().is_some_and(Servers::lacks_own_process)
+    }
+
+    fn list_restarts(&self) -> Vec<Restart> {
+        self.setup.restarts.borrow().clone()
     }
 
     fn has_starting_process(&self, node: NodeId) -> bool {

@@ -285,7 +285,10 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
             "they do not fit this system's nodes or clients, or need a system in Rust",
             unfit,
         ),
-        ("they restart nodes, and `system.durable` is off", unclaimed),
+        (
+            "`system.durable` does not claim that writes survive their faults",
+            unclaimed,
+        ),
     ];
     for (why, names) in groups {
         if !names.is_empty() {

@@ -19,6 +19,7 @@
 // - `outage` measures how long no write succeeded, and `progress` bounds that beside a healthy majority, which
 //   `healing` can bring about. `catch_up` bounds how long a follower lags.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
+// - `restarts` has what the restarts of hosted programs call for, and what they excuse.
 // - `memory` stops a run that holds too much data.
 
 #[doc(hidden)]
@@ -54,6 +55,7 @@ mod registration;
 pub mod registry;
 mod report;
 mod request;
+mod restarts;
 mod runner;
 #[doc(hidden)]
 pub mod sandbox;
@@ -92,7 +94,7 @@ use crate::run_plan::RunPlan;
 use crate::setup;
 use crate::situations::Watcher;
 use crate::system::hooks::HostHooks;
-use crate::system::own_workload::OwnWorkload;
+use crate::system::own_workload::{Loss, OwnWorkload};
 use crate::system::{Judge, NodeStatus, PlantedBug, System};
 use crate::verdict::Failure;
 use crate::watchdog::WatchedRun;
@@ -333,7 +335,15 @@ impl<S: System> Run<'_, S> {
         }
         let seen = self.collect_history();
         let known_end = failure.clone().filter(|failure| failure.is_known(scenario));
+        let ended = failure.clone();
         failure = self.find_gravest(failure, &seen);
+        let loss = failure.as_deref().and_then(|failure| self.find_loss(failure));
+        let has_allowed_loss = matches!(loss, Some(Loss::Allowed));
+        failure = match loss {
+            None => failure,
+            Some(Loss::Allowed) => ended,
+            Some(Loss::Unclaimed(other) | Loss::Unexplained(other)) => Some(Box::new(other)),
+        };
         // A system's own workload may demand more than a correct history, such as availability.
         if failure.is_none() && self.own_workload.is_some() {
             failure = self.grade_own(&seen);
@@ -363,6 +373,9 @@ impl<S: System> Run<'_, S> {
         });
         let known_last = failure.clone().filter(|failure| failure.is_known(scenario));
         let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
+        if has_allowed_loss {
+            activity::Counter::Excused.add(&mut report.exposure, restarts::ALLOWED_LOSS, 1);
+        }
         for known in known_end.iter().chain(&known_last) {
             activity::count_known(&mut report.exposure, &known.signature);
         }

@@ -67,6 +67,8 @@ pub struct Declaration {
     pub path: String,
     /// Its values for the keys that a scenario file leaves out. The built-in scenarios have them already.
     pub defaults: Overrides,
+    /// Those of them that stand in the file, and that no `--set` has replaced.
+    pub stated: Overrides,
     /// Each name in braces that looks misspelt, with its warning.
     pub stray_names: Vec<(String, String)>,
 }

@@ -38,6 +38,8 @@ pub struct Setting {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SettingKind {
     Flag,
+    /// A flag or one of these words, and [`SettingValue::Off`] unless it is given.
+    FlagOr(&'static [&'static str]),
     Word(&'static [&'static str]),
     /// Any text, held as a [`SettingValue::Word`].
     Text,
@@ -128,6 +130,14 @@ impl Setting {
     /// Declares a boolean setting.
     pub const fn flag(name: &'static str, default: bool, about: &'static str) -> Self {
         Self::of(name, SettingKind::Flag, SettingValue::Flag(default), about)
+    }
+
+    /// Declares a [fixed](Self::fixed) setting that takes `true`, `false` or one of `words`. It is
+    /// [`Off`](SettingValue::Off) unless it is given, and is then left out of a scenario's text.
+    #[doc(hidden)]
+    pub const fn flag_or(name: &'static str, words: &'static [&'static str], about: &'static str) -> Self {
+        let setting = Self::of(name, SettingKind::FlagOr(words), SettingValue::Off, about);
+        setting.fixed().added_later()
     }
 
     /// Declares a setting that takes one of `words`. The first is the default.

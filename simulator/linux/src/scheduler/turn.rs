@@ -140,6 +140,9 @@ impl Kernel {
         if matches!(result, Err(Errno::IO | Errno::NOSPC)) {
             self.note_disk_error(self.threads[id].pid);
         }
+        if matches!(result, Err(Errno::IO)) {
+            self.note_io_error(self.threads[id].pid);
+        }
         let thread = self.threads.get(id);
         thread.progress = Progress::default();
         thread.tracee.answer(encode_answer(result));

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 const NOBODY_ADDED: &str = "nobody added it.";
 
 /// A key and a value in it, as JSON. A set has the key `null`.
-type Item = (String, String);
+pub(super) type Item = (String, String);
 
 /// Adds to the failure of a history which refused operation has taken effect, if one has. `records` are all operations.
 pub(super) fn explain(
@@ -100,12 +100,12 @@ fn find_seen<'a>(service: Service, records: &'a [OperationRecord], failure: &Fai
     None
 }
 
-fn to_item(key: &Value, value: &Value) -> Item {
+pub(super) fn to_item(key: &Value, value: &Value) -> Item {
     (key.to_string(), value.to_string())
 }
 
 /// Returns what an operation has stored, if it has taken effect.
-fn list_written(record: &OperationRecord) -> Vec<Item> {
+pub(super) fn list_written(record: &OperationRecord) -> Vec<Item> {
     let request = to_body(&record.operation).unwrap_or_default();
     let field = match request["type"].as_str().unwrap_or_default() {
         "add" => "element",
@@ -123,7 +123,7 @@ fn list_written(record: &OperationRecord) -> Vec<Item> {
 }
 
 /// Returns what the answer to an operation shows to be stored.
-fn list_seen(service: Service, record: &OperationRecord) -> BTreeSet<Item> {
+pub(super) fn list_seen(service: Service, record: &OperationRecord) -> BTreeSet<Item> {
     let mut seen = BTreeSet::new();
     let Some((_, reply)) = &record.returned else {
         return seen;

@@ -1,6 +1,6 @@
 //! The keys of `[system]` that choose a workload and shape it.
 
-use super::{Service, describe_unknown, levels};
+use super::{DURABLE, Service, describe_unknown, levels};
 use squall_engine::prelude::{Duration, Setting, SettingValue, Time};
 use squall_engine::scenario::Scenario;
 use std::fmt;
@@ -29,14 +29,6 @@ pub const CONVERGE: Setting = Setting::duration(
     "how long sets, counters and logs have after the faults, before the final reads",
 )
 .fixed();
-/// Whether the system must survive restarts.
-pub const DURABLE: Setting = Setting::flag(
-    "durable",
-    false,
-    "whether the program recovers from its files, so that a default sweep also restarts nodes and makes disks fail",
-)
-.fixed()
-.added_later();
 /// Whether `lin-kv` uses compare-and-set.
 pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set")
     .fixed()
@@ -74,8 +66,6 @@ pub struct Settings {
     /// Requests a second. If there is a rate, the clients and the start of the nodes imitate Maelstrom's.
     pub rate: Option<u64>,
     converge: Duration,
-    /// Whether the system recovers from its files.
-    pub is_durable: bool,
 }
 
 /// Why a scenario has no valid workload.
@@ -144,7 +134,6 @@ impl Settings {
             has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
             rate: read_optional(scenario, &RATE),
             converge: Duration(read_number(scenario, &CONVERGE)),
-            is_durable: scenario.setting(&DURABLE) == SettingValue::Flag(true),
         })
     }
 

@@ -32,7 +32,7 @@ thread_local! {
 
 #[derive(PartialEq, Eq)]
 pub(crate) struct Key {
-    settings: [SettingValue; 6],
+    settings: [SettingValue; 7],
     has_ordered_listings: bool,
     patience: u64,
     offsets: Vec<LocalTime>,
@@ -74,6 +74,7 @@ impl Key {
         let settings = [
             Setting::BOOT,
             Setting::CHOICES,
+            crate::settings::OVERRIDES,
             machine::CORES,
             machine::EDITION,
             DATE,

@@ -91,7 +91,7 @@ pub(crate) fn convert(system: &str, json: &str) -> Result<(String, Vec<String>),
     let mut text = format!(
         "# Converted from a Compose project. docs/reference/images.md says how Squall runs images.\n\
          schema = \"{SCHEMA}\"\nname = \"{system}\"\nconfine_reads = true\n\n[cluster]\nnodes = {nodes}\n\n[system]\n\
-         # Set this if the servers claim to keep what they have confirmed. Squall then crashes their machines too.\n\
+         # What confirmed writes survive: true (power cuts), \"kill\", \"stop\" (a gentle one) or false.\n\
          # durable = true\n\n[time]\n\
          # How long a start may take, in simulated time. After a crash, PostgreSQL can need over a minute.\n\
          settle = \"3m\"\n"
