@@ -4,7 +4,6 @@
 //! `--set disk.sync=1s` would contradict `disk.slow_max`. So a [`Fitting`] writes only the keys that its text had, and
 //! those that have changed.
 
-use crate::spec::disk_fault::DiskKind;
 use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::known::KnownNames;
@@ -23,8 +22,6 @@ pub struct Fitting {
     given: Table,
     /// Every key, as it was before any change.
     unchanged: Table,
-    /// The properties that are left out.
-    skipped: Vec<&'static str>,
 }
 
 impl Fitting {
@@ -37,7 +34,6 @@ impl Fitting {
         Ok(Self {
             given: to_table(text),
             unchanged: to_table(&write_every_key(&scenario)),
-            skipped: Vec::new(),
             scenario,
         })
     }
@@ -77,11 +73,6 @@ impl Fitting {
         self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
     }
 
-    /// Leaves out a property, which the names that the scenario was read with need not have.
-    pub fn skip_property(&mut self, name: &'static str) {
-        self.skipped.push(name);
-    }
-
     /// Sets `swarm.edition`.
     pub fn set_swarm_edition(&mut self, edition: u32) {
         self.scenario.settings.extensions.swarm_edition = edition;
@@ -107,20 +98,6 @@ impl Fitting {
                 section.insert(key.to_owned(), value.clone());
             }
         }
-        if !self.skipped.is_empty()
-            && let Value::Table(expect) = written.entry("expect").or_insert_with(|| Table::new().into())
-            && let Value::Array(skipped) = expect.entry("skip").or_insert_with(|| Value::Array(Vec::new()))
-        {
-            // The overrides may leave it out already, and a name must not stand twice.
-            let is_new = |name: &Value| !skipped.contains(name);
-            let new: Vec<Value> = self
-                .skipped
-                .iter()
-                .map(|name| Value::from(*name))
-                .filter(is_new)
-                .collect();
-            skipped.extend(new);
-        }
         written.to_string()
     }
 }
@@ -137,18 +114,6 @@ fn look_up<'t>(table: &'t Table, section: &str, key: &str) -> Option<&'t Value> 
 fn split_fault_path(path: &str) -> Option<(usize, &str)> {
     let (position, key) = path.strip_prefix("fault.")?.split_once('.')?;
     Some((position.parse().ok()?, key))
-}
-
-/// Returns whether a fault restarts a node, or gives a correct server a reason to exit.
-pub fn may_restart_nodes(kind: &FaultKind) -> bool {
-    let FaultKind::Disk(of_disk) = kind else {
-        return kind.restarts_nodes();
-    };
-    match of_disk {
-        DiskKind::Error { .. } | DiskKind::Full { .. } => true,
-        // These make no write or sync fail.
-        DiskKind::Stall { .. } | DiskKind::Lie { .. } | DiskKind::Rot { .. } | DiskKind::Misdirect => false,
-    }
 }
 
 /// Returns the durations that set the pace of a fault: `every`, `for` and `gap`, as far as it has them.
