@@ -102,7 +102,10 @@ impl Controller {
     fn carry_out(&mut self, volume: &Volume, work: Work, now: LocalTime, drive: &mut dyn Drive) {
         let files = &mut *lock(&volume.0);
         let changes = files.count_changes();
-        if let Err(FileError::Io | FileError::NoSpace) = work(files, drive) {
+        let refusals = files.count_refusals();
+        let has_failed = matches!(work(files, drive), Err(FileError::Io | FileError::NoSpace));
+        // A write that a full disk has cut short has no error, but many programs take it for one.
+        if has_failed || files.count_refusals() > refusals {
             self.failed_at = Some(now);
         }
         self.has_written |= files.count_changes() > changes;

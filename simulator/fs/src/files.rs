@@ -120,7 +120,7 @@ impl Files {
         self.look().list(directory, after, most)
     }
 
-    /// Sets those times that are given. A crash does not undo that.
+    /// Sets those times that are given.
     pub fn set_times(&self, entry: &Entry, accessed: Option<FileTime>, modified: Option<FileTime>) {
         self.look().set_times(entry.inode(), accessed, modified, self.now);
     }

@@ -154,6 +154,7 @@ impl FileSystem {
             self.room.1 -= pages;
             return Ok(());
         }
+        self.refusals += 1;
         drive.count(FaultClass::DiskFull);
         drive.digest(&[pages], b"no space");
         drive.note("squall:no-space", None, &|| json!({ "path": path }));

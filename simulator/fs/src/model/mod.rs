@@ -5,6 +5,7 @@
 //! | `tree` | inodes, directories and their names |
 //! | `journal` | the changes of names, lengths and modes that are not durable, and which of them a crash undoes |
 //! | `transaction` | which of those changes the sync of a file saves with it |
+//! | `times` | the times of files, and when a crash undoes a change of them |
 //! | `data` | reading, writing and resizing, and a disk that is full |
 //! | `content`, `image`, `ranges` | one file's bytes, in the page cache and on the disk |
 //! | `fate` | which of a file's unsynced writes survive |
@@ -26,6 +27,7 @@ mod power;
 mod ranges;
 mod spared;
 mod syncs;
+mod times;
 mod transaction;
 mod tree;
 
@@ -131,6 +133,10 @@ pub(crate) struct FileSystem {
     next: Number,
     journal: Journal,
     closed_transactions: u64,
+    /// How many syncs have committed any of the journal, and how many power cuts there have been.
+    commits: u64,
+    /// How often a full disk has had no room for a page.
+    refusals: u64,
     syncs: BTreeMap<SyncToken, PendingSync>,
     last_token: u64,
     /// The files with anything that only the page cache has.
@@ -172,6 +178,8 @@ impl Default for FileSystem {
             next: 0,
             journal: Journal::default(),
             closed_transactions: 0,
+            commits: 0,
+            refusals: 0,
             syncs: BTreeMap::new(),
             last_token: 0,
             dirty: BTreeSet::new(),
@@ -204,6 +212,11 @@ impl FileSystem {
     /// Returns how many writes and other changes there have been.
     pub(crate) fn count_changes(&self) -> u64 {
         self.next
+    }
+
+    /// Returns how often a full disk has refused a change, or cut a write short.
+    pub(crate) fn count_refusals(&self) -> u64 {
+        self.refusals
     }
 
     fn take_number(&mut self) -> Number {

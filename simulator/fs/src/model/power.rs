@@ -48,7 +48,9 @@ impl Volume for FileSystem {
     fn cut_power(&mut self, drive: &mut dyn Drive) {
         self.end_processes();
         self.close_transaction();
+        let unsynced = self.journal.list_before(Number::MAX);
         let numbers = &self.undo_lost(drive);
+        let mut last_kept = unsynced.into_iter().rfind(|number| !numbers.contains(number));
         self.free_closed_orphans(drive);
         let first_lost = numbers.first().copied().filter(|_| !drive.model().directory_sync);
         let lost = LostChanges {
@@ -56,8 +58,12 @@ impl Volume for FileSystem {
             growth_ends: first_lost.unwrap_or(Number::MAX),
         };
         for inode in self.dirty.clone() {
-            self.lose_cache(inode, &lost, drive);
+            last_kept = last_kept.max(self.lose_cache(inode, &lost, drive));
         }
+        if !drive.config().lost.is_zero() {
+            self.undo_times(last_kept);
+        }
+        self.commits += 1;
         self.tidy(drive);
     }
 
@@ -141,9 +147,10 @@ impl FileSystem {
         }
     }
 
-    fn lose_cache(&mut self, inode: Inode, lost: &LostChanges<'_>, drive: &mut dyn Drive) {
+    /// Returns the last write of which anything has survived.
+    fn lose_cache(&mut self, inode: Inode, lost: &LostChanges<'_>, drive: &mut dyn Drive) -> Option<Number> {
         let next = self.next;
-        let Some(content) = self.content(inode) else { return };
+        let content = self.content(inode)?;
         if content.are_phantoms_inherited {
             drive.count_effect(DiskEffect::CachedDataLost);
         }
@@ -155,8 +162,12 @@ impl FileSystem {
             content.note_survivors(&outcomes, next);
             content.reload();
             outcomes
-        });
-        self.note_outcomes(inode, &outcomes.unwrap_or_default(), None, drive);
+        })?;
+        self.note_outcomes(inode, &outcomes, None, drive);
+        let survivors = outcomes
+            .iter()
+            .filter(|outcome| outcome.survived > 0 || outcome.zeros > 0);
+        survivors.map(|outcome| outcome.number).max()
     }
 
     /// Counts and traces what has become of a file's writes. `failure` is the event of a failed sync, if one did that.

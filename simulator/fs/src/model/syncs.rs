@@ -63,6 +63,7 @@ impl FileSystem {
         } else {
             0
         };
+        self.commits += u64::from(journal_end > 0);
         let sync = PendingSync {
             inode,
             range,

@@ -2,6 +2,7 @@
 
 use super::content::Content;
 use super::journal::{Binding, Undo};
+use super::times::DurableTimes;
 use super::transaction::{InodeChange, LastChanges};
 use super::{FileSystem, Number, Place, is_lower};
 use crate::{
@@ -38,6 +39,7 @@ pub(super) struct Node {
     pub accessed: FileTime,
     pub modified: FileTime,
     pub changed: FileTime,
+    pub durable_times: Option<DurableTimes>,
     pub pin: Arc<()>,
     /// How many changes in the journal would give it a name again, if they were undone.
     pub claims: u32,
@@ -78,6 +80,7 @@ impl Node {
             accessed: now,
             modified: now,
             changed: now,
+            durable_times: None,
             pin: Arc::default(),
             claims: 0,
             last_changes: LastChanges::default(),
@@ -277,25 +280,6 @@ impl FileSystem {
 
 /// Changing. `paths` has checked that the change is allowed.
 impl FileSystem {
-    pub(super) fn touch(&mut self, inode: Inode) {
-        self.set_times(inode, None, Some(FileTime::Local(self.now)), self.now);
-    }
-
-    pub(crate) fn set_times(
-        &mut self,
-        inode: Inode,
-        accessed: Option<FileTime>,
-        modified: Option<FileTime>,
-        now: LocalTime,
-    ) {
-        if let Some(node) = self.nodes.get_mut(&inode) {
-            node.accessed = accessed.unwrap_or(node.accessed);
-            node.modified = modified.unwrap_or(node.modified);
-            node.changed = FileTime::Local(now);
-        }
-        self.join_transaction(inode, InodeChange::Attributes, now);
-    }
-
     pub(crate) fn set_mode(&mut self, inode: Inode, permissions: u32, drive: &mut dyn Drive) {
         self.set_times(inode, None, None, self.now);
         let Some(before) = self.nodes.get(&inode).map(|node| node.mode) else {

@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, Lab, NODE, ROOT, append, keep, open, rename, sync};
 use simulator::volume::FileRule;
-use squall_fs::{Entry, Extent, Files, Handle, PAGE_BYTES};
+use squall_fs::{Entry, Extent, FileTime, Files, Handle, PAGE_BYTES};
 
 const PAGE: usize = PAGE_BYTES as usize;
 
@@ -166,4 +166,25 @@ fn a_dependency_saves_no_rename_of_another_program() {
     lab.crash();
     assert_eq!(lab.read("db/log").unwrap(), b"one");
     assert_eq!(lab.read("renamed"), None);
+}
+
+/// Returns whether a time that is set on a synced file survives a power cut, after `then` has followed.
+fn keeps_time(disk: Disk, then: impl AsyncFnOnce(&Files) + 'static) -> bool {
+    const TIME: FileTime = FileTime::Set(std::time::Duration::from_secs(7));
+    let mut lab = disk.start(0);
+    lab.run(async |files| {
+        let stamp = Entry::File(keep(files, "stamp", b"x").await);
+        files.set_times(&stamp, None, Some(TIME));
+        then(files).await;
+    });
+    lab.cut_power();
+    lab.run(async |files| files.status(&Entry::File(open(files, "stamp").await)).modified == TIME)
+}
+
+#[test]
+fn a_time_is_lost_unless_something_has_committed_it() {
+    assert!(!keeps_time(Disk::losing_all(), async |_| {}));
+    assert!(!keeps_time(Disk::losing_all(), async |files| _ = append(files, "other", b"y").await));
+    assert!(keeps_time(Disk::losing_all(), async |files| sync(files, "stamp").await));
+    assert!(keeps_time(Disk::losing_all(), async |files| _ = keep(files, "other", b"y").await));
 }

@@ -66,3 +66,16 @@ fn each_way_to_sync_saves_a_rename_as_on_ext4() {
         assert_ends(&lab.squall("run own.toml --seed 0 --set disk.lost=100%"), code, &[]);
     }
 }
+
+#[test]
+fn a_server_may_stop_at_a_write_that_a_full_disk_has_cut_short() {
+    let fill = "test -e log || { printf x >log; sleep 1.2; \
+                /usr/bin/python3 -c 'import os; exit(os.write(1, bytes(9000)) < 9000)' >>log || exit 1; }; sleep 999";
+    let lab = Lab::new(&format!("system.durable = true\n{}{TEST}", script(fill)));
+    lab.write(
+        "own.toml",
+        &CUTS_POWER.replace("'crash'", "'disk-full'").replace("10ms", "900ms"),
+    );
+    let excuse = "excused app stopped or panicked after a disk error";
+    assert_ends(&lab.squall("run own.toml --seed 0"), 0, &[excuse]);
+}
