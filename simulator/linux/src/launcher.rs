@@ -2,19 +2,22 @@
 
 use crate::fs::backing::{Backings, SavedBacking};
 use crate::limits;
-use crate::syscall::table;
+use crate::syscall::{table, trapped};
 use rustix::io::Errno;
 use rustix::process::Resource;
 use squall_base::clock::add_delegated_time;
-use squall_tracer::{ClockPage, MAPPED_BYTES, SHARED_FILE, Template};
+use squall_tracer::{ClockPage, Filter, MAPPED_BYTES, Missing, SHARED_FILE, Template};
 use std::io::{self, ErrorKind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// An HTTP client would look for the real machine's proxy in the simulated network.
 const PROXIES: [&str; 3] = ["http_proxy", "https_proxy", "all_proxy"];
 /// How often to fork if another thread always holds a lock of `std`.
 const FORKS_MAX: u32 = 50;
+
+/// The first start of a template is the probe of the machine. What that has found missing is not tried again.
+static MISSING: OnceLock<Missing> = OnceLock::new();
 
 /// What all kernels of one run start from. It must stay on the thread that has made it, and so must they.
 #[derive(Debug)]
@@ -35,8 +38,11 @@ impl Launcher {
     /// `on_held_lock` is called whenever a copy has turned out useless, because another thread held a lock of `std`.
     ///
     /// # Errors
-    /// Fails if the system does not allow tracing.
+    /// Fails if the system does not allow tracing. The error then has a [`Missing`].
     pub fn new(main: impl Fn() + Clone + 'static, traces_calls: bool, on_held_lock: fn()) -> io::Result<Self> {
+        if let Some(missing) = MISSING.get() {
+            return Err(missing.need.into());
+        }
         let mut unset = Vec::new();
         for name in PROXIES {
             unset.extend([name.to_owned(), name.to_uppercase()]);
@@ -57,14 +63,23 @@ impl Launcher {
             // These calls may now fail for the real machine's sake, which the kernel must see.
             untraced.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_brk].contains(&call.number));
         }
+        let filter = Filter {
+            untraced,
+            trapped: trapped::list(),
+            trapped_clone_flags: trapped::NAMESPACES as u32,
+        };
         let mut forks = 1;
         let template = loop {
-            match Template::start(&untraced, &unset, main.clone()) {
+            match Template::start(&filter, &unset, main.clone()) {
                 Err(error) if error.kind() == ErrorKind::Deadlock && forks < FORKS_MAX => {
                     on_held_lock();
                     // This real pause decides nothing in a run. It lets the other thread release its lock.
                     std::thread::park_timeout(Duration::from_millis(forks.into()));
                     forks += 1;
+                }
+                Err(error) if let Some(missing) = Missing::find_in(&error) => {
+                    MISSING.get_or_init(|| missing);
+                    return Err(error);
                 }
                 started => break started?,
             }

@@ -2,6 +2,7 @@
 
 use super::arguments::Ptr;
 use super::caller::Caller;
+use super::trapped::NAMESPACES;
 use crate::abi::CloneArgs;
 use crate::clock::Timeline;
 use crate::limits;
@@ -18,13 +19,6 @@ use std::rc::Rc;
 
 /// Threads share all of these, and processes at most the first.
 const SHARING: i32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD;
-const NAMESPACES: i32 = libc::CLONE_NEWNS
-    | libc::CLONE_NEWCGROUP
-    | libc::CLONE_NEWUTS
-    | libc::CLONE_NEWIPC
-    | libc::CLONE_NEWUSER
-    | libc::CLONE_NEWPID
-    | libc::CLONE_NEWNET;
 const CLONE_CLEAR_SIGHAND: u64 = 1 << 32;
 
 pub(super) fn fork(caller: &mut Caller<'_>) -> Outcome {

@@ -35,6 +35,7 @@ mod status;
 pub(crate) mod table;
 mod time;
 mod timers;
+pub(crate) mod trapped;
 mod users;
 mod wait;
 

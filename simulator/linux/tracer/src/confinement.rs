@@ -1,13 +1,23 @@
 //! Cuts a new template off from the real machine, and hands it to its tracer. All copies inherit what is set here.
 
-use crate::filter::{self, Untraced};
+use crate::filter::{self, Filter};
+use crate::needs::Need;
 use crate::{SHARED_FILE, check, processor, vdso};
 use libc::{c_int, pid_t, rlimit};
 use std::io;
 
 /// Confines the calling process, which must be a fresh fork of `parent`.
-pub(crate) fn confine(parent: pid_t, shared_file: c_int, untraced: &[Untraced]) -> io::Result<()> {
-    die_with(parent)?;
+pub(crate) fn confine(parent: pid_t, shared_file: c_int, filter: &Filter) -> io::Result<()> {
+    die_with(parent).map_err(|error| Need::Prctl.blame(error))?;
+    set_up(shared_file).map_err(|error| Need::Setup.blame(error))?;
+    check_timer().map_err(|error| Need::Timer.blame(error))?;
+    // The next two steps need a tracer: without one, a trapped instruction is fatal and a filtered call fails.
+    stop_for_tracer().map_err(|error| Need::Ptrace.blame(error))?;
+    trap_instructions().map_err(|error| Need::Prctl.blame(error))?;
+    filter::install(filter).map_err(|error| Need::Seccomp.blame(error))
+}
+
+fn set_up(shared_file: c_int) -> io::Result<()> {
     set_up_signals()?;
     fix_addresses();
     share_file(shared_file)?;
@@ -19,11 +29,14 @@ pub(crate) fn confine(parent: pid_t, shared_file: c_int, untraced: &[Untraced]) 
     set_limit(libc::RLIMIT_STACK, 8 << 20)?;
     // A node has the memory that the simulation gives it, as far as the hard limits allow.
     set_limit(libc::RLIMIT_AS, libc::RLIM_INFINITY)?;
-    set_limit(libc::RLIMIT_DATA, libc::RLIM_INFINITY)?;
-    // The next two steps need a tracer: without one, a trapped instruction is fatal and a filtered call fails.
-    stop_for_tracer()?;
-    trap_instructions()?;
-    filter::install(untraced)
+    set_limit(libc::RLIMIT_DATA, libc::RLIM_INFINITY)
+}
+
+/// Each copy needs a timer, without which a thread that spins would never stop. This only turns the timer off.
+fn check_timer() -> io::Result<()> {
+    let off = [0_u64; 4];
+    // SAFETY: The call reads one `itimerval`, and writes nothing.
+    check(unsafe { libc::syscall(libc::SYS_setitimer, libc::ITIMER_VIRTUAL, off.as_ptr(), 0_usize) })
 }
 
 fn die_with(parent: pid_t) -> io::Result<()> {
@@ -74,7 +87,7 @@ fn share_file(shared_file: c_int) -> io::Result<()> {
 
 pub(crate) fn list_descriptors(folder: &str) -> io::Result<Vec<c_int>> {
     let mut descriptors = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(folder).map_err(|error| Need::Proc.blame(error))? {
         descriptors.extend(entry?.file_name().to_str().and_then(|name| name.parse::<c_int>().ok()));
     }
     Ok(descriptors)

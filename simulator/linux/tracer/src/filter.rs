@@ -1,8 +1,14 @@
 //! The seccomp filter, which hands a process's system calls to its tracer.
+//!
+//! A container has a filter too, and seccomp(2) takes the stricter of the two answers. An error outranks
+//! `SECCOMP_RET_TRACE`, so the program would get the container's `EPERM` in place of the tracer's answer, and the run
+//! would differ from that on another machine. `SECCOMP_RET_TRAP` outranks an error, and Linux carries out no trapped
+//! call either. So the calls that a container may refuse are trapped, on every machine.
 
 use crate::check;
 use libc::{sock_filter, sock_fprog};
 use std::io;
+use std::ops::RangeInclusive;
 
 /// A call that Linux may carry out without a stop, if one of its arguments has certain bits.
 #[derive(Clone, Copy, Debug)]
@@ -17,6 +23,18 @@ pub struct Untraced {
     pub value: u32,
 }
 
+/// The calls that get another treatment than the usual stop.
+#[derive(Clone, Debug, Default)]
+pub struct Filter {
+    /// These cause no stop.
+    pub untraced: Vec<Untraced>,
+    /// The calls with these numbers stop a thread even if another filter refuses them. They must be
+    /// [answered](crate::Tracee::answer), and cannot be injected.
+    pub trapped: Vec<RangeInclusive<u32>>,
+    /// The same holds for a `clone` with any of these flags.
+    pub trapped_clone_flags: u32,
+}
+
 /// Where the fields of `seccomp_data` lie.
 const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
@@ -25,7 +43,7 @@ const ARGUMENTS: u32 = 16;
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
 /// Installs the filter for the calling thread and all that it starts. It cannot be removed.
-pub(crate) fn install(untraced: &[Untraced]) -> io::Result<()> {
+pub(crate) fn install(filter: &Filter) -> io::Result<()> {
     // The calls of 32-bit code have other numbers, so the tracer would misread them.
     let mut program = vec![
         load(ARCHITECTURE),
@@ -33,7 +51,7 @@ pub(crate) fn install(untraced: &[Untraced]) -> io::Result<()> {
         decide(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
         load(NUMBER),
     ];
-    for call in untraced {
+    for call in &filter.untraced {
         // Another call skips the five instructions that follow, with its number still loaded.
         program.extend([
             branch(libc::BPF_JEQ, call.number as u32, 0, 5),
@@ -44,7 +62,20 @@ pub(crate) fn install(untraced: &[Untraced]) -> io::Result<()> {
             decide(libc::SECCOMP_RET_TRACE),
         ]);
     }
-    program.push(decide(libc::SECCOMP_RET_TRACE));
+    for numbers in &filter.trapped {
+        program.extend([
+            branch(libc::BPF_JGE, *numbers.start(), 0, 2),
+            branch(libc::BPF_JGT, *numbers.end(), 1, 0),
+            decide(libc::SECCOMP_RET_TRAP),
+        ]);
+    }
+    program.extend([
+        branch(libc::BPF_JEQ, libc::SYS_clone as u32, 0, 3),
+        load(ARGUMENTS),
+        branch(libc::BPF_JSET, filter.trapped_clone_flags, 0, 1),
+        decide(libc::SECCOMP_RET_TRAP),
+        decide(libc::SECCOMP_RET_TRACE),
+    ]);
     let whole = sock_fprog {
         len: program.len() as u16,
         filter: program.as_mut_ptr(),

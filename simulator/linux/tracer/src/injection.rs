@@ -164,6 +164,12 @@ impl Tracee {
     /// # Errors
     /// Fails if the thread is gone.
     pub fn handle_signal(&mut self, signal: i32, info: &[u8; SIGNAL_INFO_BYTES]) -> io::Result<bool> {
+        self.stop_at_signal(info)?;
+        self.handle_fault(signal)
+    }
+
+    /// Brings the thread to a stop for a signal with this `info`. Pending signals are dropped, and no code runs.
+    pub(crate) fn stop_at_signal(&mut self, info: &[u8; SIGNAL_INFO_BYTES]) -> io::Result<()> {
         self.check_alive()?;
         // A tracer can only exchange a signal that is on its way. Sending the real one could have effects of its own.
         // SAFETY: It takes only numbers. The ID is still that of our tracee.
@@ -172,11 +178,10 @@ impl Tracee {
         // come.
         while self.run(libc::PTRACE_CONT, 0)? >> 8 != TICK {}
         // SAFETY: The request reads one `siginfo_t`.
-        check(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, self.id, 0_usize, info.as_ptr()) })?;
-        self.handle_fault(signal)
+        check(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, self.id, 0_usize, info.as_ptr()) })
     }
 
-    /// The same, for the signal of a [`Stop::Fault`](crate::Stop::Fault).
+    /// Like [`handle_signal`](Self::handle_signal), for the signal of a [`Stop::Fault`](crate::Stop::Fault).
     ///
     /// # Errors
     /// Fails if the thread is gone.

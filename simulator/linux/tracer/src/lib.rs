@@ -6,6 +6,7 @@
 //! | module | what it owns |
 //! |---|---|
 //! | `template`, `confinement` | the process of which all others of a run are copies, and what cuts it off |
+//! | `needs` | what the real machine must allow, and the error if it does not |
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
@@ -32,6 +33,7 @@ mod fixed_processor;
 mod guest;
 mod injection;
 mod memory;
+mod needs;
 mod processor;
 mod spinning;
 mod template;
@@ -42,11 +44,12 @@ mod vdso;
 pub use breakpoint::BREAKPOINT;
 pub use clock_page::ClockPage;
 pub use copy::copy_process;
-pub use filter::Untraced;
+pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};
 pub use injection::SIGNAL_INFO_BYTES;
 pub use memory::Memory;
+pub use needs::{Missing, Need};
 pub use processor::hides_processor;
 pub use template::{Copy, Template};
 pub use tracee::{Call, Stop, Tracee};

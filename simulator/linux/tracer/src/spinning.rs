@@ -155,6 +155,10 @@ impl Tracee {
                 (true, libc::SIGTRAP) => break,
                 // The instruction has not run yet.
                 (true, TICK) => {}
+                (true, libc::SIGSYS) => {
+                    self.drop_pending_step()?;
+                    return Ok(Some(status));
+                }
                 _ => return Ok(Some(status)),
             }
         }
@@ -163,6 +167,15 @@ impl Tracee {
             self.clear_saved_trap_flag()?;
         }
         Ok(None)
+    }
+
+    /// A step over a trapped call raises two signals. The `SIGTRAP` of the step waits behind the `SIGSYS`, and would
+    /// later look like the program's own. This drops it, and leaves the thread as it was.
+    fn drop_pending_step(&mut self) -> io::Result<()> {
+        let mut info = [0_u8; crate::SIGNAL_INFO_BYTES];
+        // SAFETY: The request writes one `siginfo_t`.
+        crate::check(unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, self.id, 0_usize, info.as_mut_ptr()) })?;
+        self.stop_at_signal(&info)
     }
 
     fn is_at_pushf(&self) -> bool {

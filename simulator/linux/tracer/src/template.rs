@@ -5,14 +5,17 @@
 use crate::affinity::{self, Binding};
 use crate::clock_page::ClockPage;
 use crate::confinement::{confine, list_descriptors};
-use crate::filter::Untraced;
-use crate::guest::{MESSAGE, exchange};
+use crate::filter::Filter;
+use crate::guest::{MESSAGE, exchange, try_exchange};
+use crate::needs::{self, Need};
 use crate::tracee::{Call, Stop, Tracee};
 use crate::{check, traps, vdso};
 use libc::{c_int, pid_t};
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 /// The calls that a new copy may make before it is handed over. They concern only its own signals and memory.
@@ -48,26 +51,29 @@ pub struct Copy {
 struct Task<'a> {
     parent: pid_t,
     shared_file: c_int,
-    untraced: &'a [Untraced],
+    filter: &'a Filter,
     unset: &'a [String],
     main: &'a dyn Fn(),
 }
 
 impl Template {
     /// Forks the template. Each of its copies calls `main`, on its only thread, and without the variables `unset`.
-    /// They stop at all calls but those that are `untraced`.
+    /// They stop at their calls as the `filter` says.
     ///
     /// `main` is `'static` because the copies reuse the stacks of this process's other threads. The calling thread is
     /// bound to its processor meanwhile: it takes turns with the copies, and waking another processor is slow.
     ///
     /// # Errors
     /// Fails with [`ErrorKind::Deadlock`] if another thread held a lock of `std` at the instant of the fork, so that
-    /// it is worth trying again. Any other error means that the system does not allow tracing.
-    pub fn start(untraced: &[Untraced], unset: &[String], main: impl Fn() + 'static) -> io::Result<Self> {
+    /// it is worth trying again. The start tries all that tracing needs of the machine, and the error has a
+    /// [`Missing`](crate::Missing) if any of that is refused.
+    pub fn start(filter: &Filter, unset: &[String], main: impl Fn() + 'static) -> io::Result<Self> {
+        // This comes first, since a template that cannot be killed would have to be waited for.
+        check_signals().map_err(|error| Need::Signals.blame(error))?;
         // SAFETY: The name is a C string, and nothing else owns the new descriptor.
         let shared_file = unsafe {
             let descriptor = libc::memfd_create(c"squall".as_ptr(), libc::MFD_CLOEXEC);
-            check(descriptor)?;
+            check(descriptor).map_err(|error| Need::MemoryFile.blame(error))?;
             File::from_raw_fd(descriptor)
         };
         shared_file.set_len(vdso::MAPPED_BYTES)?;
@@ -76,7 +82,7 @@ impl Template {
             // SAFETY: It takes nothing. The function of the C library may be one that a simulation has replaced.
             parent: unsafe { libc::syscall(libc::SYS_getpid) } as pid_t,
             shared_file: shared_file.as_raw_fd(),
-            untraced,
+            filter,
             unset,
             main: &main,
         };
@@ -85,7 +91,7 @@ impl Template {
         // SAFETY: The child sees all other threads stopped for ever, which can block safe code but not break it. The
         // template starts no thread, and its copies use only `main`.
         let id = unsafe { libc::fork() };
-        check(id)?;
+        check(id).map_err(|error| Need::Fork.blame(error))?;
         if id == 0 {
             serve_as_template(&task);
         }
@@ -101,9 +107,8 @@ impl Template {
 
     fn take_control(&mut self) -> io::Result<()> {
         let status = self.tracee.wait()?;
-        // A template that cannot confine itself exits with the number of the error.
         if !libc::WIFSTOPPED(status) {
-            return Err(io::Error::from_raw_os_error(libc::WEXITSTATUS(status)));
+            return Err(explain_end(ExitStatus::from_raw(status)));
         }
         // The copies inherit these. With the first, Linux kills them all if the calling thread ends.
         let options = libc::PTRACE_O_EXITKILL
@@ -113,10 +118,18 @@ impl Template {
             | libc::PTRACE_O_TRACEFORK
             | libc::PTRACE_O_TRACEEXEC;
         // SAFETY: It takes only numbers.
-        check(unsafe { libc::ptrace(libc::PTRACE_SETOPTIONS, self.tracee.id, 0_usize, options as usize) })?;
-        vdso::redirect(&self.tracee)?;
+        check(unsafe { libc::ptrace(libc::PTRACE_SETOPTIONS, self.tracee.id, 0_usize, options as usize) })
+            .map_err(|error| Need::Ptrace.blame(error))?;
+        self.check_memory().map_err(|error| Need::ProcessMemory.blame(error))?;
+        vdso::redirect(&self.tracee).map_err(|error| Need::Ptrace.blame(error))?;
         self.inherited = list_descriptors(&format!("/proc/{}/fd", self.tracee.id))?;
         self.run_until_idle().map(drop)
+    }
+
+    fn check_memory(&self) -> io::Result<()> {
+        let mut byte = [0];
+        self.tracee.memory().read(vdso::SCRATCH, &mut byte)?;
+        self.tracee.memory().write(vdso::SCRATCH, &byte)
     }
 
     /// Returns the page from which all copies read the time.
@@ -173,9 +186,7 @@ impl Template {
                     self.tracee.answer_counter(0);
                     continue;
                 }
-                Stop::Ended(status) if let Some(error) = status.code() => {
-                    return Err(io::Error::from_raw_os_error(error));
-                }
+                Stop::Ended(status) => return Err(explain_end(status)),
                 stop => return Err(io::Error::other(format!("its template has stopped: {stop:?}"))),
             };
             match number {
@@ -222,6 +233,29 @@ impl Drop for Template {
     }
 }
 
+/// Sends the signal 0 to the calling thread, which only checks that the calls are allowed.
+fn check_signals() -> io::Result<()> {
+    // SAFETY: They take only numbers.
+    unsafe {
+        check(libc::syscall(libc::SYS_kill, libc::syscall(libc::SYS_getpid), 0))?;
+        check(libc::syscall(libc::SYS_tkill, libc::syscall(libc::SYS_gettid), 0))
+    }
+}
+
+fn explain_end(status: ExitStatus) -> io::Error {
+    match (status.code(), status.signal()) {
+        (Some(code), _) => needs::from_exit_code(code),
+        // seccomp(2): a filter may kill instead of refusing. The call that such filters forbid most often is `ptrace`.
+        (None, Some(libc::SIGSYS)) => Need::Ptrace.into(),
+        (None, _) => io::Error::other(format!("its template has ended with {status}")),
+    }
+}
+
+fn give_up(error: &io::Error) -> ! {
+    // SAFETY: It takes only a number.
+    unsafe { libc::_exit(needs::to_exit_code(error)) }
+}
+
 fn is_wait(operation: c_int) -> bool {
     matches!(
         operation & libc::FUTEX_CMD_MASK,
@@ -231,9 +265,8 @@ fn is_wait(operation: c_int) -> bool {
 
 /// It is `extern`, so that a panic aborts instead of unwinding into the parent's code.
 extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
-    if let Err(error) = confine(task.parent, task.shared_file, task.untraced) {
-        // SAFETY: It takes only a number.
-        unsafe { libc::_exit(error.raw_os_error().unwrap_or(libc::EINVAL)) };
+    if let Err(error) = confine(task.parent, task.shared_file, task.filter) {
+        give_up(&error);
     }
     // Each of these takes a lock that the copies will need. The tracer sees it if one is held.
     _ = io::stdout().flush();
@@ -244,8 +277,11 @@ extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
         unsafe { std::env::remove_var(name) };
     }
     loop {
-        // The template rests in this call until the tracer wants another copy.
-        exchange(&[], &mut []);
+        // The template rests in this call until the tracer wants another copy. If the call did not reach the
+        // tracer, the template would fork without end.
+        if try_exchange(&[], &mut []).is_err() {
+            give_up(&Need::Ioctl.into());
+        }
         // SAFETY: This process has one thread. `_exit` leaves alone what belongs to the parent.
         unsafe {
             if libc::fork() == 0 {

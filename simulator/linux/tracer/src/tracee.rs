@@ -2,7 +2,7 @@
 
 use crate::memory::Memory;
 use crate::spinning::{TICK, Watched};
-use crate::{check, processor, traps};
+use crate::{check, guest, processor, traps};
 use libc::{c_int, c_uint, pid_t, user_regs_struct};
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -42,7 +42,8 @@ impl Call {
 /// Why a thread no longer runs.
 #[derive(Debug)]
 pub enum Stop {
-    /// It waits to be [answered](Tracee::answer). If it is resumed without that, Linux carries the call out.
+    /// It waits to be [answered](Tracee::answer). If it is resumed without that, Linux carries the call out, unless
+    /// the call is [trapped](crate::Filter::trapped).
     Call(Call),
     /// It wants the processor's time stamp counter: see [`Tracee::answer_counter`].
     Counter,
@@ -186,7 +187,15 @@ impl Tracee {
                 self.is_at_call = true;
                 // The instruction pointer is already behind the instruction `syscall`.
                 self.syscall_at = self.registers.rip - SYSCALL_BYTES;
-                Ok(Some(Stop::Call(self.read_call())))
+                Ok(Some(Stop::Call(guest::decode(self.read_call()))))
+            }
+            0 if signal == libc::SIGSYS && self.is_trapped_call()? => {
+                self.load_registers()?;
+                self.syscall_at = self.registers.rip - SYSCALL_BYTES;
+                let call = self.read_call();
+                // Linux has skipped the call already. The next restart of the thread drops the signal.
+                self.answer(-i64::from(libc::ENOSYS));
+                Ok(Some(Stop::Call(call)))
             }
             0 if FAULTS.contains(&signal) => {
                 self.load_registers()?;
@@ -202,6 +211,17 @@ impl Tracee {
             }
             // Any other signal comes from the real machine, and is dropped.
             _ => Ok(None),
+        }
+    }
+
+    /// Returns whether the `SIGSYS` at which the thread has stopped comes from a filter.
+    fn is_trapped_call(&self) -> io::Result<bool> {
+        const SYS_SECCOMP: c_int = 1;
+        // SAFETY: It has only numbers, and the request writes one.
+        unsafe {
+            let mut info: libc::siginfo_t = std::mem::zeroed();
+            check(libc::ptrace(libc::PTRACE_GETSIGINFO, self.id, 0_usize, &raw mut info))?;
+            Ok(info.si_code == SYS_SECCOMP)
         }
     }
 

@@ -6,11 +6,13 @@
     reason = "the traced code reads the clock that the tracer shows"
 )]
 
-use squall_tracer::{Call, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
+use squall_tracer::{Call, Filter, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
 use std::io::{ErrorKind, Write};
 use std::os::fd::AsRawFd;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, SystemTime};
+
+const TRAPPED: i64 = libc::SYS_getppid;
 
 /// A process that calls `main`, and is killed with this value.
 struct Guest {
@@ -20,8 +22,12 @@ struct Guest {
 
 impl Guest {
     fn start(main: fn()) -> Self {
+        let filter = Filter {
+            trapped: vec![TRAPPED as u32..=TRAPPED as u32],
+            ..Filter::default()
+        };
         // Another test may hold a lock of `std` at the instant of the fork.
-        let mut tries = std::iter::repeat_with(|| Template::start(&[], &[], main)).take(1_000);
+        let mut tries = std::iter::repeat_with(|| Template::start(&filter, &[], main)).take(1_000);
         let started = tries.find(|it| !it.as_ref().is_err_and(|error| error.kind() == ErrorKind::Deadlock));
         let mut template = started.unwrap().unwrap();
         let tracee = template.spawn().unwrap().tracee;
@@ -73,6 +79,25 @@ fn a_call_gets_the_answer_of_the_tracer_even_after_an_injected_one() {
     assert_eq!(real, i64::from(guest.tracee.id()));
     guest.tracee.answer(42);
     assert_eq!(take_report(&mut guest.tracee), 42);
+}
+
+#[test]
+fn a_trapped_call_gets_its_answer_also_if_the_thread_reaches_it_in_single_steps() {
+    let mut guest = Guest::start(|| {
+        report(std::os::unix::process::parent_id().into());
+        // SAFETY: Every processor of x86-64 has this instruction.
+        unsafe { std::arch::x86_64::_rdtsc() };
+        report(std::os::unix::process::parent_id().into());
+    });
+    run_to_call(&mut guest.tracee, TRAPPED);
+    guest.tracee.answer(7);
+    assert_eq!(take_report(&mut guest.tracee), 7);
+    assert!(matches!(run(&mut guest.tracee), Stop::Counter));
+    guest.tracee.answer_counter(0);
+    let mut steps = std::iter::repeat_with(|| guest.tracee.single_step().unwrap());
+    assert!(matches!(steps.find_map(|stop| stop), Some(Stop::Call(call)) if call.number == TRAPPED));
+    guest.tracee.answer(8);
+    assert_eq!(take_report(&mut guest.tracee), 8);
 }
 
 #[test]

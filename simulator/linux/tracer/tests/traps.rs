@@ -3,7 +3,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 #![expect(clippy::disallowed_methods, reason = "a new thread inherits the traps")]
 
-use squall_tracer::{Template, with_shared_traps};
+use squall_tracer::{Filter, Template, with_shared_traps};
 use std::arch::x86_64::{__cpuid, _rdtsc};
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
@@ -11,7 +11,7 @@ use std::process::Command;
 
 fn start_template() -> Template {
     // Another test may hold a lock of `std` at the instant of the fork.
-    let mut tries = std::iter::repeat_with(|| Template::start(&[], &[], || {})).take(1_000);
+    let mut tries = std::iter::repeat_with(|| Template::start(&Filter::default(), &[], || {})).take(1_000);
     let started = tries.find(|it| !it.as_ref().is_err_and(|error| error.kind() == ErrorKind::Deadlock));
     started.unwrap().unwrap()
 }

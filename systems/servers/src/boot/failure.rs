@@ -59,7 +59,8 @@ enum Unready {
 impl Unready {
     /// Tells the kinds of failure apart by their properties and rules, and never by what a process has printed.
     fn of_failure(failure: Failure) -> Self {
-        if failure.is_unsupported() && ["limit", "ptrace", "reading"].contains(&failure.rule()) {
+        let is_limit = failure.is_unsupported() && ["limit", "ptrace", "reading"].contains(&failure.rule());
+        if is_limit || failure.is_failed_boot() {
             Self::Limit(failure)
         } else if failure.is_unsupported() && ["memory", "output"].contains(&failure.rule()) {
             Self::Excess(failure)
@@ -243,6 +244,12 @@ impl FailedBoot {
 
     /// Returns the end of the run, with the place in the file and the remedy.
     pub(super) fn describe(self, file: &File) -> Failure {
+        // The machine can trace no process at all. That failure has its remedy, and no place in the file.
+        if let Unready::Limit(failure) = &*self.why
+            && failure.is_failed_boot()
+        {
+            return failure.clone();
+        }
         let (key, remedy) = self.why.advise();
         let (name, who) = match &self.culprit {
             Some(culprit) => (culprit.name, format!("{} on {}", culprit.name, culprit.node)),
