@@ -21,6 +21,7 @@ use squall_engine::system::shorthands;
 use squall_engine::system::{self, Info, PlantedBug};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -408,6 +409,20 @@ impl Subject {
             .then(|| self.name.clone())
     }
 
+    /// Returns the subject with the spin loops that a real timer has found in one of its runs, if there are any. That
+    /// run is then the same without the timer.
+    pub fn with_loops(&self, loops: Option<&str>) -> Cow<'_, Self> {
+        let Some(loops) = loops else {
+            return Cow::Borrowed(self);
+        };
+        let mut subject = self.clone();
+        watchdog::set_loops(&mut subject.scenario, loops);
+        let key = watchdog::LOOPS.path();
+        subject.set.retain(|(earlier, _)| *earlier != key);
+        subject.set.push((key, loops.to_owned()));
+        Cow::Owned(subject)
+    }
+
     /// Returns the shell command that replays a seed.
     pub fn replay_line(&self, seed: u64) -> String {
         format!(
@@ -438,7 +453,8 @@ impl Subject {
             let options = self.format_options();
             return format!("{program} sweep {name} --seeds {seed}+1 --verify-determinism all{options}");
         }
-        self.replay_line(seed) + &self.find_limits_behind(failure).map(format_limits).unwrap_or_default()
+        self.with_loops(failure.spin_loops.as_deref()).replay_line(seed)
+            + &self.find_limits_behind(failure).map(format_limits).unwrap_or_default()
     }
 
     /// Returns the limits of an isolated run, if it might not have had this failure without them.

@@ -10,7 +10,7 @@ use crate::gaps::Gaps;
 use crate::host::{End, Host, disturb};
 use crate::job::Jobs;
 use crate::launcher::Launcher;
-use crate::loops::Loops;
+use crate::loops::KnownLoops;
 use crate::places::Places;
 use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
@@ -111,7 +111,7 @@ pub struct Kernel {
     pub(crate) gaps: Gaps,
     pub(crate) rules: Rules,
     pub(crate) clock_page: Arc<ClockPage>,
-    pub(crate) loops: Loops,
+    pub(crate) loops: KnownLoops,
     pub(crate) places: Places,
     pub(crate) traces_calls: bool,
     pub(crate) jobs: Jobs,
@@ -162,7 +162,7 @@ impl Kernel {
             gaps: Gaps::default(),
             rules: boot.rules,
             clock_page: Arc::clone(&launcher.clock_page),
-            loops: Loops::default(),
+            loops: KnownLoops::default(),
             places: Places::default(),
             traces_calls: launcher.traces_calls,
             jobs: Jobs::default(),

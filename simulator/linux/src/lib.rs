@@ -72,8 +72,8 @@ pub use host::{Destination, End, Host, HypercallReply, Injection, Limit, Reached
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
-pub use loops::{Loop, LoopingThread, Remedy};
+pub use loops::{BadLoop, KnownLoop, KnownLoops, Loop, LoopingThread, Remedy};
 pub use places::Races;
 pub use report::WaitingThread;
-pub use squall_tracer::{Memory, describe_processor, exchange, hides_processor, with_shared_traps};
+pub use squall_tracer::{Memory, Missing, describe_processor, exchange, hides_processor, with_shared_traps};
 pub use syscall::reference::write_reference;

@@ -1,6 +1,7 @@
 //! Checks a scenario against a system file before its first run, and records the file's hash in it.
 
 use crate::file::{Command, File};
+use crate::loops;
 use crate::settings::{FILE, IMAGES};
 use squall_base::counts::counted;
 use squall_base::names::intern;
@@ -17,6 +18,7 @@ const MACHINES_MAX: u32 = 126;
 /// Returns a warning if the scenario was recorded with another text of the file.
 pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     check_fit(file, scenario)?;
+    loops::check(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);
     let recorded = scenario.setting(&FILE);

@@ -148,7 +148,12 @@ impl HostedCluster for Run {
     }
 
     fn boot(&self, request: BootRequest<'_>) -> BootReport {
-        let key = Key::new(&self.setup, request.offsets);
+        let mut key = Key::new(&self.setup, request.offsets);
+        while let Some(found) = cache::recall_loop(&key)
+            && loops::adopt(found)
+        {
+            key = Key::new(&self.setup, request.offsets);
+        }
         // A copy has no events to trace.
         let copy = request
             .trace
@@ -156,7 +161,10 @@ impl HostedCluster for Run {
             .then(|| cache::find(&key, &self.setup, &self.volumes));
         let (cluster, report) = copy.flatten().unwrap_or_else(|| {
             let (mut cluster, report) = boot::boot(&self.setup, &self.volumes, request.offsets, request.trace);
-            cache::keep(key, &mut cluster, report.clone(), &self.setup);
+            match loops::find_cause_of_restart() {
+                Some(found) => cache::remember_loop(key, found),
+                None => cache::keep(key, &mut cluster, report.clone(), &self.setup),
+            }
             (cluster, report)
         });
         self.take_over(cluster, request.seed);

@@ -123,7 +123,11 @@ impl RunThread {
                 };
                 real_files::collect(|| cache::keeping(may_copy, || run(steering)))
             };
-            let ((result, has_copied), files_read) = with_shared_traps(|| loops::run_until_settled(sink, try_once));
+            let (((mut result, has_copied), files_read), found) =
+                with_shared_traps(|| loops::run_until_settled(sink, try_once));
+            if let (Ok((report, _)), Some(found)) = (&mut result, found) {
+                loops::admit_timer(report, &found);
+            }
             _ = report.send(Done {
                 result,
                 has_copied,

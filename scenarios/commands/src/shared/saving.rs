@@ -75,6 +75,8 @@ impl Saver<'_> {
             return SavedFailure::default();
         }
         let failure = &group.failure;
+        // The trace, the capsule and the shrinker then need no timer.
+        let subject = &*subject.with_loops(failure.spin_loops.as_deref());
         let is_worthwhile = failure.why_not_recorded().is_none()
             && !failure.is_endless()
             && !failure.is_missed_threshold()

@@ -14,7 +14,7 @@ mod sizes;
 pub use faults::list_unapplied_faults;
 pub use progress::ProgressCount;
 #[doc(hidden)]
-pub use servers::{Extent, list_doubts};
+pub use servers::{Extent, describe_timed_runs, describe_timer, list_doubts};
 pub use sizes::describe_size;
 
 use crate::tally::Tally;

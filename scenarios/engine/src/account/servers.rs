@@ -109,6 +109,7 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
         "was still in a loop at the end",
         MAY_NOT_WAIT,
     ));
+    doubts.extend(describe_timed_runs(counts));
     doubts.extend(list_unknown_functions(counts));
     doubts.extend(list_never(Basis::Hold, counts, "had no thread held", NOTHING_TO_HOLD));
     doubts.extend(list_never(
@@ -124,6 +125,28 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
         CHECK_CLIENT,
     ));
     doubts
+}
+
+/// Says that a real timer has had a part in these runs, if it has.
+pub fn describe_timed_runs(counts: &Exposure) -> Option<String> {
+    let all = Basis::KnownLoop.list(counts);
+    // A run may have several loops, and another run others.
+    let runs = all.iter().map(|(_, _, runs)| *runs).max()?;
+    let words: Vec<&str> = all.iter().map(|(word, ..)| *word).collect();
+    let at_least = if all.len() > 1 { "at least " } else { "" };
+    Some(describe_timer(
+        &format!("{at_least}{}", counted(runs, "run")),
+        &words.join(","),
+    ))
+}
+
+/// Says that a real timer has found the `loops` in some `runs`, and how to do without it.
+pub fn describe_timer(runs: &str, loops: &str) -> String {
+    format!(
+        "a real timer has decided {runs}: a computation outlasted --stuck-after, and was taken for a loop that waits. \
+         If it only needs more time, raise that limit. Otherwise add this to [system] in the system file, and no run \
+         waits for the timer: loops = \"{loops}\""
+    )
 }
 
 const NO_VERDICT: &str = "has only failed while a known failure kept a server down,";

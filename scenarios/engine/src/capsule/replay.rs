@@ -8,6 +8,7 @@ use crate::real_files;
 use serde::{Deserialize, Serialize};
 use simulator::{EventLine, TraceSink};
 use squall_run::run::{RunOptions, RunReport};
+use squall_run::watchdog;
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -100,14 +101,17 @@ impl Capsule {
     /// Fails if the two runs differ, which indicates nondeterminism.
     pub fn seal(&mut self) -> Result<(), String> {
         let every = space_marks(self.outcome.events);
-        let marked = || {
-            self.run(RunOptions {
-                marks: NonZeroU64::new(every),
-                ..RunOptions::default()
-            })
+        let options = RunOptions {
+            marks: NonZeroU64::new(every),
+            ..RunOptions::default()
         };
-        let one = marked();
-        let (other, files_read) = real_files::collect(|| squall_run::run::sandbox::from_nothing(marked));
+        let mut one = self.run(options);
+        if let Some(loops) = one.spin_loops.take() {
+            // No replay is to depend on the real timer that has found these.
+            watchdog::set_loops(&mut self.scenario, &loops);
+            one = self.run(options);
+        }
+        let (other, files_read) = real_files::collect(|| squall_run::run::sandbox::from_nothing(|| self.run(options)));
         if one.digest != other.digest || one.failure != other.failure {
             let one = one.digest.short();
             let other = other.digest.short();

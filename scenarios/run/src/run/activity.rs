@@ -91,6 +91,9 @@ pub enum Basis {
     PlainCode,
     /// A thread has left its loop without calls before the end of the run. Only those that have not are counted.
     LoopEnd,
+    /// A run has needed no real timer to find a spin loop. Only those that have are counted, by each word of their
+    /// `system.loops`.
+    KnownLoop,
 }
 
 impl Basis {
@@ -108,6 +111,7 @@ impl Basis {
             Self::Service => "service/",
             Self::Hold => "hold/",
             Self::LoopEnd => "loop-end/",
+            Self::KnownLoop => "known-loop/",
             Self::PlainCode => "plain-code/",
         }
     }

@@ -62,6 +62,8 @@ pub struct RunReport {
     pub trace_events: u64,
     /// How many events did not fit into the trace.
     pub trace_left_out: u64,
+    /// If a real timer has found a spin loop, the value of `system.loops` with which the run needs no timer.
+    pub spin_loops: Option<String>,
 }
 
 impl<S: System> Run<'_, S> {
@@ -114,6 +116,7 @@ impl<S: System> Run<'_, S> {
             trace: self.world.take_trace(),
             trace_events: self.world.trace_events(),
             trace_left_out: self.world.trace_left_out(),
+            spin_loops: None,
         }
     }
 }
@@ -143,6 +146,7 @@ impl RunReport {
             trace: Vec::new(),
             trace_events: 0,
             trace_left_out: 0,
+            spin_loops: None,
         }
     }
 

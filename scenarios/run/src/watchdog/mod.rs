@@ -20,6 +20,7 @@ use crate::verdict::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};
 use simulator::Endpoint;
 use simulator::pulse::{Beat, Stage};
+use squall_scenario::scenario::{Scenario, Setting, SettingValue};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -28,6 +29,14 @@ pub use squall_base::names::PROCESS;
 
 /// The rule of the property [`PROCESS`] for a run that does not end.
 pub const TIMEOUT: &str = "timeout";
+/// Ends the message of a failure that [`limit`] has caused.
+pub const DECIDED_BY_TIMER: &str = "A real timer has decided this verdict";
+/// `system.loops`, with which a run needs no timer to find its spin loops.
+pub const LOOPS: Setting = Setting::text(
+    "loops",
+    "the places of the programs' spin loops, as a report prints them. Without them, a real timer must find each loop",
+)
+.added_later();
 /// The default of [`limit`]. An event takes microseconds, even in an unoptimised build.
 pub const LIMIT_DEFAULT: Duration = Duration::from_secs(10);
 /// A run that has stood still this long when time runs out may well be stuck, so the whole is no pass.
@@ -38,6 +47,11 @@ static LIMIT_MS: AtomicU64 = AtomicU64::new(LIMIT_DEFAULT.as_millis() as u64);
 /// Returns the processor time after which a run that stays in one event is stuck.
 pub fn limit() -> Duration {
     Duration::from_millis(LIMIT_MS.load(Ordering::Relaxed))
+}
+
+/// Makes the spin loops that the timer has found an input of the scenario's runs.
+pub fn set_loops(scenario: &mut Scenario, loops: &str) {
+    scenario.set(&LOOPS, SettingValue::Word(squall_base::names::intern(loops)));
 }
 
 /// Sets the [`limit`] for the whole process.
@@ -95,7 +109,7 @@ impl Position {
         };
         let message = format!(
             "the run made no progress for {limit:?} of processor time, {}: {culprit} may loop or wait for ever. If it \
-             is only slow, raise the limit (--stuck-after, SQUALL_STUCK_AFTER)",
+             is only slow, raise the limit (--stuck-after, SQUALL_STUCK_AFTER). {DECIDED_BY_TIMER}",
             self.describe_place()
         );
         self.locate(Failure::new(FailureKind::Liveness, PROCESS, TIMEOUT, message))

@@ -8,7 +8,7 @@ use crate::host::{End, Limit};
 use crate::kernel::Kernel;
 use crate::places::MappedCode;
 use squall_tracer::Tracee;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -114,11 +114,21 @@ impl AddressSpace {
 
     /// Returns the real inode and the offset of an address, if that is in a shared mapping.
     pub(crate) fn locate_shared(&self, tracee: &Tracee, address: u64) -> Option<(u64, u64)> {
-        let mut shared = self.shared.borrow_mut();
-        let shared =
-            shared.get_or_insert_with(|| list_mappings(tracee).into_iter().filter(Mapping::is_shared).collect());
+        let shared = self.list_shared(tracee);
         let mapping = shared.iter().find(|mapping| mapping.addresses.contains(&address))?;
         Some((mapping.inode, mapping.offset + (address - mapping.addresses.start)))
+    }
+
+    /// Counts its shared mappings of files in memory. Some may have been unmapped.
+    pub(crate) fn count_shared_backings(&self, tracee: &Tracee) -> usize {
+        let shared = self.list_shared(tracee);
+        shared.iter().filter(|it| it.path.starts_with("/memfd:")).count()
+    }
+
+    fn list_shared(&self, tracee: &Tracee) -> RefMut<'_, Vec<Mapping>> {
+        RefMut::map(self.shared.borrow_mut(), |shared| {
+            shared.get_or_insert_with(|| list_mappings(tracee).into_iter().filter(Mapping::is_shared).collect())
+        })
     }
 
     pub(super) fn count_attachments(&self, segment: i32) -> usize {

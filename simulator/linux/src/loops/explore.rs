@@ -4,7 +4,6 @@
 //! loop keeps running. New code is run in single steps. Known code runs at full speed, with a breakpoint behind each
 //! branch that it has not taken yet, until none of those is reached any more. That spoils the run.
 
-use super::LoopPlace;
 use crate::abi::PAGE_BYTES;
 use crate::host::Host;
 use squall_base::clock::cpu_time_of;
@@ -41,10 +40,24 @@ pub(super) enum Shape {
     Unreadable,
 }
 
-pub(super) enum Reached {
+/// An instruction that a loop passes in each round.
+#[derive(Clone, Copy)]
+pub(super) struct LoopPlace {
+    pub address: u64,
+    /// The stack pointer with which the loop runs it.
+    pub stack: u64,
+    /// Whether the loop has a way out, and reads any memory that could make it take that.
+    pub has_exit: bool,
+    /// Whether the loop reads what another thread could be meant to change.
+    pub polls: bool,
+    /// Whether the place is in an interpreter, which other loops pass too.
+    pub is_interpreted: bool,
+}
+
+enum Reached {
     /// The thread stands before one of the addresses.
     Breakpoint,
-    Stop(Stop),
+    Stop,
     Nothing,
 }
 
@@ -84,8 +97,8 @@ pub(super) fn explore(tracee: &mut Tracee, patience: Patience, host: &mut dyn Ho
         if idle_steps > IDLE_STEPS_MAX {
             match run_to(tracee, &list_exits(&seen), patience, host)? {
                 Reached::Breakpoint => idle_steps = 0,
-                Reached::Stop(_) => return Ok(Shape::Finite),
-                Reached::Nothing => return Ok(classify(tracee, &seen)),
+                Reached::Stop => return Ok(Shape::Finite),
+                Reached::Nothing => return Ok(classify(&seen)),
             }
         }
     }
@@ -93,12 +106,7 @@ pub(super) fn explore(tracee: &mut Tracee, patience: Patience, host: &mut dyn Ho
 }
 
 /// Runs a thread until it comes to one of the `addresses`, or until the `patience` is used up.
-pub(super) fn run_to(
-    tracee: &mut Tracee,
-    addresses: &[u64],
-    patience: Patience,
-    host: &mut dyn Host,
-) -> io::Result<Reached> {
+fn run_to(tracee: &mut Tracee, addresses: &[u64], patience: Patience, host: &mut dyn Host) -> io::Result<Reached> {
     let mut replaced = BTreeMap::new();
     for address in addresses {
         match tracee.memory().patch_byte(*address, BREAKPOINT) {
@@ -115,7 +123,7 @@ pub(super) fn run_to(
                 tracee.rewind();
                 break Reached::Breakpoint;
             }
-            stop => break Reached::Stop(stop),
+            _ => break Reached::Stop,
         }
     };
     for (address, byte) in replaced {
@@ -123,10 +131,6 @@ pub(super) fn run_to(
         _ = tracee.memory().patch_byte(address, byte);
     }
     Ok(reached)
-}
-
-pub(super) fn measure_depth(tracee: &Tracee) -> u64 {
-    tracee.stack_pointer() % PAGE_BYTES
 }
 
 /// Notes the instruction that the thread is about to run. Returns `false` if that cannot be decoded.
@@ -155,7 +159,7 @@ fn note_instruction(tracee: &Tracee, seen: &mut BTreeMap<u64, Seen>) -> bool {
     true
 }
 
-fn decode(tracee: &Tracee, address: u64) -> Option<Step> {
+pub(super) fn decode(tracee: &Tracee, address: u64) -> Option<Step> {
     let mut code = [0; INSTRUCTION_BYTES_MAX];
     // The instruction may be the last of its mapping.
     let on_page = code.len().min((PAGE_BYTES - address % PAGE_BYTES) as usize);
@@ -187,18 +191,13 @@ fn list_exits(seen: &BTreeMap<u64, Seen>) -> Vec<u64> {
     exits
 }
 
-fn classify(tracee: &Tracee, seen: &BTreeMap<u64, Seen>) -> Shape {
+fn classify(seen: &BTreeMap<u64, Seen>) -> Shape {
     let jumps_anywhere = |it: &Seen| matches!(it.step.flow, Flow::IndirectJump);
     let reads_memory = seen.values().any(|it| it.step.reads_memory);
     let (address, stack) = choose_place(seen);
-    let mut code = [0; 8];
-    if tracee.memory().read(address, &mut code).is_err() {
-        return Shape::Unreadable;
-    }
     Shape::Loop(LoopPlace {
         address,
-        code,
-        depth: stack % PAGE_BYTES,
+        stack,
         has_exit: reads_memory && (seen.values().any(jumps_anywhere) || !list_exits(seen).is_empty()),
         polls: polls(seen),
         is_interpreted: seen.values().any(|it| it.stack == stack && jumps_anywhere(it)),

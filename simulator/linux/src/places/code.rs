@@ -4,11 +4,13 @@ use super::reached::Reached;
 use crate::abi::PAGE_BYTES;
 use crate::fs::address_space::{Mapping, list_mappings};
 use crate::kernel::Kernel;
+use crate::loops::MappedSpin;
 use crate::thread::ThreadId;
 use squall_base::plain;
 use squall_places::{Executable, is_runtime_library};
 use squall_tracer::{BREAKPOINT, Memory, Tracee};
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 
 /// How much of a stack is searched for the addresses of callers.
@@ -43,6 +45,8 @@ pub(crate) struct MappedCode {
     /// Whether no code has been mapped since the list was made. What is unmapped stays in it.
     is_complete: bool,
     segments: Vec<Segment>,
+    /// The known spin loops that it has, or `None` if they must be looked for again.
+    pub spins: Option<Rc<[MappedSpin]>>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -135,7 +139,7 @@ impl Kernel {
         if process.space.code.borrow().is_complete || process.program.content.is_none() {
             return;
         }
-        let space = std::rc::Rc::clone(&process.space);
+        let space = Rc::clone(&process.space);
         space.code.borrow_mut().is_complete = true;
         for mapping in list_mappings(&self.threads[id].tracee)
             .into_iter()

@@ -211,11 +211,6 @@ impl Threads {
         self.all.contains_key(&id)
     }
 
-    /// Returns whether a thread is yet to start.
-    pub(crate) fn is_to_come(&self, id: ThreadId) -> bool {
-        id >= self.started
-    }
-
     pub(crate) fn get(&mut self, id: ThreadId) -> &mut Thread {
         self.all
             .get_mut(&id)

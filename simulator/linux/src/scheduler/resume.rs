@@ -19,12 +19,7 @@ impl Kernel {
             self.prepare_places(id);
         }
         loop {
-            let progress = if self.threads[id].looping.has_places() {
-                self.resume_in_loop(id, host)?
-            } else {
-                Progress::Stop(self.resume(id, host)?)
-            };
-            let hit = match progress {
+            let hit = match self.resume_among_loops(id, host)? {
                 Progress::Stop(Stop::Fault(libc::SIGTRAP)) if has_breakpoints => self.take_breakpoint(id, host)?,
                 Progress::Stop(stop) => return Ok(Some(stop)),
                 Progress::Pause(until) => {
@@ -67,9 +62,7 @@ impl Kernel {
                 continue;
             };
             host.note_computing();
-            if let Some(stop) = self.check_computing(id, limit, &mut computation, host)? {
-                return Ok(stop);
-            }
+            self.check_computing(id, limit, &mut computation, host)?;
         }
     }
 }

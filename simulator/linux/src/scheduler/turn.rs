@@ -154,6 +154,10 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
+            // The new code may have a known spin loop.
+            self.processes[pid].space.code.borrow_mut().spins = None;
+        }
         if effect != Effect::Private && !reads_clock(call) && self.threads.has(id) {
             let has_received = outcome.as_ref().is_ok_and(|len| *len > 0) && self.is_receiving(pid, call);
             self.threads.get(id).looping.note_call(has_received);
@@ -226,7 +230,7 @@ impl Kernel {
             }
             // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
             // place of its loop, it may hold that lock again.
-            let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_places();
+            let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_given_way();
             if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
                 self.threads.make_ready(id, answer);
                 return Ok(Next::GivesWay);

@@ -9,6 +9,7 @@ use crate::fs::address_space::list_mappings;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::limits;
+use crate::loops::Looping;
 use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require};
 use crate::process::Program;
 
@@ -264,7 +265,7 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
     // Both addresses were in the old program's memory.
     thread.exit_word = 0;
     thread.robust_list = 0;
-    thread.looping.forget_places();
+    thread.looping = Looping::default();
     thread.stack_searches = 0;
     thread.progress = crate::thread::Progress::default();
     // Linux has read the dynamic loader by itself.

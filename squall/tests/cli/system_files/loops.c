@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -51,6 +52,11 @@ static void poll_with_backoff(void) {
 
 __attribute__((noinline)) static void count_for_ever(void) {
     for (;;) rounds++;
+}
+
+// It never comes to an odd goal.
+__attribute__((noinline)) static void count_up_to(long goal) {
+    for (rounds = 0; rounds != goal; rounds += 2) {}
 }
 
 __attribute__((noinline)) static void search_ring(void) {
@@ -127,6 +133,9 @@ int main(int count, char **words) {
     usleep(200000);
     if (is("microsecond") || is("millisecond") || is("cpu-time")) {
         calibrate(is("microsecond") ? 1000 : 10000000);
+    } else if (is("coin")) {
+        unsigned char coin = 0;
+        if (getrandom(&coin, 1, 0) == 1) count_up_to(coin & 1 ? 1 : 100000000);
     } else if (is("clock")) {
         for (;; read_clock()) {
             for (volatile int step = 0; step < 1000000; step++) {}

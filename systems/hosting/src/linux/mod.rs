@@ -6,6 +6,7 @@
 
 mod host;
 mod monitor;
+mod unfit;
 
 pub use host::{Owner, find_running_process};
 
@@ -56,7 +57,7 @@ pub enum Stop {
 }
 
 impl HostedKernel {
-    /// Boots the machine `name`. If tracing is forbidden, the failure says "Allow them" and then `remedy`.
+    /// Boots the machine `name`. If tracing is forbidden, the failure says what to allow, and then `remedy`.
     ///
     /// # Errors
     /// Returns the end of the run if there is no launcher, or if the system refuses another process.
@@ -66,7 +67,8 @@ impl HostedKernel {
         launcher: Result<&Launcher, &io::Error>,
         remedy: &'static str,
     ) -> Result<Self, Box<Failure>> {
-        let launcher = launcher.map_err(|error| describe_unstarted(error, remedy))?;
+        let launcher = launcher
+            .map_err(|error| unfit::describe(error, remedy).unwrap_or_else(|| describe_unstarted(error, remedy)))?;
         Ok(Self {
             kernel: Kernel::boot(boot, launcher).map_err(|error| describe_unstarted(&error, remedy))?,
             monitor: Monitor::default(),
@@ -107,7 +109,12 @@ impl HostedKernel {
             _ => None,
         };
         let stop = end.map(|end| match describe_halt(&self.name, &end) {
-            Some(failure) => Stop::Halted(Box::new(failure)),
+            Some(mut failure) => {
+                if endless.as_ref().is_some_and(|found| found.is_timed) {
+                    failure.message += &format!(". {}", watchdog::DECIDED_BY_TIMER);
+                }
+                Stop::Halted(Box::new(failure))
+            }
             None => {
                 let first = self.kernel.first_process().expect("only a first process ends a kernel");
                 Stop::Ended(Box::new(self.monitor.describe_end(first, end)))

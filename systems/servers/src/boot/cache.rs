@@ -1,27 +1,37 @@
 //! Keeps the latest clusters that a thread has booted, so that further runs can start from copies of them.
 //!
 //! It is only a cache. A [`Key`] has all that a boot depends on, and a copy goes on exactly as its original does. So
-//! a run is the same whether or not it finds its cluster here.
+//! a run is the same whether or not it finds its cluster here. The same holds for the spin loop at which the timer has
+//! ended a boot: any boot with that key would come to it.
 
 use super::Booted;
-use crate::real_view;
 use crate::record::Record;
 use crate::setup::Setup;
+use crate::{loops, real_view};
 use simulator::LocalTime;
 use squall_engine::machine::DATE;
 use squall_engine::scenario::{Setting, SettingValue};
-use squall_engine::{machine, real_files};
+use squall_engine::{machine, real_files, watchdog};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_hosting::settings::TIMER_SLACK;
-use squall_linux::{Launcher, SavedMemory};
+use squall_linux::{KnownLoop, KnownLoops, Launcher, SavedMemory};
 use squall_net::sockets::LinkCopies;
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::io;
 use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 /// The runs of one boot come in a row, except for those whose clocks differ. A cluster can take hundreds of megabytes.
 const KEPT_MAX: usize = 2;
+
+/// Each run with clocks that differ has a key of its own.
+const STUCK_BOOTS_MAX: usize = 256;
+
+/// The latest boots that the timer has ended, each with the loop that it has found.
+static STUCK_BOOTS: Mutex<VecDeque<(Key, KnownLoop)>> = Mutex::new(VecDeque::new());
 
 thread_local! {
     /// The one that was used last is the last.
@@ -32,6 +42,10 @@ thread_local! {
 
 #[derive(PartialEq, Eq)]
 pub(crate) struct Key {
+    /// A process can hold several systems.
+    system: &'static str,
+    loops: KnownLoops,
+    stuck_after: Duration,
     settings: [SettingValue; 6],
     has_ordered_listings: bool,
     patience: u64,
@@ -80,6 +94,9 @@ impl Key {
             TIMER_SLACK,
         ];
         Self {
+            system: &setup.file.name,
+            loops: loops::list(scenario),
+            stuck_after: watchdog::limit(),
             settings: settings.map(|setting| scenario.setting(&setting)),
             has_ordered_listings: scenario.disk_model().ordered_listings,
             patience: scenario.time.settle_ns,
@@ -99,6 +116,21 @@ impl Key {
     fn has_offsets(&self) -> bool {
         self.offsets.iter().any(|offset| *offset != LocalTime::ZERO)
     }
+}
+
+/// Returns the loop that the timer would find in the boot with this key, if such a boot has been made.
+pub(crate) fn recall_loop(key: &Key) -> Option<KnownLoop> {
+    let boots = STUCK_BOOTS.lock().unwrap_or_else(PoisonError::into_inner);
+    boots
+        .iter()
+        .find(|(known, _)| known == key)
+        .map(|(_, found)| found.clone())
+}
+
+pub(crate) fn remember_loop(key: Key, found: KnownLoop) {
+    let mut boots = STUCK_BOOTS.lock().unwrap_or_else(PoisonError::into_inner);
+    boots.truncate(STUCK_BOOTS_MAX - 1);
+    boots.push_front((key, found));
 }
 
 /// Returns a copy of the cluster with this key, if there is one. Its nodes get the run's `volumes` as their disks.

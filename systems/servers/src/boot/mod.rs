@@ -98,6 +98,10 @@ pub(crate) fn boot(
 
 /// Boots another cluster like that of `setup`, with exact clocks, and returns the failed boot if there is one.
 pub(crate) fn try_without_faults(setup: &Setup) -> Option<Failure> {
+    // The run starts again anyway, and this boot would only wait for the timer once more.
+    if crate::loops::find_cause_of_restart().is_some() {
+        return None;
+    }
     let trial = Rc::new(setup.renew());
     let nodes = setup.file.nodes.into();
     let volumes: Vec<Volume> = std::iter::repeat_with(Volume::default).take(nodes).collect();

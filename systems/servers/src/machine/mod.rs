@@ -7,10 +7,9 @@ mod output;
 
 use crate::disk::IdealDisk;
 use crate::file::{Command, Names, Process, Readiness};
-use crate::loops::{self, BootId};
-use crate::races;
 use crate::settings::is_durable;
 use crate::setup::Setup;
+use crate::{loops, races};
 use output::{EventOwner, Job};
 use simulator::delays::Delays;
 use simulator::volume::VOLUME_BYTES_MAX;
@@ -38,8 +37,6 @@ const SYNC_NS: u64 = 100_000;
 /// keep its runs from sharing a boot with those of others.
 const RETRY: u64 = 20_000_000;
 const RETRY_MAX: u64 = 400_000_000;
-
-pub(crate) const ALLOW_PTRACE: &str = ". With Docker, add --cap-add SYS_PTRACE --security-opt seccomp=unconfined";
 
 const NO_DELAYS: Delays = Delays { ppm: 0, longest: 0 };
 
@@ -71,7 +68,6 @@ pub(crate) struct Machine {
     pub sent: u64,
     /// The version of the latest upgrade. With an odd one, a process starts with its second command.
     pub version: u32,
-    boot: BootId,
     jobs: BTreeMap<JobId, Job>,
     ideal_disk: Option<IdealDisk>,
     /// When the syncs of that disk end.
@@ -145,17 +141,12 @@ impl Machine {
             has_program: false,
         };
         let launcher = setup.launcher().map(Rc::as_ref);
-        let mut kernel = HostedKernel::boot(me.to_string(), boot, launcher, ALLOW_PTRACE)?;
+        let mut kernel = HostedKernel::boot(me.to_string(), boot, launcher, "")?;
         kernel.mount(Arc::clone(&setup.file.mounts));
         if setup.file.confines_reads {
             kernel.confine_reads();
         }
-        let boot = BootId {
-            machine: me,
-            boots,
-            is_of_cluster_boot: setup.is_booting(),
-        };
-        loops::inform(&mut kernel, boot);
+        kernel.expect_loops(loops::list(&setup.scenario));
         Ok(Self {
             me,
             setup: Rc::clone(setup),
@@ -164,7 +155,6 @@ impl Machine {
             seen: Seen::default(),
             sent: 0,
             version: start.version,
-            boot,
             jobs: BTreeMap::new(),
             ideal_disk: Some(disk),
             synced_at: None,
@@ -181,7 +171,6 @@ impl Machine {
 
     /// Gives it the scenario's network. A node also gets the simulator's disk, and the faults of sockets and threads.
     pub(crate) fn expose(&mut self) {
-        loops::inform(&mut self.kernel, self.boot);
         let cluster = self.setup.cluster_at(self.me);
         let wiring = self.setup.network.wire(self.me, &cluster);
         if self.me.node().is_none() {
@@ -218,7 +207,6 @@ impl Machine {
             seen: self.seen.clone(),
             sent: self.sent,
             version: self.version,
-            boot: self.boot,
             jobs: self.jobs.clone(),
             ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
             synced_at: self.synced_at,
@@ -310,7 +298,7 @@ impl Machine {
             ..
         } = owner;
         if let Some(found) = endless {
-            loops::note(self.boot, *found);
+            loops::note(*found);
         }
         for sighting in forbidden {
             self.setup.fail(sighting.describe(self.me, context.true_time()));

@@ -110,6 +110,7 @@ impl SentReport {
             trace: self.trace,
             trace_events: self.trace_events,
             trace_left_out: self.trace_left_out,
+            spin_loops: None,
         };
         (report, self.deviations)
     }
