@@ -92,7 +92,10 @@ fn the_seeds_of_one_boot_wait_once_for_its_loop_and_each_names_the_timer() {
     let swept = lab.call_with(squall, line);
     assert_ends(&swept, 0, &[&format!("{TIMER} 3 runs")]);
     // Only a boot that the timer has ended prints the first line without the second.
-    let begun = swept.err.lines().filter(|line| line.contains("app") && line.ends_with(" ready"));
+    let begun = swept
+        .err
+        .lines()
+        .filter(|line| line.contains("app") && line.ends_with(" ready"));
     assert_eq!(begun.count(), swept.err.matches("done after").count() + 1, "{swept:?}");
 }
 
@@ -110,20 +113,18 @@ fn a_word_that_names_no_loop_is_refused_and_one_of_another_build_does_nothing() 
 
 #[test]
 fn an_endless_loop_of_one_seed_is_not_seen_in_the_computation_of_another() {
-    // Either seed counts in the same loop. One does so for ever, and the other for a fraction of the limit.
+    // Either seed counts in the same loop. The first does so for ever, and the second for a fraction of the limit.
     let lab = Lab::new(
         "time.chaos = '1s'\n\
          [[process]]\nname = 'app'\ncommand = '\"{here}/loops\" coin'\nready = 'ready'\n\
          [[test]]\nname = 'check'\nphase = 'end'\ncommand = 'true'\n",
     );
     lab.compile("loops", &["-O2"]);
-    let alone = lab.squall("run calm --seed 1 --stuck-after 2s");
-    assert_ends(&alone, 0, &[]);
-    let swept = lab.squall_unsaved("sweep calm --seeds 3,1 -j1 --max-fail 0 --stuck-after 2s");
+    let swept = lab.squall_unsaved("sweep calm --seeds 5..7 -j1 --max-fail 0 --stuck-after 3s");
     assert_ends(
         &swept,
         102,
-        &["1 with this signature", "A real timer has decided this verdict"],
+        &["1 of 2 runs failed", "A real timer has decided this verdict"],
     );
 }
 

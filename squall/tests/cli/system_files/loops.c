@@ -135,7 +135,7 @@ int main(int count, char **words) {
         calibrate(is("microsecond") ? 1000 : 10000000);
     } else if (is("coin")) {
         unsigned char coin = 0;
-        if (getrandom(&coin, 1, 0) == 1) count_up_to(coin & 1 ? 1 : 100000000);
+        if (getrandom(&coin, 1, 0) == 1) count_up_to(coin & 1 ? 1 : 600000000);
     } else if (is("clock")) {
         for (;; read_clock()) {
             for (volatile int step = 0; step < 1000000; step++) {}

@@ -5,7 +5,7 @@ use super::reports::Objection;
 use super::{Ctx, Node, RESTART_AFTER};
 use crate::guest::{Ending, SocketUse, Stop};
 use crate::text::{CHARS_SHOWN, quote};
-use squall_base::names::{BOOT, UNSUPPORTED, intern};
+use squall_base::names::{UNSUPPORTED, intern};
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use squall_hosting::incidents::Excuse;
@@ -113,12 +113,6 @@ impl Fault {
             (Ending::Flood(what), _) => Self::of_protocol("flood", what),
             (Ending::Unfit(what), _) => Self::of_protocol("unfit-report", what),
             (Ending::Unavailable(what), _) => Self::of_program("unavailable", FailureKind::Inconclusive, what),
-            // The machine can trace no process, which says nothing about the program.
-            (Ending::Halted(failure), _) if failure.is_failed_boot() => Self {
-                property: BOOT,
-                is_sentence: true,
-                ..Self::of_program(intern(failure.rule()), failure.kind, failure.message)
-            },
             // A program's signatures are the same whether it runs on a simulated Linux or not.
             (Ending::Halted(failure), _) => {
                 let is_endless = failure.kind == FailureKind::Liveness;
@@ -160,6 +154,8 @@ impl Node {
                 self.excuse(Excuse::DiskError, ctx);
                 ctx.restart(RESTART_AFTER);
             }
+            // The machine can trace no process, which is no fault of the node.
+            Ending::Halted(failure) if failure.is_failed_boot() => squall_engine::panics::raise(*failure),
             ending => self.fault = Some(Fault::of_ending(ending, &self.output_tail)),
         }
     }
