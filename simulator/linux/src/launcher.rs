@@ -63,6 +63,9 @@ impl Launcher {
             // These calls may now fail for the real machine's sake, which the kernel must see.
             untraced.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_brk].contains(&call.number));
         }
+        if squall_tracer::chooses_addresses() {
+            untraced.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap].contains(&call.number));
+        }
         let filter = Filter {
             untraced,
             trapped: trapped::list(),

@@ -28,6 +28,14 @@ const WORDS_BYTES_MAX: usize = 2 << 20;
 const NAME_BYTES_MAX: usize = 15;
 /// The entries of the auxiliary vector with which Linux 6.3 and later describe `rseq`.
 const AT_RSEQ: [u64; 2] = [27, 28];
+/// Those with an address that Linux has chosen.
+const AT_ADDRESSES: [u64; 5] = [
+    libc::AT_PHDR,
+    libc::AT_BASE,
+    libc::AT_ENTRY,
+    libc::AT_EXECFN,
+    libc::AT_SYSINFO_EHDR,
+];
 
 type Words = Vec<Vec<u8>>;
 
@@ -186,6 +194,11 @@ fn check_elf(header: &[u8]) -> Outcome<()> {
 fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path_len: usize) -> Outcome<()> {
     let vector = std::fs::read(format!("/proc/{}/auxv", caller.thread().tracee.id())).map_err(lose_control)?;
     let mut vector: Vec<[u64; 2]> = vector.chunks_exact(16).map(bytemuck::pod_read_unaligned).collect();
+    for [key, value] in &mut vector {
+        if AT_ADDRESSES.contains(key) {
+            *value = caller.thread().tracee.find_moved(*value);
+        }
+    }
     let path_at = vector
         .iter()
         .find(|[key, _]| *key == libc::AT_EXECFN)

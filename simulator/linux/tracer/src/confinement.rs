@@ -70,8 +70,7 @@ fn set_up_signals() -> io::Result<()> {
 
 /// Turns off address space layout randomization for the programs that the copies will start, if the system allows it.
 fn fix_addresses() {
-    // The default seccomp profile of some container runtimes forbids this flag. A failure must not end the run: a
-    // program that does not depend on its addresses is deterministic without the flag.
+    // Docker's default seccomp profile forbids this flag. `layout` then does the work.
     // SAFETY: The call takes only a number.
     _ = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong) };
 }

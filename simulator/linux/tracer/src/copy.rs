@@ -210,7 +210,7 @@ fn list_advised(process: libc::pid_t) -> io::Result<Vec<Advised>> {
     Ok(advised)
 }
 
-fn parse_addresses(line: &str) -> Option<std::ops::Range<u64>> {
+pub(crate) fn parse_addresses(line: &str) -> Option<std::ops::Range<u64>> {
     let (start, end) = line.split_once(' ')?.0.split_once('-')?;
     Some(u64::from_str_radix(start, 16).ok()?..u64::from_str_radix(end, 16).ok()?)
 }

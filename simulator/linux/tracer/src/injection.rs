@@ -3,7 +3,7 @@
 
 use crate::spinning::{TICK, TIMER};
 use crate::tracee::{Call, SKIP, Tracee};
-use crate::{check, processor, vdso};
+use crate::{check, layout, processor, vdso};
 use libc::{c_int, pid_t};
 use std::io;
 
@@ -79,7 +79,11 @@ impl Tracee {
             // `execve` has removed the page of the clocks, ended the trapping of `cpuid`, and mapped a fresh vDSO.
             self.inject(vdso::MAP_CLOCK_PAGE)?;
             self.inject(processor::HIDE)?;
-            self.memory().poke(entry, own)?;
+            self.moved.clear();
+            if layout::chooses_addresses() {
+                self.fix_layout()?;
+            }
+            self.memory().poke(self.registers.rip, own)?;
             self.last_round = 0;
             vdso::redirect(self)?;
         }
@@ -96,6 +100,7 @@ impl Tracee {
     }
 
     fn make(&mut self, call: Call) -> io::Result<Done> {
+        let call = self.choose_address(call)?;
         let own = self.registers;
         let mut done = Done::default();
         loop {
@@ -153,6 +158,7 @@ impl Tracee {
         child.wait()?;
         child.load_registers()?;
         child.syscall_at = self.syscall_at;
+        child.has_fixed_layout = self.has_fixed_layout;
         child.has_fixed_processor = self.has_fixed_processor;
         Ok(child)
     }

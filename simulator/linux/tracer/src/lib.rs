@@ -10,6 +10,7 @@
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
+//! | `layout` | the addresses of a program, where ASLR cannot be turned off |
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
 //! | `breakpoint` | changing code, and single steps |
@@ -32,6 +33,7 @@ mod filter;
 mod fixed_processor;
 mod guest;
 mod injection;
+mod layout;
 mod memory;
 mod needs;
 mod processor;
@@ -48,6 +50,7 @@ pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};
 pub use injection::SIGNAL_INFO_BYTES;
+pub use layout::chooses_addresses;
 pub use memory::Memory;
 pub use needs::{Missing, Need};
 pub use processor::hides_processor;

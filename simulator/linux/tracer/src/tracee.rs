@@ -1,5 +1,6 @@
 //! One thread of another process: running it to its next stop, and ending it.
 
+use crate::layout::Moved;
 use crate::memory::Memory;
 use crate::spinning::{TICK, Watched};
 use crate::{check, guest, processor, traps};
@@ -75,6 +76,10 @@ pub struct Tracee {
     /// The CPU time of its process, once the thread is gone. Its ID may then be another's.
     pub(crate) ended: Option<Duration>,
     pub(crate) has_fixed_processor: bool,
+    /// Whether the tracer chooses the addresses of its process.
+    pub(crate) has_fixed_layout: bool,
+    /// What was moved for that, if this thread has started the program.
+    pub(crate) moved: Vec<Moved>,
 }
 
 impl Tracee {
@@ -90,6 +95,8 @@ impl Tracee {
             last_round: 0,
             ended: None,
             has_fixed_processor: false,
+            has_fixed_layout: false,
+            moved: Vec::new(),
         }
     }
 
@@ -152,6 +159,7 @@ impl Tracee {
     /// # Errors
     /// Fails if the system does not let us trace it.
     pub fn resume(&mut self) -> io::Result<Stop> {
+        self.finish_mapping_call()?;
         loop {
             let mut status = self.run(libc::PTRACE_CONT, 0)?;
             // The signal of the timer is never delivered: the next restart of the thread drops it.

@@ -143,6 +143,7 @@ pub(crate) fn redirect(tracee: &Tracee) -> io::Result<()> {
     let Some(base) = look_up(&vector, libc::AT_SYSINFO_EHDR) else {
         return Ok(());
     };
+    let base = tracee.find_moved(base);
     let memory = tracee.memory();
     let entries = find_entries();
     let stubs = base + find_room(&entries).ok_or_else(|| io::Error::other("this kernel's vDSO has an unknown form"))?;

@@ -51,13 +51,30 @@ fn a_native_node_keeps_its_digest() {
     assert_keeps_digest(&open_lab(""), &format!("run {NATIVE} --seed 0"), &["PASS"]);
 }
 
-#[test]
-fn a_call_that_the_profile_refuses_gets_the_simulated_answer() {
+fn open_lab_of_probes() -> Lab {
     let lab = open_lab(
         "[[process]]\nname = 'app'\ncommand = '\"{here}/probes\"'\nready = 'ready'\n\
          [[test]]\nname = 'wait'\nphase = 'end'\ncommand = 'true'\n",
     );
     lab.compile("probes", &[]);
+    lab
+}
+
+#[test]
+fn a_program_has_the_same_addresses_in_each_run_although_aslr_stays_on() {
+    let lab = open_lab_of_probes();
+    let [first, second] = [(); 2].map(|()| {
+        let called = call_confined(&lab, NOTHING, "run calm --seed 0 --system system.toml");
+        let lines = called.err.lines().filter(|line| line.contains("addresses: "));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    });
+    assert_eq!(first.len(), 2, "{first:?}");
+    assert_eq!(first, second);
+}
+
+#[test]
+fn a_call_that_the_profile_refuses_gets_the_simulated_answer() {
+    let lab = open_lab_of_probes();
     // The profile would answer `EPERM`, which is 1, and `ENOSYS` for `clone3`.
     let answers = [
         "io_uring_setup: error 38",

@@ -1,8 +1,10 @@
-// A server that makes calls which a container's profile refuses, and prints what becomes of each.
+// A server that makes calls which a container's profile refuses, and prints what becomes of each. It also prints
+// some of its addresses.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -21,6 +23,9 @@ static void *probe(void *unused) {
     try("socket", SYS_socket, 40);
     try("clone3", 435, 0);
     try("an unused number", 350, 0);
+    // A large block is a mapping of its own, which the next one keeps from growing in place.
+    char *large = malloc(1 << 20), *next = malloc(1 << 20);
+    printf("addresses: %p %p %p %p\n", (void *)&large, (void *)printf, (void *)next, realloc(next, 9 << 20));
     return unused;
 }
 
@@ -28,6 +33,7 @@ int main(void) {
     pthread_t thread;
     setlinebuf(stdout);
     puts("ready");
+    printf("addresses: %p %p %p\n", (void *)&thread, (void *)main, malloc(1));
     usleep(100000);
     pthread_create(&thread, NULL, probe, NULL);
     pthread_join(thread, NULL);

@@ -80,7 +80,9 @@ static void refuse_if(unsigned number, unsigned short test, unsigned value) {
 int main(int argc, char **argv) {
     if (argc < 3) return 2;
     if (atoi(argv[1]) >= 0) refuse_range(atoi(argv[1]), atoi(argv[1]), EPERM);
-    for (size_t at = 0; at < sizeof refused / sizeof *refused; at++) refuse_range(refused[at][0], refused[at][1], EPERM);
+    for (size_t at = 0; at < sizeof refused / sizeof *refused; at++) {
+        refuse_range(refused[at][0], refused[at][1], EPERM);
+    }
     refuse_range(CLONE3, CLONE3, ENOSYS);
     // runc adds this rule for the calls that are newer than the profile.
     refuse_range(LAST_KNOWN + 1, ~0u, ENOSYS);
