@@ -163,7 +163,9 @@ impl RunResult {
         let failure = expectation::judged(&subject.scenario, report.failure.clone());
         let replay = match &failure {
             Some(failure) => subject.replay_of(report.seed, failure),
-            None => subject.replay_line(report.seed),
+            None => subject
+                .with_loops(report.spin_loops.as_deref())
+                .replay_line(report.seed),
         };
         let expected = if failure.is_none() {
             report.failure.clone()

@@ -90,6 +90,10 @@ pub struct Failure {
     pub operations: Vec<u64>,
     /// Additional human-readable lines.
     pub details: String,
+    /// Present if a real timer has found a spin loop in the run: the value of `system.loops` that repeats the run
+    /// without the timer.
+    #[serde(default)]
+    pub spin_loops: Option<String>,
 }
 
 impl Failure {
@@ -107,6 +111,7 @@ impl Failure {
             entries: Vec::new(),
             operations: Vec::new(),
             details: String::new(),
+            spin_loops: None,
         }
     }
 
@@ -260,7 +265,8 @@ impl Serialize for Failure {
         // A binary format has no names for fields, and so cannot have an optional one. Nothing is lost there, since
         // `conformance` can be derived from `kind` and `property`.
         let is_marked = serializer.is_human_readable() && self.is_conformance();
-        let field_count = 11 + usize::from(is_marked);
+        let has_loops = !serializer.is_human_readable() || self.spin_loops.is_some();
+        let field_count = 11 + usize::from(is_marked) + usize::from(has_loops);
         let mut fields = serializer.serialize_struct("Failure", field_count)?;
         fields.serialize_field("kind", &self.kind)?;
         if is_marked {
@@ -276,6 +282,9 @@ impl Serialize for Failure {
         fields.serialize_field("entries", &self.entries)?;
         fields.serialize_field("operations", &self.operations)?;
         fields.serialize_field("details", &self.details)?;
+        if has_loops {
+            fields.serialize_field("spin_loops", &self.spin_loops)?;
+        }
         fields.end()
     }
 }
@@ -305,6 +314,7 @@ impl From<&Violation> for Failure {
             entries: violation.entries.clone(),
             operations: Vec::new(),
             details: String::new(),
+            spin_loops: None,
         }
     }
 }

@@ -59,13 +59,14 @@ pub(crate) const HOLDS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 14] = [
+const OF_MACHINES: [Setting; 15] = [
     FILE,
     IMAGES,
     Setting::CHOICES,
     Setting::BOOT,
     FIRST_BOOT_FAULTS,
     HOLDS,
+    squall_engine::watchdog::LOOPS,
     PARTIAL_IO,
     RESETS,
     ACCEPT_ERRORS,

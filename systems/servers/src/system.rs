@@ -40,8 +40,7 @@ const PROPERTIES: [(&str, &str); 3] = [
 const CAUSES: &str = "\
 the usual causes:
   a real file that has changed between the runs, or a folder that a process lists, such as {here}
-  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`
-  an order of addresses, if a container forbids the call `personality`";
+  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`";
 
 struct Described {
     file: &'static File,

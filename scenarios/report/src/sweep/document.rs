@@ -297,6 +297,8 @@ impl SweepResult {
         if is_whole && total.runs > total.failed {
             doubts = account::list_doubts(&total.exposure, Extent::Sweep);
             doubts.extend(incidents.list_unmet(&swept));
+        } else {
+            doubts.extend(account::describe_timed_runs(&total.exposure));
         }
         let earlier_warnings = subjects.iter().flat_map(|subject| &subject.warnings);
         let rows = subjects.iter().zip(&report.scenarios);

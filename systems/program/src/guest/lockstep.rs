@@ -177,8 +177,9 @@ fn take_step(child: &mut Child, line: &str, patience: Duration, output: &mut Out
         let taken = meter.add(slice);
         if taken >= watchdog::limit() {
             return Err(Ending::Endless(format!(
-                "did not end a step with `done` within {:?} (--stuck-after)",
-                watchdog::limit()
+                "did not end a step with `done` within {:?} (--stuck-after). {}",
+                watchdog::limit(),
+                watchdog::DECIDED_BY_TIMER
             )));
         } else if taken >= patience {
             child.close_input();

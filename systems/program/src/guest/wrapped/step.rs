@@ -84,8 +84,9 @@ pub(super) fn take(
         if meter.worked >= work_max {
             return Err(Ending::Endless(format!(
                 "computed for {work_max:?} without waiting{}. Time stands still while a node computes, so a loop must \
-                 sleep or wait for input. If the node is only slow, raise --stuck-after",
-                find_place(child, language)
+                 sleep or wait for input. If the node is only slow, raise --stuck-after. {}",
+                find_place(child, language),
+                watchdog::DECIDED_BY_TIMER
             )));
         } else if meter.idle >= limit {
             return Err(Ending::Unavailable(format!(
