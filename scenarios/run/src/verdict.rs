@@ -96,6 +96,10 @@ pub struct Failure {
     /// The findings of other kinds in the same history.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<Failure>,
+    /// Present if a real timer has found a spin loop in the run: the value of `system.loops` that repeats the run
+    /// without the timer.
+    #[serde(default)]
+    pub spin_loops: Option<String>,
 }
 
 impl Failure {
@@ -115,6 +119,7 @@ impl Failure {
             details: String::new(),
             line: None,
             others: Vec::new(),
+            spin_loops: None,
         }
     }
 
@@ -299,7 +304,9 @@ impl Serialize for Failure {
         let is_marked = serializer.is_human_readable() && self.is_conformance();
         let has_line = !serializer.is_human_readable() || self.line.is_some();
         let has_others = !serializer.is_human_readable() || !self.others.is_empty();
-        let field_count = 11 + usize::from(is_marked) + usize::from(has_line) + usize::from(has_others);
+        let has_loops = !serializer.is_human_readable() || self.spin_loops.is_some();
+        let optional = [is_marked, has_line, has_others, has_loops];
+        let field_count = 11 + optional.into_iter().filter(|has| *has).count();
         let mut fields = serializer.serialize_struct("Failure", field_count)?;
         fields.serialize_field("kind", &self.kind)?;
         if is_marked {
@@ -320,6 +327,9 @@ impl Serialize for Failure {
         }
         if has_others {
             fields.serialize_field("others", &self.others)?;
+        }
+        if has_loops {
+            fields.serialize_field("spin_loops", &self.spin_loops)?;
         }
         fields.end()
     }
@@ -352,6 +362,7 @@ impl From<&Violation> for Failure {
             details: String::new(),
             line: None,
             others: Vec::new(),
+            spin_loops: None,
         }
     }
 }

@@ -66,7 +66,7 @@ pub(crate) const HOLDS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 16] = [
+const OF_MACHINES: [Setting; 17] = [
     FILE,
     IMAGES,
     OVERRIDES,
@@ -75,6 +75,7 @@ const OF_MACHINES: [Setting; 16] = [
     Setting::BOOT,
     FIRST_BOOT_FAULTS,
     HOLDS,
+    squall_engine::watchdog::LOOPS,
     PARTIAL_IO,
     RESETS,
     ACCEPT_ERRORS,

@@ -36,6 +36,7 @@ mod status;
 pub(crate) mod table;
 mod time;
 mod timers;
+pub(crate) mod trapped;
 mod users;
 mod wait;
 

@@ -3,7 +3,7 @@
 
 use crate::spinning::{TICK, TIMER};
 use crate::tracee::{Call, SKIP, Tracee};
-use crate::{check, processor, vdso};
+use crate::{check, layout, processor, vdso};
 use libc::{c_int, pid_t};
 use std::io;
 
@@ -79,7 +79,11 @@ impl Tracee {
             // `execve` has removed the page of the clocks, ended the trapping of `cpuid`, and mapped a fresh vDSO.
             self.inject(vdso::MAP_CLOCK_PAGE)?;
             self.inject(processor::HIDE)?;
-            self.memory().poke(entry, own)?;
+            self.moved.clear();
+            if layout::chooses_addresses() {
+                self.fix_layout()?;
+            }
+            self.memory().poke(self.registers.rip, own)?;
             self.last_round = 0;
             vdso::redirect(self)?;
         }
@@ -96,6 +100,7 @@ impl Tracee {
     }
 
     fn make(&mut self, call: Call) -> io::Result<Done> {
+        let call = self.choose_address(call)?;
         let own = self.registers;
         let mut done = Done::default();
         loop {
@@ -153,6 +158,7 @@ impl Tracee {
         child.wait()?;
         child.load_registers()?;
         child.syscall_at = self.syscall_at;
+        child.has_fixed_layout = self.has_fixed_layout;
         child.has_fixed_processor = self.has_fixed_processor;
         Ok(child)
     }
@@ -164,6 +170,12 @@ impl Tracee {
     /// # Errors
     /// Fails if the thread is gone.
     pub fn handle_signal(&mut self, signal: i32, info: &[u8; SIGNAL_INFO_BYTES]) -> io::Result<bool> {
+        self.stop_at_signal(info)?;
+        self.handle_fault(signal)
+    }
+
+    /// Brings the thread to a stop for a signal with this `info`. Pending signals are dropped, and no code runs.
+    pub(crate) fn stop_at_signal(&mut self, info: &[u8; SIGNAL_INFO_BYTES]) -> io::Result<()> {
         self.check_alive()?;
         // A tracer can only exchange a signal that is on its way. Sending the real one could have effects of its own.
         // SAFETY: It takes only numbers. The ID is still that of our tracee.
@@ -172,11 +184,10 @@ impl Tracee {
         // come.
         while self.run(libc::PTRACE_CONT, 0)? >> 8 != TICK {}
         // SAFETY: The request reads one `siginfo_t`.
-        check(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, self.id, 0_usize, info.as_ptr()) })?;
-        self.handle_fault(signal)
+        check(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, self.id, 0_usize, info.as_ptr()) })
     }
 
-    /// The same, for the signal of a [`Stop::Fault`](crate::Stop::Fault).
+    /// Like [`handle_signal`](Self::handle_signal), for the signal of a [`Stop::Fault`](crate::Stop::Fault).
     ///
     /// # Errors
     /// Fails if the thread is gone.

@@ -154,6 +154,8 @@ impl Node {
                 self.excuse(Excuse::DiskError, ctx);
                 ctx.restart(RESTART_AFTER);
             }
+            // The machine can trace no process, which is no fault of the node.
+            Ending::Halted(failure) if failure.is_failed_boot() => squall_engine::panics::raise(*failure),
             ending => self.fault = Some(Fault::of_ending(ending, &self.output_tail)),
         }
     }
