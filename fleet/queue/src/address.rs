@@ -1,17 +1,23 @@
 //! The address of a queue. No message from here shows a password.
 
 use crate::database::Error;
-use sqlx::postgres::{PgConnectOptions, PgSslMode};
+use crate::tls::Tls;
+use sqlx::postgres::PgConnectOptions;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use url::Url;
 
-/// The options of a URL that the driver reads, with their other spellings. It skips all others without a word.
+/// The options that take effect, with their other spellings. The driver skips all others without a word.
 const OPTIONS: &str = "sslmode ssl-mode sslrootcert ssl-root-cert ssl-ca sslcert ssl-cert sslkey ssl-key host hostaddr \
     port dbname user password application_name options statement-cache-capacity";
 
-/// The address of a queue: `postgres://USER@HOST/NAME`, or the path of an SQLite file. It is displayed without its
-/// password.
+/// The options of `psql` that take no effect here, and without which a connection is as safe.
+const HARMLESS_OPTIONS: &str = "connect_timeout keepalives keepalives_idle keepalives_interval keepalives_count \
+    tcp_user_timeout client_encoding fallback_application_name target_session_attrs sslcompression sslsni";
+
+/// The address of a queue: `postgres://USER@HOST/NAME`, `host=HOST user=USER dbname=NAME`, or the path of an SQLite
+/// file. It is displayed without its password.
 #[derive(Clone)]
 pub struct Address {
     pub(crate) location: Location,
@@ -20,7 +26,7 @@ pub struct Address {
 
 #[derive(Clone)]
 pub(crate) enum Location {
-    Postgres(Box<PgConnectOptions>),
+    Postgres(Box<PgConnectOptions>, Tls),
     Sqlite(PathBuf),
 }
 
@@ -29,13 +35,24 @@ impl Address {
     pub fn file(&self) -> Option<&Path> {
         match &self.location {
             Location::Sqlite(path) => Some(path),
-            Location::Postgres(_) => None,
+            Location::Postgres(..) => None,
         }
     }
 
-    /// A sentence about each setting that has no effect, and may leave the connection less safe than was meant.
+    /// A sentence about each setting that has no effect.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    fn from_url(url: &Url) -> Result<Self, Error> {
+        let warnings = check_options(url)?;
+        let tls = Tls::choose(url, &|name| std::env::var(name).ok())?;
+        let options = PgConnectOptions::from_str(url.as_str());
+        let options = options.map_err(|error| Error::BadAddress(error.to_string()))?;
+        Ok(Self {
+            location: Location::Postgres(Box::new(options), tls),
+            warnings,
+        })
     }
 }
 
@@ -54,14 +71,20 @@ impl FromStr for Address {
                         "the characters @ / ? # in a password must be percent-encoded, and `?` begins the options",
                     ));
                 }
-                let options = text.parse().map_err(|error: sqlx::Error| bad(&error.to_string()))?;
-                return Ok(Self {
-                    warnings: list_ignored(query, &options),
-                    location: Location::Postgres(Box::new(options)),
-                });
+                // Such a piece may be the rest of a password, and the error about an unknown option displays it.
+                if query.split('&').any(|pair| !pair.is_empty() && !pair.contains('=')) {
+                    return Err(bad(
+                        "each option needs a value, and & in a password must be percent-encoded",
+                    ));
+                }
+                return Self::from_url(&Url::parse(text).map_err(|error| bad(&error.to_string()))?);
             }
             Some(("postgres" | "postgresql", _)) => return Err(bad("`//` must follow the scheme")),
             Some(("sqlite", path)) => path.strip_prefix("//").unwrap_or(path),
+            _ if begins_with_option(text) => {
+                let url = convert_pairs(text).ok_or_else(|| bad("write KEY=VALUE, and quote a value with spaces"))?;
+                return Self::from_url(&url);
+            }
             _ if text.contains("://") => return Err(bad("its scheme is not supported")),
             _ if looks_like_a_server(text) => return Err(bad("it is not a URL")),
             _ => text,
@@ -76,25 +99,63 @@ impl FromStr for Address {
     }
 }
 
-/// Describes what the driver ignores in a URL's `query` and in the variables for TLS.
-fn list_ignored(query: &str, options: &PgConnectOptions) -> Vec<String> {
-    let names = || query.split('&').filter_map(|pair| Some(pair.split_once('=')?.0));
-    let is_read = |name: &str| name.starts_with("options") || OPTIONS.split(' ').any(|known| known == name);
-    let unknown = names().filter(|name| !is_read(name));
-    let mut warnings: Vec<String> = unknown
-        .map(|name| format!("the option `{name}` is not supported, and is ignored"))
-        .collect();
-    let mode = std::env::var_os("PGSSLMODE");
-    if mode.is_some_and(|mode| mode.to_string_lossy().parse::<PgSslMode>().is_err()) {
-        warnings.push("PGSSLMODE names no mode, and is ignored; write verify-full, require or disable".to_owned());
+/// Refuses an unknown option, which may be a misspelt demand for safety. Returns a warning for each harmless one.
+fn check_options(url: &Url) -> Result<Vec<String>, Error> {
+    let mut warnings = Vec::new();
+    for (name, value) in url.query_pairs() {
+        if name.starts_with("options[") || is_in(OPTIONS, &name) {
+            continue;
+        }
+        let is_optional = is_in("channel_binding gssencmode", &name) && is_in("prefer disable", &value);
+        if !is_optional && !is_in(HARMLESS_OPTIONS, &name) {
+            return Err(Error::BadSetting(format!(
+                "the option `{name}` is not supported; check its spelling, or leave it out"
+            )));
+        }
+        warnings.push(format!("the option `{name}` is not supported, and is ignored"));
     }
-    // PostgreSQL's own client checks the certificate under `require` as soon as it is given a root.
-    let has_root = names().any(|name| ["sslrootcert", "ssl-root-cert", "ssl-ca"].contains(&name))
-        || std::env::var_os("PGSSLROOTCERT").is_some();
-    if has_root && !matches!(options.get_ssl_mode(), PgSslMode::VerifyCa | PgSslMode::VerifyFull) {
-        warnings.push("the server's certificate is not checked against the root: add sslmode=verify-full".to_owned());
+    Ok(warnings)
+}
+
+fn is_in(words: &str, word: &str) -> bool {
+    words.split(' ').any(|known| known == word)
+}
+
+fn begins_with_option(text: &str) -> bool {
+    let name = text.split_once('=').map(|(name, _)| name.trim());
+    name.is_some_and(|name| is_in(OPTIONS, name) || is_in(HARMLESS_OPTIONS, name))
+}
+
+/// Converts libpq's `host=db password = 'it\'s'` to a URL with the same options. Returns `None` if it is malformed.
+fn convert_pairs(text: &str) -> Option<Url> {
+    let mut url = Url::parse("postgres:///").expect("this is a URL");
+    let mut rest = text.trim_start();
+    while !rest.is_empty() {
+        let (name, after) = rest.split_once('=')?;
+        let name = Some(name.trim_end()).filter(|name| !name.contains(char::is_whitespace))?;
+        let (value, after) = split_value(after.trim_start())?;
+        url.query_pairs_mut().append_pair(name, &value);
+        rest = after.trim_start();
     }
-    warnings
+    Some(url)
+}
+
+/// Returns the value with which `text` begins, and what follows it.
+fn split_value(text: &str) -> Option<(String, &str)> {
+    let quoted = text.strip_prefix('\'');
+    let mut characters = quoted.unwrap_or(text).chars();
+    let mut value = String::new();
+    loop {
+        match characters.next() {
+            None if quoted.is_some() => return None,
+            None => break,
+            Some('\\') => value.extend(characters.next()),
+            Some('\'') if quoted.is_some() => break,
+            Some(space) if quoted.is_none() && space.is_whitespace() => break,
+            Some(other) => value.push(other),
+        }
+    }
+    Some((value, characters.as_str()))
 }
 
 /// Returns whether a string without a scheme was meant for a server, and so must not be displayed or used as a file
@@ -108,7 +169,7 @@ impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.location {
             Location::Sqlite(path) => path.display().fmt(f),
-            Location::Postgres(options) => {
+            Location::Postgres(options, _) => {
                 let (user, host, port) = (options.get_username(), options.get_host(), options.get_port());
                 let name = options.get_database().unwrap_or(user);
                 write!(f, "postgres://{user}@{host}:{port}/{name}")
@@ -128,13 +189,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_option_that_checks_less_than_it_seems_to_is_warned_of() {
-        let warn = |query: &str| {
-            let address: Address = format!("postgres://me:secret@host/db?{query}").parse().unwrap();
-            address.warnings().join("\n")
-        };
-        assert_eq!(warn("sslmode=verify-full&sslrootcert=ca.pem&options[a]=b"), "");
-        assert!(warn("sslmod=verify-full").contains("`sslmod`"));
-        assert!(warn("sslmode=require&sslrootcert=ca.pem").contains("is not checked"));
+    fn an_unknown_option_is_refused_and_a_harmless_one_is_warned_of() {
+        let parse = |query: &str| Address::from_str(&format!("postgres://me:secret@host/db?{query}"));
+        assert!(parse("sslmode=require&options[a]=b").unwrap().warnings().is_empty());
+        assert!(parse("connect_timeout=5").unwrap().warnings()[0].contains("`connect_timeout`"));
+        for query in ["sslmod=verify-full", "channel_binding=require", "sslcrl=revoked.pem"] {
+            assert!(matches!(parse(query), Err(Error::BadSetting(_))), "{query}");
+        }
+    }
+
+    #[test]
+    fn pairs_are_read_as_libpq_reads_them() {
+        let url = convert_pairs(r"host=db  password = 'it\'s a b' user=a\ b").unwrap();
+        let values: Vec<_> = url.query_pairs().map(|(_, value)| value).collect();
+        assert_eq!(values, ["db", "it's a b", "a b"]);
+        for malformed in [
+            "host=db password='open",
+            "password=two words",
+            "password=two words user=me",
+        ] {
+            let error = Address::from_str(malformed).unwrap_err().to_string();
+            assert!(!error.contains("open") && !error.contains("words"), "{error}");
+        }
     }
 }

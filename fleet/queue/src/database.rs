@@ -4,6 +4,7 @@
 //! than all its other work. No call relies on its session, so more workers than the server admits can share a pooler.
 
 use crate::address::{Address, Location};
+use crate::tunnel::{self, SocketFolder};
 use apalis_postgres::PostgresStorage;
 use apalis_sqlite::SqliteStorage;
 use sqlx::postgres::PgPoolOptions;
@@ -33,6 +34,9 @@ pub enum Error {
     /// The text is not an address.
     #[error("{0}; write postgres://USER@HOST/NAME, or the path of an SQLite file")]
     BadAddress(String),
+    /// An option or a variable is invalid, or asks for a check that cannot be made.
+    #[error("{0}")]
+    BadSetting(String),
     /// The database cannot be reached, or is not a database.
     #[error("cannot be opened: {0}; check the address, the permissions, and that the database is up")]
     Unreachable(sqlx::Error),
@@ -92,6 +96,7 @@ pub(crate) use in_transaction;
 pub struct Queue {
     pub(crate) pool: Pool,
     pub(crate) runtime: Runtime,
+    _tunnel: Option<SocketFolder>,
 }
 
 impl Queue {
@@ -145,8 +150,12 @@ impl Queue {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build()?;
         let pool = runtime.block_on(within(CONNECT_TIMEOUT, pool(&address.location)));
-        let pool = pool.map_err(Error::Unreachable)?;
-        Ok(Self { pool, runtime })
+        let (pool, tunnel) = pool.map_err(Error::Unreachable)?;
+        Ok(Self {
+            pool,
+            runtime,
+            _tunnel: tunnel,
+        })
     }
 
     fn is_set_up(&self) -> Result<bool, Error> {
@@ -213,23 +222,23 @@ impl Drop for Queue {
     }
 }
 
-async fn pool(location: &Location) -> Result<Pool, sqlx::Error> {
+async fn pool(location: &Location) -> Result<(Pool, Option<SocketFolder>), sqlx::Error> {
     match location {
-        Location::Postgres(options) => {
+        Location::Postgres(options, tls) => {
+            let (options, tunnel) = tunnel::apply((**options).clone(), tls)?;
             // No column is a float, and PgBouncer refuses a client that sets this.
-            let options = (**options).clone().extra_float_digits(None);
+            let options = options.extra_float_digits(None);
             // A pool would retry until it times out, and then report the timeout instead of the cause.
             options.connect().await?.close().await?;
             let pool = PgPoolOptions::new().max_connections(1).acquire_timeout(CONNECT_TIMEOUT);
             let pool = pool.after_connect(|connection, _| Box::pin(learn_hstore(connection)));
-            Ok(Pool::Postgres(pool.connect_lazy_with(options)))
+            Ok((Pool::Postgres(pool.connect_lazy_with(options)), tunnel))
         }
         Location::Sqlite(path) => {
             let file = SqliteConnectOptions::new().filename(path).create_if_missing(true);
             let pool = SqlitePoolOptions::new().max_connections(SQLITE_CONNECTIONS);
-            Ok(Pool::Sqlite(
-                pool.connect_with(file.busy_timeout(CONNECT_TIMEOUT)).await?,
-            ))
+            let pool = pool.connect_with(file.busy_timeout(CONNECT_TIMEOUT)).await?;
+            Ok((Pool::Sqlite(pool), None))
         }
     }
 }

@@ -33,6 +33,8 @@ mod database;
 mod jobs;
 mod results;
 mod sweeps;
+mod tls;
+mod tunnel;
 mod worker;
 
 pub use address::Address;
