@@ -22,6 +22,7 @@
 //! |---|---|
 //! | `options`, `node` | the settings, and the start of the tasks |
 //! | `greeting`, `roster` | how nodes learn each other's addresses and versions, and who belongs to the cluster |
+//! | `founding` | when nodes with empty directories may become a cluster |
 //! | `version`, `report` | the name of a build, and what a node tells `status` |
 //! | `refusal` | the refusal of a member whose address the leader lacks |
 //! | `recover` | a new cluster from one node's files |
@@ -36,6 +37,7 @@ mod disk;
 pub mod drill;
 mod driver;
 mod event;
+mod founding;
 mod greeting;
 mod listener;
 mod machine_client;

@@ -8,7 +8,7 @@ use crate::options::Options;
 use crate::peers::Peers;
 use crate::protocol::LINE_BYTES_MAX;
 use crate::roster::{self, Cluster, Keeper, Roster};
-use crate::{listener, version};
+use crate::{founding, listener, version};
 use raft_core::replica::Replica;
 use raft_core::{Machine, Members, NodeId, Raft, Status, Time};
 use std::io::{self, Error, ErrorKind};
@@ -65,24 +65,27 @@ async fn run_in<M: Machine, L: Dialect<M>>(
 
     let (events, inbox) = mpsc::channel(1_024);
     let (jobs, undone) = mpsc::unbounded_channel();
-    let mut introductions = Introductions::start(keeper.addresses(), &roster);
+    let addresses = keeper.addresses();
+    let mut introductions = Introductions::start(addresses.clone(), &roster);
     let links = Links::<L> {
-        peers: Peers::start(options, &keeper.addresses(), roster.clone()),
+        peers: Peers::start(options, &addresses, roster.clone()),
         roster: roster.clone(),
         jobs,
         snapshots: writer.snapshots(),
         events: events.clone(),
     };
     let drive = async {
-        // A node without a past may have lost it, or be meant for a cluster that exists. Two such nodes could elect
-        // each other before the third tells them.
+        // A node without a past may have lost it, or be meant for a cluster that exists. A node that is no founder
+        // may be the only one that can tell it so.
         if !has_past {
             introductions.wait_for_first_round().await;
         }
-        Driver::new(options, replica, fence, links).run(inbox, observe).await
+        let founded = founding::found_cluster(&addresses, &roster);
+        let driver = Driver::new(options, replica, fence, links);
+        driver.run(founded, inbox, observe).await
     };
     let write = writer.run(undone, roster.clone(), events.clone());
-    let listen = listener::run(port, options.connections_max, roster, events.clone());
+    let listen = listener::run(port, options.connections_max, roster.clone(), events.clone());
     tokio::select! {
         biased;
         // None of these three ends but with an error.

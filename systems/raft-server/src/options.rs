@@ -15,7 +15,7 @@ pub(crate) const SNAPSHOT_BYTES: u64 = 64 << 20;
 #[non_exhaustive]
 pub struct Options {
     /// The settings of the core, with this node's id and the founders of the cluster. Those count only until the node
-    /// belongs to a cluster.
+    /// belongs to a cluster, and all of them must run to found one.
     pub raft: Config,
     /// The optional behaviour of the core.
     pub core: raft_core::Options,
@@ -49,7 +49,7 @@ impl Options {
         raft.max_promotion_lag = 1_024;
         Self {
             raft,
-            core: raft_core::Options::recommended(),
+            core: raft_core::Options::default(),
             has_fresh_seed: false,
             addresses,
             directory,
@@ -83,4 +83,6 @@ pub enum Mistake {
     DamageAsTorn,
     /// Any node is taken to be of this cluster, whoever its founders are.
     NoIdentity,
+    /// Nodes with empty directories found a cluster without the founders that they cannot reach.
+    HastyFounding,
 }

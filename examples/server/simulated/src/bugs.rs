@@ -13,6 +13,7 @@ squall::planted_bugs! {
         DroppedError = "dropped-error", "the error of a sync is ignored", breaks "recovers";
         DamageAsTorn = "damage-as-torn", "a log that ends before its mark is taken for a torn one", breaks "linearizable";
         NoIdentity = "no-identity", "a node with other founders is taken to be of this cluster", breaks "linearizable";
+        HastyFounding = "hasty-founding", "nodes with empty directories found a cluster without the third", breaks "linearizable";
         SkippedField = "skipped-field", "an old version applies a command without the field that it lacks", breaks "linearizable";
     }
 }
@@ -28,6 +29,7 @@ impl Bug {
             Self::DroppedError => Mistake::DroppedError,
             Self::DamageAsTorn => Mistake::DamageAsTorn,
             Self::NoIdentity => Mistake::NoIdentity,
+            Self::HastyFounding => Mistake::HastyFounding,
             // This one is in the machine: see `versions`.
             Self::SkippedField => return None,
         })

@@ -9,7 +9,7 @@ mod words;
 pub use client::Client;
 
 use bugs::Bug;
-use operator::{DAMAGES_LOG, OMITS_FOUNDERS, UPGRADES};
+use operator::{DAMAGES_LOG, OMITS_FOUNDERS, OMITS_VOLUMES, UPGRADES};
 use raft_core::{NodeId as RaftId, Role, Status};
 use raft_server::{Addresses, MachineClient, Options};
 use squall::prelude::*;
@@ -60,7 +60,7 @@ impl Service for KvServer {
         raft.snapshot_tail = cluster.number(SNAPSHOT_TAIL.name);
         raft.snapshot_chunk_bytes = cluster.number(SNAPSHOT_CHUNK.name) as usize;
         if cluster.number(EDITION.name) == 1 {
-            options.core = raft_core::Options::default();
+            options.core = raft_core::Options::none();
             options.has_fresh_seed = true;
         }
         options.mistake = Bug::of(&cluster).and_then(Bug::to_mistake);
@@ -107,6 +107,7 @@ impl Service for KvServer {
         vec![
             ("changing-members", include_str!("../scenarios/changing-members.toml")),
             ("omitted-founders", include_str!("../scenarios/omitted-founders.toml")),
+            ("omitted-volumes", include_str!("../scenarios/omitted-volumes.toml")),
             ("damaged-log", include_str!("../scenarios/damaged-log.toml")),
             ("two-versions", include_str!("../scenarios/two-versions.toml")),
         ]
@@ -123,16 +124,18 @@ impl Service for KvServer {
             SNAPSHOT_CHUNK,
             EDITION,
             OMITS_FOUNDERS,
+            OMITS_VOLUMES,
             DAMAGES_LOG,
             UPGRADES,
         ]
     }
 
     /// A node waits half a second for a connection, and a client a third of one at each node that is silent. An old
-    /// version may not be able to catch up until it is upgraded.
+    /// version may not be able to catch up until it is upgraded, nor a node without its volume until it has that.
     fn catch_up(&self, cluster: &Cluster<'_>) -> Duration {
         let upgrade = u64::from(cluster.flag(UPGRADES.name)) * operator::OLD_VERSION_MAX;
-        Duration::from_millis(upgrade + 500 + 300 * u64::from(cluster.nodes()))
+        let unmounted = u64::from(cluster.flag(OMITS_VOLUMES.name)) * operator::UNMOUNTED_MAX;
+        Duration::from_millis(upgrade + unmounted + 500 + 300 * u64::from(cluster.nodes()))
     }
 
     fn properties(&self) -> Vec<OwnProperty<Node>> {

@@ -1,4 +1,5 @@
-//! What an operator does to a node before and while it runs: forget a flag, let its log rot, and change its version.
+//! What an operator does to a node before and while it runs: forget a flag or a volume, let its log rot, and change
+//! its version.
 
 use crate::bugs::Bug;
 use crate::versions::{New, Old};
@@ -19,6 +20,13 @@ pub(crate) const OMITS_FOUNDERS: Setting = Setting::flag(
 )
 .cluster_wide()
 .added_later();
+pub(crate) const OMITS_VOLUMES: Setting = Setting::flag(
+    "omits_volumes",
+    false,
+    "n0 and n1 restart on empty directories for a while, and the other nodes restart late",
+)
+.cluster_wide()
+.added_later();
 pub(crate) const DAMAGES_LOG: Setting = Setting::flag(
     "damages_log",
     false,
@@ -34,7 +42,11 @@ pub(crate) const UPGRADES: Setting = Setting::flag(
 .cluster_wide()
 .added_later();
 
-pub(crate) const SITUATIONS: [Sometimes; 2] = [
+pub(crate) const SITUATIONS: [Sometimes; 3] = [
+    Sometimes {
+        name: "empty-node-stops",
+        about: "a node on an empty directory stops, because another has known it with its data",
+    },
     Sometimes {
         name: "fenced",
         about: "a node starts with a log that has lost what it had acknowledged",
@@ -48,6 +60,9 @@ pub(crate) const SITUATIONS: [Sometimes; 2] = [
 /// The longest time for which a node runs the old version, in milliseconds.
 pub(crate) const OLD_VERSION_MAX: u64 = 3_000;
 
+/// The longest time for which a node runs without its volume, in milliseconds.
+pub(crate) const UNMOUNTED_MAX: u64 = 2_000;
+
 pub(crate) async fn run_node(host: &Host, mut options: Options, observe: impl Fn(&Status)) -> io::Result<()> {
     let cluster = host.cluster();
     if cluster.flag(OMITS_FOUNDERS.name) && host.id() >= cluster.founders() {
@@ -55,6 +70,9 @@ pub(crate) async fn run_node(host: &Host, mut options: Options, observe: impl Fn
             sleep(Duration::from_millis(500)).await;
         }
         options.raft.members.voters = (0..cluster.nodes().into()).map(NodeId).collect();
+    }
+    if cluster.flag(OMITS_VOLUMES.name) && knows_its_cluster(&options).await? {
+        omit_volume(host, &options, &observe).await?;
     }
     // One node only, so that the others can always elect a leader.
     if cluster.flag(DAMAGES_LOG.name) && host.id() == 1 && !random().is_multiple_of(4) {
@@ -78,6 +96,35 @@ pub(crate) async fn run_node(host: &Host, mut options: Options, observe: impl Fn
     sleep(Duration::from_millis(100)).await;
     host.trace("upgrade", ());
     serve_machine::<New>(options, observe).await
+}
+
+/// Returns whether the node has stored that its cluster is founded. Before that, any empty directory is as good as its own.
+async fn knows_its_cluster(options: &Options) -> io::Result<bool> {
+    let path = options.directory.join("peers");
+    if !fs::try_exists(&path).await? {
+        return Ok(false);
+    }
+    let roster: serde_json::Value = serde_json::from_slice(&fs::read(&path).await?)?;
+    Ok(roster["cluster"]["is_founded"] == true)
+}
+
+/// Runs n0 and n1 on empty directories for a while. The others stay down for most of that time.
+async fn omit_volume(host: &Host, options: &Options, observe: impl Fn(&Status)) -> io::Result<()> {
+    if host.id() >= 2 {
+        sleep(Duration::from_millis(UNMOUNTED_MAX * 3 / 4)).await;
+        return Ok(());
+    }
+    let mut unmounted = options.clone();
+    unmounted.directory = "unmounted".into();
+    host.trace("unmounted", ());
+    match timeout(Duration::from_millis(UNMOUNTED_MAX), serve(unmounted, observe)).await {
+        Ok(Err(error)) if error.to_string().contains("has lost its data") => host.sometimes("empty-node-stops"),
+        Ok(ended) => return ended,
+        Err(_) => {}
+    }
+    // No process ends here, so the port takes a moment to go.
+    sleep(Duration::from_millis(100)).await;
+    Ok(())
 }
 
 /// Cuts off, zeroes or flips something in the last 16 KiB of the log's records.

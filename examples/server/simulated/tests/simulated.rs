@@ -55,6 +55,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         ("dropped-error", "unsynced-names --set disk.error=5%", "is damaged"),
         ("damage-as-torn", "damaged-log", "has lost its data"),
         ("no-identity", "omitted-founders", "one-leader/two"),
+        ("hasty-founding", "omitted-volumes", "linearizable/kv"),
         ("skipped-field", "two-versions", "linearizable/kv"),
     ] {
         let folder = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@ use super::{Cluster, list_followers, start_one, start_three};
 use serde_json::Value;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 
 /// Starts node 1 as a cluster of its own, with one value.
 fn start_first_of_three() -> Cluster {
@@ -38,13 +38,13 @@ fn new_nodes_that_are_told_to_found_join_the_cluster_that_exists() {
 }
 
 #[test]
-fn a_second_cluster_stops_when_it_meets_the_first() {
+fn new_nodes_wait_for_a_founder_that_is_down_and_join_its_cluster() {
     let mut cluster = start_first_of_three();
     cluster.kill(1);
     (2..=3).for_each(|id| cluster.start(id, ""));
-    cluster.ask("put a second");
+    (2..=3).for_each(|id| cluster.assert_logged_by(id, "it has not met n1"));
     cluster.start(1, "");
-    (2..=3).for_each(|id| cluster.assert_logged_by(id, "has founded a second cluster"));
+    cluster.wait_for_status(|status| (1..3).all(|at| status["nodes"][at]["member"] == "no"));
     assert_eq!(cluster.ask("get a"), "first");
 }
 
@@ -208,17 +208,61 @@ fn new_nodes_leave_the_founding_to_an_older_server() {
 }
 
 #[test]
-fn a_majority_that_starts_on_empty_directories_stops_when_it_meets_the_rest() {
+fn a_majority_on_empty_directories_serves_nothing_and_loses_nothing() {
     let mut cluster = start_three("");
-    cluster.wait_until_acquainted(&[3], 1);
-    cluster.wait_until_acquainted(&[3], 2);
     (1..=3).for_each(|id| cluster.kill(id));
     for id in [1, 2] {
-        fs::remove_dir_all(cluster.path(&id.to_string())).unwrap();
+        fs::rename(cluster.path(&id.to_string()), cluster.path(&format!("volume-{id}"))).unwrap();
         cluster.start(id, "");
     }
-    assert_eq!(cluster.ask("get a"), "");
+    // They log this after a second, which is time for several elections.
+    (1..=2).for_each(|id| cluster.assert_logged_by(id, "serves nothing yet"));
+    let status = cluster.wait_for_status(|status| status["nodes"][1]["problem"].is_string());
+    assert!(
+        status["nodes"][1]["problem"]
+            .as_str()
+            .unwrap()
+            .ends_with("it has not met n3")
+    );
+    for (at, port) in cluster.ports[..2].iter().enumerate() {
+        assert_eq!(status["nodes"][at]["term"], 0);
+        let mut stream = TcpStream::connect(("127.0.0.1", *port)).unwrap();
+        writeln!(stream, r#"{{"get":"a"}}"#).unwrap();
+        let answer = BufReader::new(stream).lines().next().unwrap().unwrap();
+        assert_eq!(answer, r#"{"retry":null}"#);
+    }
+
     cluster.start(3, "");
-    (1..=2).for_each(|id| cluster.assert_logged_by(id, "has founded a second cluster"));
-    cluster.wait_for_status(|status| status["nodes"][2]["last_index"].as_u64() > Some(1));
+    for id in [1, 2] {
+        cluster.assert_logged_by(id, "has lost its data");
+        cluster.kill(id);
+    }
+    for id in [1, 2] {
+        fs::remove_dir_all(cluster.path(&id.to_string())).unwrap();
+        fs::rename(cluster.path(&format!("volume-{id}")), cluster.path(&id.to_string())).unwrap();
+        cluster.start(id, "");
+    }
+    assert_eq!(cluster.ask("get a"), "1");
+}
+
+#[test]
+fn a_founder_that_answers_but_stores_nothing_holds_up_the_founding() {
+    let mut cluster = Cluster::new(3);
+    let forgetful = TcpListener::bind(("127.0.0.1", cluster.ports[2])).unwrap();
+    let address = forgetful.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for stream in forgetful.incoming() {
+            let mut stream = BufReader::new(stream.unwrap());
+            _ = stream.skip_until(b'\n');
+            let roster = serde_json::json!({
+                "id": 3,
+                "nodes": { "3": { "address": address, "disk": 7 } },
+                "cluster": { "founders": [1, 2, 3], "is_founded": false, "is_inherited": false },
+            });
+            _ = writeln!(stream.get_mut(), "{roster}");
+        }
+    });
+    (1..=2).for_each(|id| cluster.start(id, ""));
+    cluster.wait_until_acquainted(&[1, 2], 3);
+    (1..=2).for_each(|id| cluster.assert_logged_by(id, "serves nothing yet"));
 }

@@ -134,6 +134,10 @@ fn a_damaged_or_missing_roster_is_refused() {
 #[test]
 fn a_server_from_before_greetings_is_sent_frames() {
     let mut cluster = Cluster::new(2);
+    // Only a node that belongs to a cluster sends messages.
+    (1..=2).for_each(|id| cluster.start(id, ""));
+    cluster.ask("put a 1");
+    (1..=2).for_each(|id| cluster.kill(id));
     let old = TcpListener::bind(("127.0.0.1", cluster.ports[1])).unwrap();
     cluster.start(1, "");
     // Each greeting is followed by one plain connection, and only the first pair is not for a message.

@@ -163,7 +163,7 @@ impl Writer {
         }
         // With its first term a node is bound to a cluster, so it must have settled which that is.
         if self.state.hard_state.term == 0 && !changes.is_empty() {
-            roster.found_cluster().await?;
+            roster.bind().await?;
         }
         let mut durable = last.map(|last| Event::Durable(last, then));
         if let Some(early) = durable.take_if(|_| self.folder.mistake == Some(Mistake::ReplyBeforeSync)) {

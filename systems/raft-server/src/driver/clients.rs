@@ -136,6 +136,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             problem: unreadable
                 .map(|(_, why)| why)
                 .or(damage)
+                .or(roster.describe_wait())
                 .or(self.snapshots.problem.clone()),
             voters,
             learners,

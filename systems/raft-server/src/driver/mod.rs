@@ -22,12 +22,14 @@ use crate::event::Event;
 use crate::notes::Note;
 use crate::options::Options;
 use crate::peers::Peers;
+use crate::protocol::{Answer, Asked, Response, Upkeep};
 use crate::roster;
 use raft_core::replica::{Error, Output, Replica};
 use raft_core::{Index, Machine, Message, NodeId, Raft, RequestId, Role, Status, Time};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::pin::pin;
 use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant, timeout_at};
 
@@ -85,13 +87,17 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
         }
     }
 
+    /// Runs the replica, from the moment at which its cluster is `founded`.
     pub(crate) async fn run(
         mut self,
+        founded: impl Future<Output = io::Result<()>>,
         mut inbox: mpsc::Receiver<Event<L>>,
         mut observe: impl FnMut(&Status),
     ) -> io::Result<()> {
         let mut events = Vec::new();
-        let mut observed = None;
+        let mut observed = Some(self.raft().status());
+        observe(&self.raft().status());
+        self.stand_by(founded, &mut inbox).await?;
         loop {
             let status = self.raft().status();
             if observed.replace(status) != Some(status) {
@@ -123,6 +129,32 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
                 self.links.peers.send(heartbeat);
             }
             self.begin_snapshot_if_due()?;
+        }
+    }
+
+    /// Keeps the replica from all input until its cluster is `founded`, and meanwhile tells clients to try again.
+    async fn stand_by(
+        &mut self,
+        founded: impl Future<Output = io::Result<()>>,
+        inbox: &mut mpsc::Receiver<Event<L>>,
+    ) -> io::Result<()> {
+        let mut founded = pin!(founded);
+        loop {
+            let event = tokio::select! {
+                biased;
+                result = &mut founded => {
+                    // The replica's time is still 0, and its first election timeout begins now.
+                    self.start = Instant::now();
+                    return result;
+                }
+                Some(event) = inbox.recv() => event,
+            };
+            match event {
+                Event::Request(Asked::Upkeep(Upkeep::Status {}), _) | Event::Address(..) => self.take(event)?,
+                Event::Request(_, client) => _ = client.send(Answer::Plain(Response::Retry(None))),
+                // Raft survives the loss of messages, and no write or snapshot has begun.
+                Event::Message(_) | Event::Note(..) | Event::Durable(..) | Event::Snapshot(_) => {}
+            }
         }
     }
 

@@ -1,8 +1,10 @@
 //! Whether another node belongs to this cluster.
 //!
-//! A cluster is its founders and their disks. A node that has stored anything has met a majority of the founders, or
-//! has heard of them from one that has. So two nodes of one cluster agree on some disk. Two clusters either have other
-//! founders, or the same ones on other disks. This needs no entry in the log, and so holds before any election.
+//! A cluster is its founders and their disks. A node that has stored anything has met the founders (a majority, if an
+//! earlier release founded the cluster), or has heard of them from one that has.
+//!
+//! So two nodes of one cluster agree on some disk. Two clusters either have other founders, or the same ones on other
+//! disks. This needs no entry in the log, and so holds before any election.
 //!
 //! This does not detect a lost disk of which no running node has heard, or a copy of a whole cluster's directories.
 
@@ -19,7 +21,8 @@ pub(super) enum Verdict {
     Joins,
     /// It is of another cluster.
     Foreign,
-    /// This node counts the other among its founders, but that had a cluster already.
+    /// This node counts the other among its founders, but that had a cluster already. Only earlier releases have
+    /// founded a cluster without a founder.
     SecondCluster,
     /// It comes with another disk than it had.
     LostItsData,
@@ -64,6 +67,11 @@ pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
     } else {
         Verdict::Foreign
     }
+}
+
+/// Returns whether the other node has stored the disk of each founder, as this node knows it.
+pub(super) fn knows_founders(ours: &Roster, theirs: &Roster) -> bool {
+    ours.founders().iter().all(|id| agree(ours, theirs, *id) == Some(true))
 }
 
 /// Returns whether both rosters have the same disk for `node`, if both have one.

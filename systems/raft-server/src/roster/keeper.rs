@@ -1,6 +1,6 @@
 //! The task that owns the roster and its file, and acts on what other nodes turn out to be.
 
-use super::identity::{Verdict, judge};
+use super::identity::{Verdict, judge, knows_founders};
 use super::{Cluster, NODES_MAX, REPLACE, Roster, explain_loss};
 use crate::disk::Folder;
 use crate::event::Event;
@@ -13,7 +13,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 enum Request {
     /// Another node's roster, and where to say whether that node is trusted.
     Meet(Roster, oneshot::Sender<bool>),
-    Found(oneshot::Sender<()>),
+    /// Founds the cluster if all founders are ready.
+    Found,
+    Bind(oneshot::Sender<()>),
 }
 
 /// The other tasks' way to the [`Keeper`].
@@ -36,10 +38,22 @@ impl Handle {
         is_trusted.await.map_err(Error::other)
     }
 
+    /// Has the cluster founded, if each founder is known to have stored the disks of all.
+    pub(crate) async fn try_to_found(&self) -> io::Result<()> {
+        self.send(Request::Found).await
+    }
+
+    /// Waits until the cluster is founded, by this node or another. A node that is no founder does not wait.
+    pub(crate) async fn wait_until_founded(&self) -> io::Result<()> {
+        let mut current = self.current.clone();
+        let founded = current.wait_for(|roster| !roster.is_founding()).await;
+        founded.map(drop).map_err(Error::other)
+    }
+
     /// Binds the node durably to the cluster that it is in now.
-    pub(crate) async fn found_cluster(&self) -> io::Result<()> {
+    pub(crate) async fn bind(&self) -> io::Result<()> {
         let (done, is_done) = oneshot::channel();
-        self.send(Request::Found(done)).await?;
+        self.send(Request::Bind(done)).await?;
         is_done.await.map_err(Error::other)
     }
 
@@ -58,6 +72,8 @@ pub(crate) struct Keeper {
     requests: mpsc::Receiver<Request>,
     /// The nodes that were refused and logged, with their disks. They come again and again.
     refused: BTreeSet<(NodeId, Option<u64>)>,
+    /// The founders that have shown a roster with the disks of all founders. A node shows only what it has stored.
+    ready: BTreeSet<NodeId>,
 }
 
 impl Keeper {
@@ -73,6 +89,7 @@ impl Keeper {
             current: publish,
             requests: inbox,
             refused: BTreeSet::new(),
+            ready: BTreeSet::new(),
         };
         Ok((keeper, Handle { current, requests }))
     }
@@ -95,9 +112,13 @@ impl Keeper {
                 .await
                 .ok_or_else(|| Error::other("the server has stopped"))?
             {
-                Request::Found(done) => {
-                    self.roster.cluster.get_or_insert_default().is_founded = true;
-                    self.publish().await?;
+                Request::Found => {
+                    if self.are_founders_ready() || self.folder.mistake == Some(Mistake::HastyFounding) {
+                        self.bind().await?;
+                    }
+                }
+                Request::Bind(done) => {
+                    self.bind().await?;
                     _ = done.send(());
                 }
                 Request::Meet(other, is_trusted) => {
@@ -111,6 +132,16 @@ impl Keeper {
                 }
             }
         }
+    }
+
+    fn are_founders_ready(&self) -> bool {
+        let mut founders = self.roster.founders().iter();
+        founders.all(|id| *id == self.roster.id || self.ready.contains(id))
+    }
+
+    async fn bind(&mut self) -> io::Result<()> {
+        self.roster.cluster.get_or_insert_default().is_founded = true;
+        self.publish().await
     }
 
     fn judge(&self, other: &Roster) -> Verdict {
@@ -177,6 +208,9 @@ impl Keeper {
         let before = self.addresses();
         self.roster.merge(other);
         self.publish().await?;
+        if self.roster.founders().contains(&other.id) && knows_founders(&self.roster, other) {
+            self.ready.insert(other.id);
+        }
         for (node, address) in self.addresses() {
             if before.get(&node) != Some(&address) {
                 Event::Address(node, address).send(events).await?;

@@ -51,7 +51,8 @@ pub(crate) struct Node {
 pub(crate) struct Cluster {
     /// In order. A node that waits to be added has none until it meets a cluster.
     pub(crate) founders: Vec<NodeId>,
-    /// Whether the node has had a term, or has met one of this cluster that has. From then on it joins no other.
+    /// Whether the node has [founded](crate::founding) this cluster, or has met a member that knows it to be founded.
+    /// From then on it joins no other.
     is_founded: bool,
     /// Whether the cluster is older than this record, so that its nodes may have guessed different founders.
     pub(crate) is_inherited: bool,
@@ -181,6 +182,26 @@ impl Roster {
 
     pub(crate) fn founders(&self) -> &[NodeId] {
         self.cluster.as_ref().map_or(&[], |cluster| &cluster.founders)
+    }
+
+    /// Returns whether this node is a founder of a cluster that is not known to be founded yet.
+    pub(crate) fn is_founding(&self) -> bool {
+        let is_founding = |cluster: &Cluster| !cluster.is_founded && cluster.founders.contains(&self.id);
+        self.cluster.as_ref().is_some_and(is_founding)
+    }
+
+    /// Says what keeps this node from serving, if its cluster is not founded yet.
+    pub(crate) fn describe_wait(&self) -> Option<String> {
+        if !self.is_founding() {
+            return None;
+        }
+        let mut text = "it has no data, and founds a cluster only once all founders run".to_owned();
+        let unmet = self.founders().iter().filter(|id| !self.nodes.contains_key(id));
+        let unmet: Vec<String> = unmet.map(NodeId::to_string).collect();
+        if !unmet.is_empty() {
+            text += &format!("; it has not met {}", unmet.join(", "));
+        }
+        Some(text)
     }
 
     /// Returns a name of the cluster, for people: the disk of the first node. No two clusters have the same.
