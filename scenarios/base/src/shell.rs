@@ -19,25 +19,6 @@ pub fn quote_argument(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Splits a line into the words that [`quote`] was given. Returns `None` if a quote is
-/// left open.
-pub fn split_quoted(line: &str) -> Option<Vec<String>> {
-    let mut words = Vec::new();
-    let mut word = String::new();
-    let mut is_quoted = false;
-    let mut characters = line.chars();
-    while let Some(character) = characters.next() {
-        match character {
-            '\'' => is_quoted = !is_quoted,
-            '\\' if !is_quoted => word.push(characters.next()?),
-            ' ' if !is_quoted => words.push(std::mem::take(&mut word)),
-            _ => word.push(character),
-        }
-    }
-    words.push(word);
-    (!is_quoted).then_some(words)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,6 +12,7 @@ use squall_engine::judge::Policy;
 use squall_engine::system::binding;
 use squall_report::sweep::circumstances::Circumstances;
 use squall_report::sweep::stored::SavedFailure;
+use squall_search::findings::program::is_same_command;
 use squall_search::findings::record::Record;
 use squall_search::findings::retry::{Patience, RetryRequest, RetryResult};
 use squall_search::findings::{Findings, StoredFinding};
@@ -98,7 +99,8 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
 fn select_open(mut findings: Vec<StoredFinding>) -> Vec<StoredFinding> {
     let is_named = |finding: &StoredFinding| {
         let options = &finding.record.run.options;
-        let is_as_given = |(name, value): &(String, String)| binding::find_given(name).is_none_or(|it| it == value);
+        let is_as_given =
+            |(name, value): &(String, String)| binding::find_given(name).is_none_or(|it| is_same_command(it, value));
         !options.is_empty() && options.iter().all(is_as_given)
     };
     if let Some(system) = binding::find_chosen_system() {

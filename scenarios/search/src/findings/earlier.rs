@@ -12,7 +12,6 @@ use serde_json::Value;
 use squall_base::file_error::FileError;
 use squall_base::plain;
 use squall_base::seed::parse_seed;
-use squall_base::shell::split_quoted;
 use squall_engine::capsule::BYTES_MAX;
 use squall_engine::verdict::FailureKind;
 use std::path::{Path, PathBuf};
@@ -149,7 +148,7 @@ fn read_results(out: &Path) -> Result<Vec<Record>, FileError> {
 impl FailureEntry {
     /// Returns the value of an option in the replay line, which alone records the checks and limits of the run.
     fn find_option(&self, flag: &str) -> Option<String> {
-        let words = split_quoted(self.replay.as_deref()?)?;
+        let words = shlex::split(self.replay.as_deref()?)?;
         words.into_iter().skip_while(|word| word != flag).nth(1)
     }
 
@@ -174,7 +173,7 @@ impl FailureEntry {
 /// Reads `squall run SCENARIO --seed SEED [--set KEY=VALUE]… [--bug ID]`, the only form in which the first release
 /// recorded a run.
 fn parse_replay(line: &str) -> Option<ReplaySpec> {
-    let words = split_quoted(line)?;
+    let words = shlex::split(line)?;
     let [_, command, scenario, options @ ..] = words.as_slice() else {
         return None;
     };

@@ -8,6 +8,7 @@
 //! whether a finding is fixed.
 
 mod earlier;
+pub mod program;
 pub mod record;
 pub mod retry;
 

@@ -1,5 +1,6 @@
 //! The record of a finding: all that is needed to make its run again, on other code and on another day.
 
+use super::program::{is_any_left_out, list_program_files};
 use crate::code::PROGRAM_HASH;
 use crate::error::LoadError;
 use crate::store::failures::folder_name;
@@ -10,15 +11,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_base::shell::split_quoted;
 use squall_engine::capsule::system_text;
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
-use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 /// The format that this version reads and writes.
@@ -296,7 +294,7 @@ impl Record {
         };
         let known = &self.run.find_system(usual)?.known;
         // The text has the overrides already. They are passed again because they must also win over what a swarm draws.
-        let mut scenario = scenario::parse(&self.run.scenario, toml, &self.run.set, known)?;
+        let mut scenario = scenario::parse_stored(&self.run.scenario, toml, &self.run.set, known)?;
         binding::bind(&mut scenario, Origin::StoredRun).map_err(LoadError::Unbound)?;
         let bug = self.run.bug.as_deref().map(|bug| system::of(&scenario).bug(bug));
         Ok(Subject {
@@ -331,30 +329,4 @@ fn find_value<'a>(toml: &'a str, path: &str) -> Option<&'a str> {
     let (_, rest) = toml.split_once(&format!("\n[{section}]\n"))?;
     let mut lines = rest.lines().take_while(|line| !line.starts_with('['));
     lines.find_map(|line| line.strip_prefix(key)?.strip_prefix(" = "))
-}
-
-/// Returns the absolute paths of the files that a system's options name, as `--program 'python3 node.py'` does.
-pub(crate) fn list_program_files(options: &[(String, String)]) -> Vec<String> {
-    let mut files = Vec::new();
-    for (_, command) in options {
-        let mut words = split_quoted(command).unwrap_or_default();
-        // All of it may be the name of one file.
-        words.push(command.clone());
-        let paths = words.into_iter().filter_map(|word| fs::canonicalize(word).ok());
-        files.extend(
-            paths
-                .filter(|path| path.is_file())
-                .map(|path| path.display().to_string()),
-        );
-    }
-    files
-}
-
-/// Returns whether one of a program's `files` is still there, but is not among those that the options name `now`. That
-/// makes it another program. One that was renamed, or only has other arguments, counts as the same.
-pub(crate) fn is_any_left_out(files: &[String], now: &[(String, String)]) -> bool {
-    let used = list_program_files(now);
-    files
-        .iter()
-        .any(|file| !used.contains(file) && Path::new(file).is_file())
 }
