@@ -4,9 +4,8 @@ use crate::raft::Raft;
 
 /// Optional behaviour of one node, for [`Raft::with_options`]. Nodes of one cluster need not agree on it.
 ///
-/// Everything is off by default, because each option changes the outputs for given inputs, and so every stored run of a
-/// simulation. New code should take [`Options::recommended`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+/// The default is [`Options::recommended`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Options {
     /// A leader tells its followers of a commit at once. Otherwise they learn of it with the next entries or heartbeat.
@@ -44,6 +43,25 @@ impl Options {
             pace_replication: true,
             keep_entries_for_followers: true,
         }
+    }
+
+    /// Returns every option turned off. A follower behind a narrow link may then never catch up under load.
+    #[must_use]
+    pub const fn none() -> Self {
+        Self {
+            announce_commits: false,
+            resend_chunks_sparingly: false,
+            skip_matching_snapshots: false,
+            hand_over_on_removal: false,
+            pace_replication: false,
+            keep_entries_for_followers: false,
+        }
+    }
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self::recommended()
     }
 }
 

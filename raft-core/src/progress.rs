@@ -510,7 +510,7 @@ mod tests {
         assert_eq!(peer.state, ProgressState::Replicate);
         peer.sent(3, 1);
         for _ in 0..Progress::MAX_STALLED {
-            peer.tick(Time(0), Options::default());
+            peer.tick(Time(0), Options::none());
         }
         assert_eq!((peer.state, peer.next_index), (ProgressState::Probe { sent: false }, 1));
     }
@@ -521,8 +521,8 @@ mod tests {
         peer.accepted(0);
         for last in 1..=4 {
             peer.sent(last, 10);
-            peer.tick(Time(0), Options::default());
-            peer.tick(Time(0), Options::default());
+            peer.tick(Time(0), Options::none());
+            peer.tick(Time(0), Options::none());
             peer.accepted(last);
             assert_eq!((peer.state, peer.in_flight()), (ProgressState::Replicate, (0, 0)));
         }
@@ -537,10 +537,10 @@ mod tests {
             received: 200,
             sent: 400,
         };
-        peer.snapshot_received(last, 100, Options::default());
+        peer.snapshot_received(last, 100, Options::none());
         let (received, sent) = (100, 100);
         assert_eq!(peer.state, ProgressState::Snapshot { last, received, sent });
-        peer.snapshot_received(last, 300, Options::default());
+        peer.snapshot_received(last, 300, Options::none());
         let (received, sent) = (300, 300);
         assert_eq!(peer.state, ProgressState::Snapshot { last, received, sent });
     }
@@ -574,10 +574,10 @@ mod tests {
             received: 0,
             sent: 300,
         };
-        peer.snapshot_received(last, 100, Options::default());
-        peer.snapshot_received(EntryId { term: 1, index: 8 }, 200, Options::default());
+        peer.snapshot_received(last, 100, Options::none());
+        peer.snapshot_received(EntryId { term: 1, index: 8 }, 200, Options::none());
         for _ in 0..Progress::MAX_STALLED {
-            peer.tick(Time(0), Options::default());
+            peer.tick(Time(0), Options::none());
         }
         assert_eq!(
             peer.state,

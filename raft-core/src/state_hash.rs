@@ -7,7 +7,9 @@
 //! - the order in which votes arrived;
 //! - when a node without a leader gives up on its requests, and how it numbers forwarded reads after a restart, since
 //!   neither changes what the node stores or whom it follows;
-//! - how soon a write that hangs will make the node refuse pre-votes, which the others cannot tell from lost messages.
+//! - how soon a write that hangs will make the node refuse pre-votes, which the others cannot tell from lost messages;
+//! - what a leader has measured of its links, so a search must turn
+//!   [`pace_replication`](crate::Options::pace_replication) off.
 //!
 //! Each `distinguish` destructures its type exhaustively, so a new field does not compile until someone decides whether
 //! it matters.

@@ -46,7 +46,7 @@ fn write_without_node_3(cluster: &mut Cluster, ticks: u64, bytes: usize) {
 
 #[test]
 fn entries_that_are_only_late_are_not_sent_again() {
-    for (options, is_sent_once) in [(Options::default(), false), (Options::recommended(), true)] {
+    for (options, is_sent_once) in [(Options::none(), false), (Options::recommended(), true)] {
         let mut cluster = led(options, defaults);
         cluster.said = Some(Vec::new());
         cluster.propose(1, 1, b"x").unwrap();

@@ -4,6 +4,7 @@ use crate::common::alone::{core, from_2};
 use crate::common::orders::{defaults, outputs, refused};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{Body, Config, Configuration, EntryId, NodeId, Options, Outcome, Output, Refusal, RequestStamp, Role};
+use raft_core::{DurableState, Raft, Time};
 
 /// Three nodes with the `options`, led by node 1.
 pub fn led(options: Options, configure: fn(&mut Config)) -> Cluster {
@@ -17,8 +18,15 @@ pub fn led(options: Options, configure: fn(&mut Config)) -> Cluster {
 }
 
 #[test]
+fn a_node_has_the_recommended_options_unless_it_is_given_others() {
+    let config = Config::new(NodeId(1), vec![NodeId(1)], 0);
+    let raft = Raft::restore(config, DurableState::default(), Time(0)).unwrap();
+    assert_eq!(raft.options(), Options::recommended());
+}
+
+#[test]
 fn followers_learn_of_a_commit_at_once() {
-    for (options, applied) in [(Options::default(), 0), (Options::recommended(), 1)] {
+    for (options, applied) in [(Options::none(), 0), (Options::recommended(), 1)] {
         let mut cluster = led(options, defaults);
         cluster.propose(1, 1, b"x").unwrap();
         cluster.settle();
@@ -30,7 +38,7 @@ fn followers_learn_of_a_commit_at_once() {
 fn the_pause_between_two_messages_to_a_follower_is_below_two_heartbeat_intervals() {
     let mut longest = 0;
     for phase in 0..50 {
-        let mut cluster = led(Options::default(), defaults);
+        let mut cluster = led(Options::none(), defaults);
         cluster.pass(1, phase * MILLISECOND).unwrap();
         cluster.propose(1, 1, b"x").unwrap();
         cluster.settle();
@@ -45,9 +53,9 @@ fn the_pause_between_two_messages_to_a_follower_is_below_two_heartbeat_intervals
 
 #[test]
 fn a_dead_follower_gets_one_window_of_chunks_and_the_rest_when_it_returns() {
-    let mut sparing = Options::default();
+    let mut sparing = Options::none();
     sparing.resend_chunks_sparingly = true;
-    for (options, windows) in [(Options::default(), 30..40), (sparing, 1..2)] {
+    for (options, windows) in [(Options::none(), 30..40), (sparing, 1..2)] {
         let mut cluster = led(options, |config| {
             config.snapshot_threshold = Some(1);
             config.snapshot_tail = 0;
@@ -76,7 +84,7 @@ fn a_dead_follower_gets_one_window_of_chunks_and_the_rest_when_it_returns() {
 #[test]
 fn a_snapshot_whose_last_entry_is_in_the_log_is_not_restored() {
     let skips = Options::recommended();
-    for (options, term, is_restored) in [(Options::default(), 1, true), (skips, 1, false), (skips, 2, true)] {
+    for (options, term, is_restored) in [(Options::none(), 1, true), (skips, 1, false), (skips, 2, true)] {
         let mut raft = core(3, 2, &[1, 1, 1], defaults).with_options(options);
         let snapshot = Body::InstallSnapshot {
             last: EntryId { term, index: 2 },
@@ -94,7 +102,7 @@ fn a_snapshot_whose_last_entry_is_in_the_log_is_not_restored() {
 
 #[test]
 fn a_leader_that_removes_itself_hands_over_without_a_timeout() {
-    for (options, has_successor) in [(Options::default(), false), (Options::recommended(), true)] {
+    for (options, has_successor) in [(Options::none(), false), (Options::recommended(), true)] {
         let mut cluster = led(options, defaults);
         cluster.change(1, 1, &[2, 3], &[]);
         cluster.propose(1, 2, b"late").unwrap();

@@ -62,6 +62,6 @@ pub use crate::syntax::quantity::QuantityError;
 pub use crate::syntax::section::MAX_CHOICES;
 pub use crate::syntax::warning::Warning;
 pub use crate::text::catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
-pub use crate::text::parse::parse;
+pub use crate::text::parse::{parse, parse_stored};
 pub use crate::text::schema::{json_schema, keys};
 pub use crate::warnings::{find_breach_warnings, find_warnings};

@@ -106,20 +106,20 @@ pub(super) const DRIVER: Setting = Setting::word(
 /// Whether the core has its optional behaviour.
 pub(super) const CORE_OPTIONS: Setting = Setting::flag(
     "core_options",
-    false,
+    true,
     "four of raft-core's options are on: commits are announced at once, chunks are sent again sparingly, a \
      snapshot that matches the log is skipped, and a leader that removes itself hands over",
 )
-.added_later();
+.formerly(SettingValue::Flag(false));
 
-/// Whether the core has its options for narrow links. In `CORE_OPTIONS` they would change that setting's seeds.
+/// Whether the core has its options for narrow links.
 pub(super) const FLOW_CONTROL: Setting = Setting::flag(
     "flow_control",
-    false,
+    true,
     "raft-core's options for narrow links are on: a leader paces what it sends, sends again only what was lost, and \
      keeps the entries that a lagging follower needs",
 )
-.added_later();
+.formerly(SettingValue::Flag(false));
 
 /// Whether a node drives its core in every way that the core's contract allows.
 pub(super) const LIBERTIES: Setting = Setting::flag(

@@ -126,7 +126,7 @@ impl System for RaftKv {
         let mut options = if flag(&limits::CORE_OPTIONS) {
             Options::recommended()
         } else {
-            Options::default()
+            Options::none()
         };
         options.pace_replication = flag(&limits::FLOW_CONTROL);
         options.keep_entries_for_followers = flag(&limits::FLOW_CONTROL);

@@ -1,18 +1,18 @@
 //! The settings that a scenario may set, and the configuration of a core that follows from them.
 
 use raft_core::{Config, NodeId, Options};
-use squall::scenario::SettingValue::Number;
+use squall::scenario::SettingValue::{Flag, Number};
 use squall::scenario::{Setting, log};
 use squall::system::Cluster;
 
-/// `system.flow_control`. It is off by default, so that seeds and capsules from before it keep their runs.
+/// `system.flow_control`. It is on by default, as in `raft-server`.
 const FLOW_CONTROL: Setting = Setting::flag(
     "flow_control",
-    false,
+    true,
     "raft-core's options for narrow links are on: a leader paces what it sends, sends again only what was lost, and \
      keeps the entries that a lagging follower needs",
 )
-.added_later();
+.formerly(Flag(false));
 
 /// Those of any replicated log but `codec`, since messages travel as values, and one of the core's own.
 pub(crate) const SETTINGS: [Setting; 13] = [
@@ -34,7 +34,7 @@ pub(crate) const SETTINGS: [Setting; 13] = [
 
 /// Returns the options of a node's core.
 pub(crate) fn choose_options(cluster: &Cluster<'_>) -> Options {
-    let mut options = Options::recommended();
+    let mut options = Options::default();
     options.pace_replication = cluster.flag(FLOW_CONTROL.name);
     options.keep_entries_for_followers = cluster.flag(FLOW_CONTROL.name);
     options

@@ -164,7 +164,7 @@ impl Swarm {
 }
 
 pub fn draw_options(dice: &mut Dice) -> Options {
-    let mut options = Options::default();
+    let mut options = Options::none();
     options.announce_commits = dice.chance(50);
     options.resend_chunks_sparingly = dice.chance(50);
     options.skip_matching_snapshots = dice.chance(50);

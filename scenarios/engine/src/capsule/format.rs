@@ -119,7 +119,7 @@ impl Capsule {
         }
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
-        let mut scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
+        let mut scenario = scenario::parse_stored(&name, &file.scenario, &[], &system::default().known)?;
         // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
         // than that setting, and so needs the first version.
         imply_first_editions(&mut scenario, &file.scenario);

@@ -299,7 +299,7 @@ impl Capsule {
         let Some(source) = self.scenario.source() else {
             return Ok(None);
         };
-        let parsed = scenario::parse(
+        let parsed = scenario::parse_stored(
             "the text of `source`",
             &source.scenario,
             &source.set,

@@ -49,7 +49,7 @@ pub fn replace_by_hash(scenario: &mut Scenario) {
 /// Does the same in the TOML of a scenario with the overrides `set`, whose system is that of `like`. Returns `None` if
 /// it has no such text, or cannot be read.
 pub fn replace_in_toml(toml: &str, set: &[(String, String)], like: &Scenario) -> Option<String> {
-    let mut stored = scenario::parse("a stored scenario", toml, set, &like.known).ok()?;
+    let mut stored = scenario::parse_stored("a stored scenario", toml, set, &like.known).ok()?;
     replace_in_settings(&mut stored).then(|| stored.to_capsule_toml())
 }
 

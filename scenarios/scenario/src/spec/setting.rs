@@ -30,6 +30,8 @@ pub struct Setting {
     is_noise: bool,
     /// The value in a capsule that does not name the setting. If there is one, every new capsule names the setting.
     pub(crate) in_old_capsules: Option<SettingValue>,
+    /// The default under which earlier releases left the setting out of every stored text.
+    pub(crate) former_default: Option<SettingValue>,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
     option: Option<&'static str>,
 }
@@ -121,6 +123,7 @@ impl Setting {
             is_late: false,
             is_noise: false,
             in_old_capsules: None,
+            former_default: None,
             option: None,
         }
     }
@@ -292,9 +295,20 @@ impl Setting {
         Self { is_late: true, ..self }
     }
 
+    /// Declares that the default used to be `value`. A scenario's text now always names the setting, so a stored run
+    /// that does not name it is older than the change, and keeps `value`. This replaces
+    /// [`added_later`](Self::added_later).
+    #[must_use]
+    pub const fn formerly(self, value: SettingValue) -> Self {
+        Self {
+            former_default: Some(value),
+            ..self
+        }
+    }
+
     /// Returns whether a scenario's text leaves out the setting with this `value`.
     pub(crate) fn is_implied(&self, value: SettingValue) -> bool {
-        self.is_late && value == self.default
+        self.is_late && self.former_default.is_none() && value == self.default
     }
 
     /// Returns whether a scenario's `text` has a line that sets this setting.

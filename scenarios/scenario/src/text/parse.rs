@@ -57,6 +57,31 @@ pub fn parse(
     read_text(text, overrides, known).map_err(|error| ScenarioError::new(source_name, text, overrides, error))
 }
 
+/// Like [`parse`], for a text that Squall has stored with a run: in a capsule, a trace, a finding or a journal. A setting
+/// whose [default has changed](crate::format::Setting::formerly) since keeps the value that the run had.
+///
+/// # Errors
+///
+/// As for [`parse`].
+#[doc(hidden)]
+pub fn parse_stored(
+    source_name: &str,
+    text: &str,
+    overrides: &[(String, String)],
+    known: &KnownNames,
+) -> Result<Scenario, ScenarioError> {
+    let mut scenario = parse(source_name, text, overrides, known)?;
+    for setting in scenario.known.settings {
+        // The overrides need no look, since a stored text has them applied.
+        if let Some(former) = setting.former_default
+            && !document::has_key(text, &setting.path())
+        {
+            scenario.set(setting, former);
+        }
+    }
+    Ok(scenario)
+}
+
 fn read_text(text: &str, overrides: &[(String, String)], known: &KnownNames) -> Result<Scenario> {
     if text.len() > MAX_TEXT {
         let problem = Problem::TooLong {

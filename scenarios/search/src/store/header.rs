@@ -270,7 +270,7 @@ impl Header {
         for swept in &self.scenarios {
             // The stored text has the overrides applied already. They are passed again for a scenario in which each
             // seed draws its own settings, since they must also win over those.
-            let mut scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
+            let mut scenario = scenario::parse_stored(&swept.name, &swept.toml, &swept.set, &known)?;
             system_text::replace_by_hash(&mut scenario);
             let bug = self
                 .bug

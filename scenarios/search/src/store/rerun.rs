@@ -308,7 +308,7 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         path.file_name().unwrap_or_default().display()
     );
     // If the more lenient second attempt fails too, the first error is reported.
-    let scenario = scenario::parse(&source, &run.toml, &[], &system.known)
+    let scenario = scenario::parse_stored(&source, &run.toml, &[], &system.known)
         .or_else(|error| parse_with_all_situations(&source, &run, system).ok_or(error))?;
     let bug = run
         .bug
@@ -339,5 +339,5 @@ fn parse_with_all_situations(source: &str, run: &RunDescription, default: &Info)
         .map(Situation::name)
         .chain(known.situations.iter().copied());
     known.situations = names.collect::<Vec<_>>().leak();
-    scenario::parse(source, &run.toml, &[], &known).ok()
+    scenario::parse_stored(source, &run.toml, &[], &known).ok()
 }

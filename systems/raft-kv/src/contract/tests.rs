@@ -72,7 +72,7 @@ impl<F: Fn(&mut Vec<Output>)> Cluster<F> {
 }
 
 fn story(claim: fn(&mut Config), falsify: impl Fn(&mut Vec<Output>)) -> Result<(), &'static str> {
-    story_with(Options::default(), claim, falsify)
+    story_with(Options::none(), claim, falsify)
 }
 
 fn story_with(
@@ -148,7 +148,7 @@ fn limits_are_neither_exceeded_nor_narrowed() {
 
 #[test]
 fn a_paced_leader_keeps_the_limits_and_sends_no_copies() {
-    let mut paced = Options::default();
+    let mut paced = Options::none();
     paced.pace_replication = true;
     assert_eq!(story_with(paced, |_| {}, |_| {}), Ok(()));
     let claiming = |claim| story_with(paced, claim, |_| {});

@@ -17,7 +17,7 @@ use super::bugs::{self, Mutation};
 use super::mutant::restore_core;
 use checker::properties::{PROPERTIES, Properties, Timing, Violation};
 use exhaust::{QUOTAS, Quota, Step, System};
-use raft_core::{Config, DurableState, Message, NodeId, Raft, Time};
+use raft_core::{Config, DurableState, Message, NodeId, Options, Raft, Time};
 use squall::system::PlantedBug;
 
 /// The bounds on the size of a cluster and on the events in one run.
@@ -165,8 +165,9 @@ impl Scope {
         config.snapshot_tail = 0;
         let bug = self.bug.and_then(Self::mutation);
         let raft = restore_core(config, state, now, bug).expect("the settings above are valid");
-        // The search compares states regardless of time, so no message may depend on the clock.
-        raft.with_fresh_seed()
+        // The search compares states regardless of time, so no message may depend on the clock. Pacing does, and
+        // the other options would only add states.
+        raft.with_fresh_seed().with_options(Options::none())
     }
 }
 
