@@ -10,8 +10,9 @@ use crate::terminal::output;
 use crate::terminal::progress::ShrinkDisplay;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
-use squall_base::exit;
+use squall_base::file_error::FileError;
 use squall_base::seed::{format_seed, parse_seed};
+use squall_base::{atomic_file, exit, originals};
 use squall_engine::capsule::{Capsule, to_rust_test, to_scenario};
 use squall_engine::shrink::{Options, ShrinkError, has_real_servers};
 use squall_engine::verdict::Failure;
@@ -34,6 +35,10 @@ Examples:
   squall shrink bug.capsule.json -o small.capsule.json
   squall shrink storm --seed 7 --bug D1 --toml small.toml --rust-test small.rs";
 
+/// The two parts of the default output's name. A number may come between them.
+const STEM: &str = "shrunk";
+const ENDING: &str = ".capsule.json";
+
 /// Arguments of `squall shrink`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -44,9 +49,10 @@ pub(crate) struct ShrinkArgs {
     /// The scenario's seed: decimal, hexadecimal with 0x, or a git hash
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Output file for the capsule, or `-` for standard output
-    #[arg(short, long, value_name = "FILE", default_value = "shrunk.capsule.json")]
-    output: PathBuf,
+    /// Output file for the capsule, or `-` for standard output (default: shrunk.capsule.json, with a number if that is
+    /// taken)
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
     /// Stop shrinking after this long (500ms, 60s, 10m)
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time, default_value = "60s")]
     time: Duration,
@@ -93,9 +99,12 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         .ok()
         .filter(|_| args.seed.is_none());
     // An old file stays as it is until there is something better to put in its place.
-    let draft = (args.output != Path::new("-"))
-        .then(|| Draft::renewing(&args.output, capsule_file.as_deref()))
+    let usual = PathBuf::from(format!("{STEM}{ENDING}"));
+    let path = args.output.as_ref().unwrap_or(&usual);
+    let draft = (path != Path::new("-"))
+        .then(|| Draft::renewing(path, capsule_file.as_deref()))
         .transpose()?;
+    let is_named = args.output.is_some() || capsule_file.is_some_and(|input| originals::is_same_file(path, &input));
     if draft.is_none() && args.rust_test.is_some() {
         return Err(CliError::Usage(
             "--rust-test needs the capsule in a file: leave out `-o -`".to_owned(),
@@ -129,15 +138,21 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         _ => CliError::Nothing(format!("{}: {}", args.what, describe_refusal(&error, &capsule))),
     })?;
     display.warn_of_stuck();
-    let mut result = ShrinkResult::new(&shrunk, &args.output, interrupted.load(Ordering::Relaxed));
+    let path = match draft {
+        Some(draft) if is_named => draft.write_capsule(&shrunk.capsule).map(|_| path.clone())?,
+        // The draft has only shown that the folder can be written to.
+        Some(_) => atomic_file::write_numbered(Path::new(""), STEM, ENDING, shrunk.capsule.to_json().as_bytes())
+            .map_err(|error| FileError::not_creatable(path, error))?,
+        None => path.clone(),
+    };
+    let mut result = ShrinkResult::new(&shrunk, &path, interrupted.load(Ordering::Relaxed));
     result.confirmed = display.is_verified;
     // Their events are mostly idle timers, and say little.
     result.lengths = has_real_servers(&capsule.scenario).then_some((capsule.outcome.end, shrunk.capsule.outcome.end));
     if let Some(seed_run) = seed_run {
         result.warnings = seed_run.warnings;
     }
-    if let Some(draft) = draft {
-        draft.write_capsule(&shrunk.capsule)?;
+    if path != Path::new("-") {
         result.file_rules = squall_engine::shrink::describe_needed_rules(&shrunk.capsule, &interrupted);
         let line = format!("{}  {}  {}", result.verdict(), result.signature, result.replay);
         output::verdict(global, &result, &line, || result.text());
@@ -148,7 +163,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         draft.write(|out| out.write_all(to_scenario(&shrunk.capsule).as_bytes()))?;
     }
     if let (Some(draft), Some(test)) = (rust_test, &args.rust_test) {
-        let text = to_rust_test(&shrunk.capsule, &seen_from(test, &args.output));
+        let text = to_rust_test(&shrunk.capsule, &seen_from(test, &path));
         draft.write(|out| out.write_all(text.as_bytes()))?;
     }
     Ok(if result.interrupted {

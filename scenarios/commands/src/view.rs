@@ -8,8 +8,9 @@ use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;
 use serde::Serialize;
-use squall_base::exit;
+use squall_base::file_error::FileError;
 use squall_base::text::grouped;
+use squall_base::{atomic_file, exit};
 use squall_search::store::draft::Draft;
 use squall_story::timeline;
 use squall_story::view::{SIZE_LEAST, SIZE_MAX};
@@ -31,7 +32,7 @@ pub(crate) struct ViewArgs {
     /// A trace, a capsule to run for its trace, or a failure directory from a sweep
     #[arg(value_name = "TRACE|CAPSULE", value_parser = args::failure_parser())]
     trace: PathBuf,
-    /// Output file, or `-` for standard output (default: next to the trace)
+    /// Output file, or `-` for standard output (default: next to the trace, with a number if that name is taken)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// A second trace or capsule, shown below the first on the same time axis
@@ -75,7 +76,16 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
         output::raw(page.html.as_bytes())?;
         return Ok(exit::PASSED);
     };
-    let path = draft.write(|out| out.write_all(page.html.as_bytes()))?;
+    let path = if args.output.is_some() {
+        draft.write(|out| out.write_all(page.html.as_bytes()))?
+    } else {
+        // The draft has only shown that the folder can be written to. A page that is there may be of another failure.
+        drop(draft);
+        let folder = output.parent().unwrap_or(Path::new(""));
+        let stem = output.file_stem().unwrap_or_default().to_string_lossy();
+        atomic_file::write_numbered(folder, &stem, ".html", page.html.as_bytes())
+            .map_err(|error| FileError::not_creatable(&output, error))?
+    };
     let result = ViewResult {
         schema: "squall-view/1",
         page: path.display().to_string(),

@@ -20,6 +20,7 @@ use squall_report::artifacts;
 use squall_report::shrink::ShrinkSummary;
 use squall_search::error::LoadError;
 use squall_search::findings::Findings;
+use squall_search::store::failures;
 use squall_search::store::rerun::capsule_of;
 use squall_search::subject::Subject;
 use squall_search::sweep::Sweep;
@@ -117,6 +118,7 @@ fn keep(global: &Global) -> Done {
     let mut subjects = order.header.subjects_to_run(global.system())?;
     let mut subject = subjects.remove(0);
     subject.isolated = order.limits;
+    let _lock = failures::lock(&order.out)?;
     let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed, global)?;
     say(&SaveReply::Artefacts(written.folder.clone()))?;
     let mut smallest = None;

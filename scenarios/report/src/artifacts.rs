@@ -22,12 +22,12 @@ use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{Setting, SettingValue};
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
-use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, folder_of, set_aside_capsule};
+use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, TRACE, folder_of, set_aside_capsule, set_aside_run};
 use squall_search::store::last_part::TracePart;
 use squall_search::store::recording::Recording;
 use squall_search::store::rerun::{trace_header, trace_of_capsule};
 use squall_search::store::trace::{self, Length, TraceReader};
-use squall_search::store::{files, history};
+use squall_search::store::{files, history, previous};
 use squall_search::subject::Subject;
 use squall_search::subject::format_command;
 use squall_search::sweep::Group;
@@ -57,18 +57,28 @@ pub(crate) fn is_of_original(story: &str) -> bool {
 }
 
 /// Writes `results.json` into a directory. The previous sweep's file stays in place until the new one is complete.
-pub(crate) fn write_json(path: &Path, results: &impl Serialize) -> Result<PathBuf, FileError> {
-    files::create_folder(path)?;
+fn write_json(path: &Path, results: &impl Serialize) -> Result<PathBuf, FileError> {
     Draft::create(&path.join("results.json"))?.write(|out| {
         serde_json::to_writer_pretty(&mut *out, results)?;
         out.write_all(b"\n")
     })
 }
 
-/// Writes `report.html` into a directory.
-pub(crate) fn write_report(path: &Path, page: &str) -> Result<PathBuf, FileError> {
+/// Writes `results.json` and `report.html` into a directory, and returns the path of the latter. Those of a sweep with
+/// other failures are kept.
+pub(crate) fn write_results(
+    path: &Path,
+    results: &impl Serialize,
+    render_page: impl FnOnce() -> String,
+    notices: &dyn Notices,
+) -> Result<PathBuf, FileError> {
     files::create_folder(path)?;
-    Draft::create(&path.join("report.html"))?.write(|out| out.write_all(page.as_bytes()))
+    // Another sweep may end at the same time, and the two files must be of one.
+    let _lock = atomic_file::FolderLock::take(path);
+    let next = serde_json::to_value(results).expect("the keys of results are texts");
+    previous::make_way_for_results(path, &next, notices)?;
+    write_json(path, results)?;
+    Draft::create(&path.join("report.html"))?.write(|out| out.write_all(render_page().as_bytes()))
 }
 
 /// The files written for one failure.
@@ -111,16 +121,21 @@ pub fn write_failure(
     files::create_folder(&path)?;
     if let Some(why) = group.failure.why_not_recorded() {
         let summary = summary_without_run(subject, group, seed, why);
+        if !std::fs::read_to_string(path.join("summary.md")).is_ok_and(|earlier| earlier == summary) {
+            set_aside_run(&path, None)?;
+        }
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
         return Ok(FailureArtifacts {
             folder: path,
             original: None,
         });
     }
+    let header = trace_header(subject, seed);
+    set_aside_run(&path, Some(&header))?;
     set_aside_capsule(&path, |earlier| still_shows(earlier, subject, &group.failure.signature))?;
     let draft = |name: &str| Draft::create(&path.join(name));
-    let recording = draft("trace.jsonl.zst").map_err(|error| notices.warn(&error)).ok();
-    let recording = recording.map(|draft| Recording::begin(draft, &trace_header(subject, seed)));
+    let recording = draft(TRACE).map_err(|error| notices.warn(&error)).ok();
+    let recording = recording.map(|draft| Recording::begin(draft, &header));
     let options = RunOptions {
         bug: subject.bug,
         ..RunOptions::default()
@@ -135,7 +150,7 @@ pub fn write_failure(
     let is_long = length.is_some_and(|length| !length.is_within(SHOWN_MAX));
     // Write each file independently: if the disk has no room for one, the others may still fit.
     let result = RunResult::new(subject, &report);
-    let mut text = summary(subject, group, seed, &result, &path.join("trace.jsonl.zst"));
+    let mut text = summary(subject, group, seed, &result, &path.join(TRACE));
     if let Some(limits) = subject.find_limits_behind(&group.failure) {
         text += &format!(
             "\nEach run had at most {} MiB of address space (`--run-memory`). A trace or a capsule is replayed without \
@@ -143,7 +158,7 @@ pub fn write_failure(
             limits.memory >> 20
         );
     }
-    text += &describe_story(&path.join("trace.jsonl.zst"));
+    text += &describe_story(&path.join(TRACE));
     attempt(notices, || {
         draft("summary.md")?.write(|out| out.write_all(text.as_bytes()))
     });

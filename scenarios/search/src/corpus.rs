@@ -3,7 +3,8 @@
 //! A *capsule* is a file with all inputs of one run and the outcome to expect. Its size is the run's number of events.
 
 use crate::error::LoadError;
-use crate::findings::record::{ReplaySpec, is_any_left_out, list_program_files};
+use crate::findings::program::{is_any_left_out, list_program_files};
+use crate::findings::record::ReplaySpec;
 use crate::findings::retry::{Patience, search};
 use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
@@ -43,7 +44,17 @@ impl CorpusEntry {
     /// Returns whether the corpus needs only one of these two capsules.
     fn duplicates(&self, other: &Self) -> bool {
         // Two fixed bugs may have had one signature, and each needs its own run to show that it is back.
-        self.failure() == other.failure() && (self.expects_failure() || self.has_inputs_of(&other.capsule))
+        self.failure() == other.failure()
+            && (self.expects_failure() || self.has_inputs_of(&other.capsule))
+            && self.has_code_of(other)
+    }
+
+    /// Returns whether both are of one system and one program. The same signature in another is another failure.
+    fn has_code_of(&self, other: &Self) -> bool {
+        let files = list_program_files(&list_options(&self.capsule));
+        self.capsule.scenario.known.system == other.capsule.scenario.known.system
+            && !is_any_left_out(&files, &list_options(&other.capsule))
+            && !self.is_of_other_program()
     }
 
     fn has_inputs_of(&self, other: &Capsule) -> bool {
@@ -62,7 +73,6 @@ impl CorpusEntry {
 
     /// Returns whether the command line names another program than the capsule's own.
     fn is_of_other_program(&self) -> bool {
-        let list_options = |capsule: &Capsule| ReplaySpec::of(&Subject::of_capsule(capsule)).options;
         // The capsule in memory has the program that was given, so the file is read again.
         files::read_earlier_capsule(&self.path).is_some_and(|stored| {
             let files = list_program_files(&list_options(&stored));
@@ -239,6 +249,10 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, patience: Patien
         }
     }
     Ok(text)
+}
+
+fn list_options(capsule: &Capsule) -> Vec<(String, String)> {
+    ReplaySpec::of(&Subject::of_capsule(capsule)).options
 }
 
 /// Puts a verified capsule among the `existing` ones in `dir`, unless it is needless. Returns a line about it.

@@ -176,6 +176,24 @@ pub fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     write(path, bytes).map(|_| ())
 }
 
+/// Writes a file into `folder` as `stem` followed by `ending`, and returns its path. If a file with other content has
+/// that name, this one gets a number: `stem-2`, `stem-3` and so on.
+///
+/// # Errors
+/// Returns an error if the file cannot be written.
+pub fn write_numbered(folder: &Path, stem: &str, ending: &str, bytes: &[u8]) -> io::Result<PathBuf> {
+    // The parent of a bare file name is empty, and cannot be opened. Joining `.` mends that.
+    // Two processes must not both find a name free.
+    let _lock = FolderLock::take(&folder.join("."));
+    let mut path = folder.join(format!("{stem}{ending}"));
+    let mut number = 1;
+    while path.exists() && !(path.is_file() && fs::read(&path).is_ok_and(|saved| saved == bytes)) {
+        number += 1;
+        path = folder.join(format!("{stem}-{number}{ending}"));
+    }
+    write(&path, bytes).map(|_| path)
+}
+
 /// Removes a file.
 ///
 /// # Errors

@@ -2,7 +2,6 @@
 
 use super::Capsule;
 use squall_base::atomic_file;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -16,16 +15,7 @@ impl Capsule {
     /// Fails if the file cannot be written.
     #[doc(hidden)]
     pub fn save_new(&self, folder: &Path, stem: &str, ending: &str) -> io::Result<PathBuf> {
-        let text = self.to_json();
         atomic_file::create_folder(folder)?;
-        // Two processes must not both find a name free.
-        let _lock = atomic_file::FolderLock::take(folder);
-        let mut path = folder.join(format!("{stem}{ending}"));
-        let mut number = 1;
-        while path.exists() && !fs::read_to_string(&path).is_ok_and(|saved| saved == text) {
-            number += 1;
-            path = folder.join(format!("{stem}-{number}{ending}"));
-        }
-        atomic_file::write(&path, text.as_bytes()).map(|_| path)
+        atomic_file::write_numbered(folder, stem, ending, self.to_json().as_bytes())
     }
 }

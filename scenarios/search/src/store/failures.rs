@@ -5,9 +5,12 @@
 //! with all inputs of a failing run, and a *trace*, with all its events.
 
 use crate::store::draft::Draft;
-use crate::store::files;
-use squall_base::atomic_file;
+use crate::store::trace::TraceReader;
+use crate::store::{files, previous};
+use simulator::trace::format::TraceHeader;
+use squall_base::atomic_file::{self, FolderLock};
 use squall_base::file_error::FileError;
+use squall_base::originals;
 use squall_engine::capsule::Capsule;
 use squall_engine::checker::sort;
 use std::path::{Path, PathBuf};
@@ -16,18 +19,68 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The maximum length of a directory name, in bytes. Signatures can contain paths.
 const NAME_MAX: usize = 150;
 
+/// Begins the name of a capsule that was set aside.
+const SET_ASIDE: &str = "capsule-";
+
+/// The file name of the first failing run's trace.
+pub const TRACE: &str = "trace.jsonl.zst";
+
+/// Makes the commands that save failures in `out` take turns, so that no directory gets a mix of their files.
+pub fn lock(out: &Path) -> Result<FolderLock, FileError> {
+    let folder = out.join("failures");
+    files::create_folder(&folder)?;
+    Ok(FolderLock::take(&folder))
+}
+
+/// Renames the trace, history and summary that an earlier command left in a failure's directory, unless they are of the
+/// run whose trace has the header `next`. One property can fail for two reasons, and without shrinking these files are
+/// all that the directory has of the earlier one.
+pub fn set_aside_run(folder: &Path, next: Option<&TraceHeader>) -> Result<(), FileError> {
+    let earlier = read_header(folder);
+    if earlier
+        .zip(next)
+        .is_some_and(|(earlier, next)| has_same_arguments(&earlier, next))
+    {
+        return Ok(());
+    }
+    previous::rename(folder, &[TRACE, "history.jsonl", "summary.md", STORY, PAGE])
+}
+
+fn read_header(folder: &Path) -> Option<TraceHeader> {
+    let path = Some(folder.join(TRACE)).filter(|path| path.is_file())?;
+    Some(TraceReader::open(&path).ok()?.header().clone())
+}
+
+/// Returns whether one command line gives both runs. The code may have been edited in between.
+fn has_same_arguments(one: &TraceHeader, other: &TraceHeader) -> bool {
+    let (Some(run), Some(other_run)) = (&one.run, &other.run) else {
+        return false;
+    };
+    let keys = ["name", "set", "bug", "program", "system", "options"];
+    one.seed == other.seed && keys.iter().all(|key| run[key] == other_run[key])
+}
+
 /// Renames the capsule that an earlier command left in a failure's directory, unless it `is_current`.
 ///
 /// The directory stands for its capsule, and one property can fail for two reasons. So the capsule of an earlier bug
 /// must neither stay in place nor be overwritten.
 pub fn set_aside_capsule(folder: &Path, is_current: impl FnOnce(&Capsule) -> bool) -> Result<(), FileError> {
     let path = folder.join("capsule.json");
-    let Some(earlier) = files::read_earlier_capsule(&path).filter(|earlier| !is_current(earlier)) else {
-        return Ok(());
+    let (stem, text) = match files::read_earlier_capsule(&path) {
+        Some(earlier) if is_current(&earlier) => return Ok(()),
+        Some(earlier) => {
+            let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
+            let stem = folder_name(&format!("{SET_ASIDE}{bug}-{}", earlier.origin.seed));
+            (stem, earlier.to_json().into_bytes())
+        }
+        // Another program may have written it, with a system or a planted bug that this one lacks.
+        None if path.is_file() => {
+            let bytes = std::fs::read(&path).map_err(|error| FileError::unreadable(&path, error))?;
+            (format!("{SET_ASIDE}other"), bytes)
+        }
+        None => return Ok(()),
     };
-    let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
-    let stem = folder_name(&format!("capsule-{bug}-{}", earlier.origin.seed));
-    let saved = earlier.save_new(folder, &stem, ".json");
+    let saved = atomic_file::write_numbered(folder, &stem, ".json", &text);
     saved.map_err(|error| FileError::not_creatable(&folder.join(stem), error))?;
     // The others can be made again from the capsule. Another command may have removed any of them already.
     for name in [SHRUNK_HISTORY, STORY, PAGE, "capsule.json"] {
@@ -43,6 +96,10 @@ fn is_same_run(one: &Capsule, other: &Capsule) -> bool {
 /// Copies the files in a failure's directory to `to`.
 pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     files::create_folder(to)?;
+    let _lock = to.parent().map(FolderLock::take);
+    if !originals::is_same_file(from, to) {
+        set_aside_run(to, read_header(from).as_ref())?;
+    }
     let next = files::read_earlier_capsule(&from.join("capsule.json"));
     set_aside_capsule(to, |earlier| next.is_some_and(|next| is_same_run(earlier, &next)))?;
     let unreadable = |error| FileError::Unreadable {
@@ -53,6 +110,8 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
         let path = entry.map_err(unreadable)?.path();
         if path.is_file()
             && let Some(name) = path.file_name()
+            // Both directories may have files of earlier failures, under the same names.
+            && !name.to_str().is_some_and(|name| name.starts_with(SET_ASIDE) || previous::is_kept(name))
         {
             let mut file = std::fs::File::open(&path).map_err(unreadable)?;
             Draft::create(&to.join(name))?.copy(&mut file)?;
@@ -65,6 +124,7 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
 pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
     let path = folder_of(out, signature);
     files::create_folder(&path)?;
+    let _lock = lock(out)?;
     set_aside_capsule(&path, |earlier| is_same_run(earlier, capsule))?;
     Draft::create(&path.join("capsule.json"))?.write_capsule(capsule)
 }

@@ -58,6 +58,8 @@ impl Journal {
         let path = &folder.join(NAME);
         let unwritable = |error| FileError::not_added(path, error);
         files::create_folder(folder)?;
+        // Two sweeps that start together must not both find the place free.
+        let _lock = atomic_file::FolderLock::take(folder);
         if let Ok(old) = File::open(path) {
             old.try_lock_shared()
                 .map_err(|error| json_log::refuse_busy(path, error))?;

@@ -8,6 +8,7 @@ pub mod history;
 pub mod journal;
 pub mod last_part;
 pub mod ledger;
+pub mod previous;
 pub mod recording;
 pub mod rerun;
 pub mod trace;
