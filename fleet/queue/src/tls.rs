@@ -26,7 +26,7 @@ type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 #[derive(Clone)]
 pub(crate) struct Tls {
     pub(crate) mode: PgSslMode,
-    /// The only authorities to trust. Without them, `verify-full` trusts the public ones, and other modes check nothing.
+    /// The only authorities to trust. Without them, only `verify-full` checks anything, against the public ones.
     pub(crate) roots: Option<Vec<u8>>,
     /// The client's certificates and its key.
     pub(crate) identity: Option<(Vec<u8>, Vec<u8>)>,

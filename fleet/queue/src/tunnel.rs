@@ -59,7 +59,10 @@ pub(crate) fn apply(mut options: PgConnectOptions, tls: &Tls) -> io::Result<(PgC
 }
 
 fn configure(tls: &Tls, roots: &[u8]) -> io::Result<ClientConfig> {
-    #[expect(deprecated, reason = "the driver uses this provider, and a second one would compile a library in C")]
+    #[expect(
+        deprecated,
+        reason = "the driver uses this provider, and a second one would compile a library in C"
+    )]
     let provider = Arc::new(ring::default_provider());
     let mut verifier = Verifier {
         given: read_certificates("sslrootcert", roots)?,

@@ -4,8 +4,8 @@ use crate::common::alone::{append, core, from_2, replies};
 use crate::common::orders::{defaults, outputs, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{
-    Body, Config, Configuration, Content, DurableState, Entry, EntryId, HardState, Input, NodeId, Outcome, Output,
-    Raft, Refusal, RequestId, RequestStamp, Snapshot, Term, Time,
+    Body, Config, Configuration, Content, DurableState, Entry, EntryId, HardState, Input, NodeId, Options, Outcome,
+    Output, Raft, Refusal, RequestId, RequestStamp, Snapshot, Term, Time,
 };
 
 /// A chunk of a snapshot of four bytes that ends at entry 9.
@@ -66,7 +66,8 @@ fn a_restart_with_the_same_seed_numbers_its_reads_anew_if_anything_else_differs(
 
 #[test]
 fn a_leader_that_removes_itself_answers_the_proposals_behind_that() {
-    let mut cluster = three_of_five();
+    // With `hand_over_on_removal` it would refuse them.
+    let mut cluster = three_of_five().with_options(Options::none());
     cluster.change(1, 1, &[2, 3], &[]);
     cluster.propose(1, 2, b"late").unwrap();
     cluster.settle();

@@ -8,10 +8,7 @@ use raft_core::{DurableState, Raft, Time};
 
 /// Three nodes with the `options`, led by node 1.
 pub fn led(options: Options, configure: fn(&mut Config)) -> Cluster {
-    let mut cluster = Cluster::new(3, 1, configure);
-    for node in cluster.nodes.values_mut() {
-        node.raft = node.raft.clone().with_options(options);
-    }
+    let mut cluster = Cluster::new(3, 1, configure).with_options(options);
     cluster.elect(1);
     cluster.beat(2);
     cluster

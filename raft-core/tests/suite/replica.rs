@@ -101,6 +101,10 @@ impl Cluster {
             config.snapshot_tail = 0;
             config.max_entry_bytes = 10_000;
             let raft = Raft::restore(config, disk.clone(), self.now).unwrap();
+            // A follower that lags is to get a snapshot, however small the log is.
+            let mut options = raft.options();
+            options.keep_entries_for_followers = false;
+            let raft = raft.with_options(options);
             self.replicas.push(Replica::new(raft)?);
         }
         // A node that has just started may have had a leader, and ignores candidates for an election timeout.

@@ -1,10 +1,14 @@
 //! Log compaction and snapshots (paper, section 7): one test for each claim.
+//!
+//! A test that needs a snapshot to be sent and restored has no options, with which so small a log would be kept or
+//! applied instead. `catching_up` and `options` test those.
 
 use crate::common::alone::{append, core, from_2, replies};
 use crate::common::orders::{follower, outputs};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{
-    Body, Config, Configuration, Content, Entry, EntryId, Input, Message, NodeId, Output, Raft, RequestStamp, Role,
+    Body, Config, Configuration, Content, Entry, EntryId, Input, Message, NodeId, Options, Output, Raft, RequestStamp,
+    Role,
 };
 
 fn with_snapshots(config: &mut Config) {
@@ -15,7 +19,7 @@ fn with_snapshots(config: &mut Config) {
 }
 
 fn with_a_snapshot_behind(cut_off: u64) -> Cluster {
-    let mut cluster = Cluster::new(3, 1, with_snapshots);
+    let mut cluster = Cluster::new(3, 1, with_snapshots).with_options(Options::none());
     cluster.elect(1);
     for request in 1..=10 {
         cluster.propose(1, request, b"x").unwrap();
@@ -135,7 +139,7 @@ fn snapshot_message(index: u64, term: u64, to_term: u64) -> Input {
 
 #[test]
 fn section_7_a_snapshot_keeps_the_suffix_that_follows_on_it() {
-    let mut raft = follower(&[1, 1, 1, 2]);
+    let mut raft = follower(&[1, 1, 1, 2]).with_options(Options::none());
     let outputs = outputs(&mut raft, snapshot_message(3, 1, 2));
     assert!(
         outputs
@@ -184,7 +188,7 @@ fn section_7_a_stale_snapshot_is_not_installed() {
 
 #[test]
 fn section_7_a_snapshot_carries_the_configuration_joint_and_learners_included() {
-    let mut cluster = Cluster::founded_by(3, 6, 1, with_snapshots);
+    let mut cluster = Cluster::founded_by(3, 6, 1, with_snapshots).with_options(Options::none());
     cluster.elect(1);
     cluster.change(1, 1, &[1, 4, 5], &[2, 6]);
     // Only the old voters and one new one are there: the joint configuration can't be left.
@@ -217,7 +221,7 @@ fn section_7_a_snapshot_carries_the_configuration_joint_and_learners_included() 
 
 #[test]
 fn section_7_every_server_takes_its_own_snapshots() {
-    let mut cluster = Cluster::new(3, 1, with_snapshots);
+    let mut cluster = Cluster::new(3, 1, with_snapshots).with_options(Options::none());
     cluster.elect(1);
     for request in 1..=10 {
         cluster.propose(1, request, b"x").unwrap();
@@ -389,7 +393,7 @@ fn section_7_entries_from_before_the_compacted_log_are_no_conflict() {
 
 #[test]
 fn section_7_an_empty_snapshot_is_one_empty_chunk() {
-    let mut cluster = Cluster::new(3, 1, |config| config.snapshot_tail = 0);
+    let mut cluster = Cluster::new(3, 1, |config| config.snapshot_tail = 0).with_options(Options::none());
     cluster.elect(1);
     for request in 1..=3 {
         cluster.propose(1, request, b"x").unwrap();
@@ -479,7 +483,8 @@ fn a_leader_steps_down_if_a_follower_has_committed_more_than_its_log() {
         config.pre_vote = false;
         config.check_quorum = false;
         config.snapshot_tail = 0;
-    });
+    })
+    .with_options(Options::none());
     cluster.elect(1);
     for request in 1..=3 {
         cluster.propose(1, request, b"x").unwrap();

@@ -3,7 +3,7 @@
 #![expect(clippy::disallowed_types, reason = "users' machines have hash maps")]
 
 use raft_core::replica::{Error, Output, Proposal, Replica, Request, Response, decode_request, decode_snapshot};
-use raft_core::{Config, DurableState, Machine, Message, NodeId, Raft, RequestId, Time};
+use raft_core::{Config, DurableState, Machine, Message, NodeId, Options, Raft, RequestId, Time};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -240,7 +240,11 @@ impl<M: Machine> Node<M> {
         config.snapshot_tail = 0;
         config.snapshot_chunk_bytes = 16;
         let mut node = Self {
-            replica: Replica::new(Raft::restore(config, disk.clone(), Time(0)).unwrap())?,
+            replica: Replica::new(
+                Raft::restore(config, disk.clone(), Time(0))
+                    .unwrap()
+                    .with_options(Options::none()),
+            )?,
             disk,
             now: Time(1_000_000_000),
             sent: Vec::new(),

@@ -127,7 +127,9 @@ fn decay_that_the_budget_does_not_bound_takes_the_cluster_down() {
 #[test]
 fn a_node_is_told_of_a_misdirected_write_that_left_no_trace() {
     let builtin = raft_kv::find("lone-stray-write").unwrap();
-    let scenario = scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+    // The seed has that write only with these.
+    let off = ["core_options", "flow_control"].map(|name| (format!("system.{name}"), "false".to_owned()));
+    let scenario = scenario::parse(builtin.name, builtin.text, &off, &raft_kv::known()).unwrap();
     let report = run(&scenario, 315, RunOptions::default());
     assert_eq!(report.failure, None);
     let amnesia = squall::situations::Situation::from_name("started-with-amnesia").unwrap();

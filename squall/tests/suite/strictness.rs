@@ -78,7 +78,13 @@ fn a_wipe_that_is_announced_once_is_announced_until_the_node_has_synced() {
 fn a_log_and_a_disk_must_shrink_to_their_bounds_and_get_the_time_for_it() {
     let sections = "[time]\nchaos = \"1s\"\n[disk]\nsync = \"30ms\"\n[cluster]\nsnapshot_threshold = 2\n\
                     snapshot_tail = 0\n[workload]\nmix = { write = 1 }\n[expect]\nbounded = true";
-    let mut scenario = write("raft-kv", sections, &[("workload.value_bytes", "8KiB")]);
+    // With the options off, this seed ends while a snapshot is being written.
+    let set = [
+        ("workload.value_bytes", "8KiB"),
+        ("system.core_options", "false"),
+        ("system.flow_control", "false"),
+    ];
+    let mut scenario = write("raft-kv", sections, &set);
     assert_eq!(find_failure(&scenario, 6), None);
     // With no time at all, a snapshot that is still being written is one too few.
     scenario.time.settle_ns = 0;

@@ -27,7 +27,9 @@ fn scenario(model: Model) -> Scenario {
     let text = raft_kv::find(name).unwrap_or_else(|error| panic!("{error}")).text;
     let properties = ("expect.properties".to_owned(), r#"["linearizable"]"#.to_owned());
     let of_model = ("workload.model".to_owned(), model.name().to_owned());
-    let scenario = scenario::parse(name, text, &[properties, of_model], &raft_kv::known());
+    // The tests' few seeds were chosen without the options of Raft, which have nothing to do with the models.
+    let off = ["core_options", "flow_control"].map(|name| (format!("system.{name}"), "false".to_owned()));
+    let scenario = scenario::parse(name, text, &[[properties, of_model], off].concat(), &raft_kv::known());
     let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(scenario.workload.model, model, "{name}");
     scenario

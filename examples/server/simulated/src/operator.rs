@@ -98,7 +98,7 @@ pub(crate) async fn run_node(host: &Host, mut options: Options, observe: impl Fn
     serve_machine::<New>(options, observe).await
 }
 
-/// Returns whether the node has stored that its cluster is founded. Before that, any empty directory is as good as its own.
+/// Returns whether the node has stored that its cluster is founded. Until then, an empty directory is as good.
 async fn knows_its_cluster(options: &Options) -> io::Result<bool> {
     let path = options.directory.join("peers");
     if !fs::try_exists(&path).await? {

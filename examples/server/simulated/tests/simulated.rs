@@ -53,7 +53,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         ),
         ("cancelled-call", "pauses --set workload.timeout=100ms", "linearizable/"),
         ("dropped-error", "unsynced-names --set disk.error=5%", "is damaged"),
-        ("damage-as-torn", "damaged-log", "has lost its data"),
+        ("damage-as-torn", "damaged-log", "linearizable/kv"),
         ("no-identity", "omitted-founders", "one-leader/two"),
         ("hasty-founding", "omitted-volumes", "linearizable/kv"),
         ("skipped-field", "two-versions", "linearizable/kv"),

@@ -5,8 +5,8 @@ pub mod alone;
 pub mod orders;
 
 use raft_core::{
-    Answer, Config, Content, DurableState, Entry, Index, Input, Message, NodeId, Outcome, Output, Payload, Persist,
-    Raft, RequestId, Role, Snapshot, Term, Time,
+    Answer, Config, Content, DurableState, Entry, Index, Input, Message, NodeId, Options, Outcome, Output, Payload,
+    Persist, Raft, RequestId, Role, Snapshot, Term, Time,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -43,6 +43,7 @@ pub struct Cluster {
     seed: u64,
     /// Nodes 1 to `founders` are the initial members; the others wait to be added.
     founders: u64,
+    options: Options,
     ghost: Ghost,
 }
 
@@ -68,6 +69,7 @@ impl Cluster {
     pub fn founded_by(founders: u64, size: u64, seed: u64, configure: fn(&mut Config)) -> Self {
         let mut cluster = Self {
             founders,
+            options: Options::default(),
             nodes: BTreeMap::new(),
             wire: Vec::new(),
             answers: BTreeMap::new(),
@@ -94,6 +96,15 @@ impl Cluster {
         cluster
     }
 
+    /// Gives all nodes these options, also after a restart.
+    pub fn with_options(mut self, options: Options) -> Self {
+        self.options = options;
+        for node in self.nodes.values_mut() {
+            node.raft = node.raft.clone().with_options(options);
+        }
+        self
+    }
+
     fn start(&self, id: NodeId, starts: u64, disk: &DurableState, now: Time) -> Raft {
         let seed = self
             .seed
@@ -107,7 +118,7 @@ impl Cluster {
         let raft = Raft::restore_with_bug(config, disk.clone(), now, BUG.get());
         #[cfg(not(feature = "bugs"))]
         let raft = Raft::restore(config, disk.clone(), now);
-        raft.expect("a valid configuration")
+        raft.expect("a valid configuration").with_options(self.options)
     }
 
     pub fn node(&self, id: u64) -> &Node {

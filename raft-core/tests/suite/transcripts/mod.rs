@@ -7,7 +7,7 @@ mod phrases;
 
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use datadriven::{DataDrivenError, TestCase, walk};
-use raft_core::{Config, Content, Entry, HardState, Input, Members, Message, NodeId, Output, Role, Term};
+use raft_core::{Config, Content, Entry, HardState, Input, Members, Message, NodeId, Options, Output, Role, Term};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
@@ -172,7 +172,9 @@ impl Transcript {
         let size = case.try_take_arg("nodes")?.unwrap_or(voters);
         let name = case.try_take_arg::<String>("settings")?;
         let term = case.try_take_arg("term")?;
-        let mut cluster = Cluster::founded_by(voters, size, 1, settings(name.as_deref().unwrap_or("default")));
+        let cluster = Cluster::founded_by(voters, size, 1, settings(name.as_deref().unwrap_or("default")));
+        // The transcripts follow the paper, which has none of the options' messages.
+        let mut cluster = cluster.with_options(Options::none());
         for (id, line) in (1..).zip(case.input.lines()) {
             let terms = line.split_once(':').expect("a node and the terms in its log").1;
             let entry = |(term, index): (&str, u64)| Entry {

@@ -57,8 +57,8 @@ pub fn parse(
     read_text(text, overrides, known).map_err(|error| ScenarioError::new(source_name, text, overrides, error))
 }
 
-/// Like [`parse`], for a text that Squall has stored with a run: in a capsule, a trace, a finding or a journal. A setting
-/// whose [default has changed](crate::format::Setting::formerly) since keeps the value that the run had.
+/// Like [`parse`], for a text that Squall has stored with a run: in a capsule, a trace, a finding or a journal. A
+/// setting whose [default has changed](crate::format::Setting::formerly) since keeps the value that the run had.
 ///
 /// # Errors
 ///

@@ -1,7 +1,7 @@
 //! Keeps what an earlier command has left in an output directory, before a new one writes files of the same names.
 //!
-//! `trace.jsonl.zst` becomes `trace.previous.jsonl.zst`, the next one `trace.previous.2.jsonl.zst`, and so on. Files that
-//! belong together get the same number.
+//! `trace.jsonl.zst` becomes `trace.previous.jsonl.zst`, the next one `trace.previous.2.jsonl.zst`, and so on. Files
+//! that belong together get the same number.
 
 use crate::store::draft::Draft;
 use crate::store::files;

@@ -91,7 +91,7 @@ pub(super) const BUGS: &[Planted] = &[
         origin: "NuRaft #629/#640/#78/#566/#232; hashicorp/vault #32099",
         breaks: Some("configuration-of-log"),
         exposed_by: "snapshots that arrive while members change",
-        masked_by: "no snapshots",
+        masked_by: "no snapshots, and `system.core_options`",
         mutation: Mutation::Core(Bug::JoinerAcceptsOlderConfig),
     },
     Planted {

@@ -171,7 +171,7 @@ pub(super) const BUGS: &[Planted] = &[
         origin: "Raft thesis, figure 5.3",
         breaks: Some("committed-durable"),
         exposed_by: "late copies of snapshots that a follower has overtaken",
-        masked_by: "followers that have committed as far",
+        masked_by: "followers that have committed as far, and `system.core_options`",
         mutation: Mutation::Core(Bug::SnapshotDropsMatchingSuffix),
     },
     Planted {
