@@ -32,7 +32,7 @@ fn a_breach_of_conformance_is_a_change_in_behaviour_in_every_output() {
 
 #[test]
 fn a_generic_property_outranks_the_contract_and_needs_none_of_it() {
-    let early = ["run", "gusts", "--bug", "D1", "--seed", "0", "--format", "json"];
+    let early = ["run", "gusts", "--bug", "D1", "--seed", "2", "--format", "json"];
     for more in [&[][..], &["--generic-only"]] {
         let failure = &squall(&[&early, more].concat()).json()["failure"];
         assert_eq!(failure["signature"], "acknowledged-durable/acknowledged-early");

@@ -30,7 +30,7 @@ fn a_stale_read_is_explained_in_words_and_as_json() {
         "property    read-freshness: a read is answered from a state that holds all that was committed",
         "planted     L2: ",
         "2 nodes lead: ",
-        "becomes leader of term 8 with votes from ",
+        "becomes leader of term 6 with votes from ",
         "violates read-freshness",
         "f follower",
     ] {
@@ -76,7 +76,7 @@ fn another_moment_one_cause_and_columns_alone() {
     assert_eq!(whole["moment"]["place"], place);
     let columns = squall(&["explain", &trace, "--columns", "--last", "2"]);
     assert!(columns.out.trim_start().starts_with("n0 "), "{}", columns.out);
-    assert!(columns.out.contains("L8!"), "{}", columns.out);
+    assert!(columns.out.contains("L5!"), "{}", columns.out);
     assert!(!columns.out.contains("How it happened"), "{}", columns.out);
 }
 

@@ -20,9 +20,9 @@ struct Drill {
 }
 
 const STALE: &str = "leader-isolation --bug L2 --seed 1";
-/// With this, the seed fails after a sixth of the events. The drill "run json" keeps the long trace.
-const SHORT: &str = "--set workload.clients=2";
-const SHORT_REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --set workload.clients=2 --bug L2";
+/// With this, the seed fails after far fewer events. The drill "run json" keeps the long trace.
+const SHORT: &str = "--set workload.think=96ms";
+const SHORT_REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --set workload.think=96ms --bug L2";
 const TOLD: [&str; 3] = [
     "0x0000000000000001",
     "read-freshness/stale-read",

@@ -52,7 +52,9 @@ fn the_key_changes_no_run_and_asking_for_early_votes_gets_a_warning() {
 #[cfg(feature = "bugs")]
 #[test]
 fn the_planted_bug_gives_the_stored_run_again() {
-    let planted = run_with(&["--bug", "L15"]).json();
+    // That release had none of the core's options.
+    let off = ["--set=system.core_options=false", "--set=system.flow_control=false"];
+    let planted = run_with(&[&["--bug", "L15"][..], &off].concat()).json();
     assert_eq!(planted["failure"]["signature"], BROKEN_PROMISE);
     let replayed = squall(&["replay", &stored("failed.jsonl.zst"), "--format", "json"]).json();
     assert_eq!(planted["digest"], replayed["comparison"]["recorded_digest"]);

@@ -73,9 +73,7 @@ fn a_lying_disk_is_warned_of_and_named_by_the_failure_and_by_its_capsule() {
 
 #[test]
 fn a_lease_bounds_the_clocks() {
-    // With these, seed 9 reads during the frozen lease.
-    let off = [("system.core_options", "false"), ("system.flow_control", "false")];
-    let frozen = load("lease-frozen-clock", &off);
+    let frozen = load("lease-frozen-clock", &[]);
     for text in [say(&find_warnings(&frozen)), find_failure(&frozen, 9).unwrap().message] {
         assert!(
             text.contains("`cluster.lease`") && text.contains("`clock-freeze`"),
