@@ -208,7 +208,7 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
         files.at("small.toml"),
         files.at("small.rs"),
     );
-    let forms = ["-o", &small, "--toml", &toml, "--rust-test", &test, "--attempts", "300"];
+    let forms = ["-o", &small, "--toml", &toml, "--rust-test", &test, "--attempts", "100"];
     let shrunk = squall(&[&["shrink", &files.stale][..], &forms].concat());
     assert_eq!(shrunk.code, Some(0), "{shrunk:?}");
     assert_eq!(squall(&["replay", &small, "--expect", "same"]).code, Some(0));

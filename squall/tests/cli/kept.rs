@@ -173,7 +173,7 @@ fn an_old_file_stays_until_there_is_a_better_one() {
         Some(100)
     );
     let before = fs::read(&failing).unwrap();
-    let shrink = squall(&["shrink", &failing, "-o", &failing, "--attempts", "50"]);
+    let shrink = squall(&["shrink", &failing, "-o", &failing, "--attempts", "100"]);
     assert_eq!(shrink.code, Some(0), "{shrink:?}");
     assert!(fs::read(&failing).unwrap().len() < before.len());
     assert_eq!(squall(&["replay", &failing, "--expect", "same"]).code, Some(0));

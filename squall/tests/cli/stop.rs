@@ -46,16 +46,13 @@ fn a_stuck_run_fails_at_the_last_event_of_its_trace() {
     let text = fs::read_to_string(trace).unwrap();
     let events = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let is_handled = |event: &Value| {
-        ["deliver", "timer", "synced", "request"]
+        ["deliver", "timer", "sync", "request"]
             .iter()
             .any(|kind| event["kind"] == *kind)
     };
     let last = events.rev().find(is_handled).unwrap();
     assert_eq!(last["seq"], failure["event"], "{last}");
-    assert!(
-        last.to_string().contains(&format!("\"n{}\"", failure["node"])),
-        "{last}"
-    );
+    assert_eq!(last["node"], failure["node"], "{last}");
 
     let isolated = squall(&[&run[..], &LOOP, &["--isolate"]].concat());
     assert_eq!(&isolated.json()["failure"], failure);
