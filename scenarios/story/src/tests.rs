@@ -21,7 +21,19 @@ pub(crate) fn traced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) ->
 /// Performs that run. Without a trace it is cheaper.
 pub(crate) fn run_of(name: &str, seed: u64, bug: Option<&'static PlantedBug>, trace: bool) -> RunReport {
     let builtin = raft_kv::find(name).expect("a built-in scenario");
-    let settings = [("cluster.nodes".to_owned(), "3".to_owned())];
+    // The tests rely on particular runs, so these do not follow the defaults.
+    let mut settings = vec![
+        ("cluster.nodes", "3"),
+        ("system.core_options", "false"),
+        ("system.flow_control", "false"),
+    ];
+    if name == "leader-isolation" {
+        settings.extend([("workload.think", "2ms..30ms"), ("fault.0.every", "1500ms..3s")]);
+    }
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
     let scenario = scenario::parse(builtin.name, builtin.text, &settings, &raft_kv::known()).expect("it is valid");
     let options = RunOptions {
         bug,

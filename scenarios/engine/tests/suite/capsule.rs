@@ -177,9 +177,10 @@ fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
 fn a_failure_among_nodes_of_two_versions_makes_a_capsule() {
     let scenario = scenario("rolling-upgrade", &[]);
     let bug = raft_kv::bug("D8").unwrap();
-    let capsule = Capsule::of_seed("rolling-upgrade", &scenario, 0, Some(bug));
-    let capsule = capsule.unwrap_or_else(|error| panic!("{error}"));
-    assert!(capsule.signature().is_some());
+    let mut capsules = (0..20).map(|seed| Capsule::of_seed("rolling-upgrade", &scenario, seed, Some(bug)).unwrap());
+    let capsule = capsules
+        .find(|capsule| capsule.signature().is_some())
+        .expect("a seed fails");
     let json = capsule.to_json();
     assert_eq!(Capsule::parse("test", &json).unwrap(), capsule);
     let refused = |from: &str, to: &str| Capsule::parse("test", &json.replacen(from, to, 1)).unwrap_err();

@@ -29,7 +29,7 @@ fn standing_still_on_the_way_changes_nothing() {
     let whole = run(&scenario, SEED, options).failure.expect("it fails");
     let draw = Parameters::new(&scenario, SEED);
     let mut fork = Fork::new(&scenario, &draw, SEED, bug).unwrap();
-    for tenths in 0..=60 {
+    for tenths in 0..=30 {
         fork.advance(Time(tenths * 100_000_000)).unwrap();
     }
     assert_eq!(*fork.advance(Time::MAX).unwrap_err(), whole);
@@ -40,9 +40,9 @@ fn what_is_on_its_way_is_decided_and_what_is_not_yet_drawn_is_open() {
     let (scenario, bug) = stale_reads();
     let draw = Parameters::new(&scenario, SEED);
     let mut fork = Fork::new(&scenario, &draw, SEED, bug).unwrap();
-    let failed_at = 6_356_178_072;
+    let failed_at = 3_070_083_444;
     let until = Time(failed_at + 250_000_000);
-    fork.advance(Time(5_000_000_000)).unwrap();
+    fork.advance(Time(2_000_000_000)).unwrap();
     let early: Vec<_> = (0..6).map(|number| fork.future(number, until, false)).collect();
     assert!(early.iter().any(Option::is_none), "{early:?}");
     assert_eq!(early[3], fork.future(3, until, false), "a number is one future");

@@ -7,8 +7,17 @@ use squall_engine::shrink::*;
 use std::sync::atomic::AtomicBool;
 
 fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
+    // The tests rely on particular runs, so these do not follow the defaults.
+    let mut settings = vec![("system.core_options", "false"), ("system.flow_control", "false")];
+    if name == "leader-isolation" {
+        settings.extend([("workload.think", "2ms..30ms"), ("fault.0.every", "1500ms..3s")]);
+    }
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
     let scenario =
-        parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+        parse(name, find(name).unwrap().text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
     let capsule = Capsule::of_seed(name, &scenario, seed, Some(raft_kv::bug(bug).unwrap()));
     let capsule = capsule.unwrap_or_else(|error| panic!("{error}"));
     assert!(capsule.signature().is_some(), "{name} {seed} passes with {bug}");
