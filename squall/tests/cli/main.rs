@@ -42,6 +42,7 @@ mod outages;
 #[cfg(feature = "queue")]
 mod queue;
 mod released;
+mod replacing;
 mod run;
 #[cfg(target_os = "linux")]
 mod running;

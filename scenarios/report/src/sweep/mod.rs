@@ -26,8 +26,7 @@ use std::path::Path;
 /// Writes the results to a directory as JSON and HTML, and reports the page's path.
 pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
     let written = attempt(notices, || {
-        artifacts::write_json(out, result)?;
-        artifacts::write_report(out, &result.page(out))
+        artifacts::write_results(out, result, || result.page(out), notices)
     });
     if let Some(path) = written {
         notices.notice(&format_args!("report      {}", path.display()));

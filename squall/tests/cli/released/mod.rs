@@ -5,6 +5,7 @@
 
 mod binary;
 mod findings;
+mod options;
 mod results;
 mod sweeps;
 mod traces;
