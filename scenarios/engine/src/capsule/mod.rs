@@ -299,14 +299,13 @@ impl Capsule {
         let Some(source) = self.scenario.source() else {
             return Ok(None);
         };
-        let parsed = scenario::parse(
+        let parsed = scenario::parse_stored(
             "the text of `source`",
             &source.scenario,
             &source.set,
             &self.scenario.known,
         );
         let mut original = parsed.map_err(|error| error.to_string())?;
-        original.imply_old_disk(&source.scenario);
         binding::bind(&mut original, binding::Origin::StoredRun)?;
         Ok(Some(original))
     }

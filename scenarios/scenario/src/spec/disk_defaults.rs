@@ -42,8 +42,7 @@ impl DiskDefaults {
 impl Scenario {
     /// Turns off each of the three keys that a stored `text` of the scenario does not name. Squall writes all three for
     /// a system with files, so a text without one is from a release in which it was off by default.
-    #[doc(hidden)]
-    pub fn imply_old_disk(&mut self, text: &str) {
+    pub(crate) fn imply_old_disk(&mut self, text: &str) {
         let stored: toml::Table = text.parse().unwrap_or_default();
         let lacks = |key: &str| stored.get("disk").and_then(|disk| disk.get(key)).is_none();
         if lacks("torn") {

@@ -155,6 +155,6 @@ fn a_busy_wait_in_python_slows_no_loop_after_it() {
 
 #[test]
 #[ignore = "needs python3"]
-fn a_busy_wait_in_python_slows_no_loop_before_it() {
+fn slowly_a_busy_wait_in_python_slows_no_loop_before_it() {
     assert_counts_at_once("count(); time.sleep(0.001); wait()");
 }

@@ -48,8 +48,13 @@ impl Caller<'_> {
                 self.process().setbacks.note_connect();
                 self.note_connection(outcome);
             }
-            libc::SYS_read | libc::SYS_readv | libc::SYS_recvfrom | libc::SYS_recvmsg => self.note_connection(outcome),
-            libc::SYS_sendto | libc::SYS_sendmsg | libc::SYS_getsockopt => self.note_connection(outcome),
+            libc::SYS_read
+            | libc::SYS_readv
+            | libc::SYS_recvfrom
+            | libc::SYS_recvmsg
+            | libc::SYS_sendto
+            | libc::SYS_sendmsg
+            | libc::SYS_getsockopt => self.note_connection(outcome),
             _ => self.process().setbacks.note_other_call(),
         }
     }
