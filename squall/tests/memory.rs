@@ -19,7 +19,7 @@ fn seven_nodes_and_a_thousand_operations_take_less_than_fifty_mebibytes() {
         ("cluster.spares", "0"),
         ("workload.clients", "6"),
         ("workload.think", "1ms..20ms"),
-        ("time.chaos", "2m"),
+        ("time.chaos", "3m"),
     ];
     let settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let storm = find("storm").unwrap();

@@ -40,6 +40,25 @@ impl Stored {
         Self(to)
     }
 
+    /// The same, with the changelog's step for scenario files that are to give their old runs.
+    fn copy_with_old_options(release: &str) -> Self {
+        const OFF: &str = "\n[system]\ncore_options = false\nflow_control = false\n";
+        let stored = Self::copy(release);
+        for entry in fs::read_dir(stored.0.join("scenarios")).unwrap() {
+            let path = entry.unwrap().path();
+            let text = fs::read_to_string(&path).unwrap();
+            let text = match text.split_once("\n[system]\n") {
+                Some((before, after)) if after.contains("core_options") => {
+                    format!("{before}\n[system]\nflow_control = false\n{after}")
+                }
+                Some((before, after)) => format!("{before}{OFF}{after}"),
+                None => text + OFF,
+            };
+            fs::write(path, text).unwrap();
+        }
+        stored
+    }
+
     /// Runs a command line and checks its exit code.
     #[track_caller]
     fn run(&self, line: &str, code: i32) -> Called {
@@ -90,7 +109,7 @@ fn copy_folder(from: &Path, to: &Path) {
 
 #[test]
 fn a_seed_of_a_stored_scenario_is_the_same_run() {
-    for stored in RELEASES.map(Stored::copy) {
+    for stored in RELEASES.map(Stored::copy_with_old_options) {
         let then = stored.read_json("json/run.json");
         let now = stored.ask("run scenarios/small.toml --seed 1 --history again.jsonl", 0);
         for field in ["events", "end_ns", "operations", "committed"] {
@@ -125,7 +144,7 @@ fn a_capsule_replays_event_for_event() {
 
 /// Checks that the scenario `name`, its capsule and its trace each give the stored run.
 fn assert_same_run(release: &str, name: &str) {
-    let stored = Stored::copy(release);
+    let stored = Stored::copy_with_old_options(release);
     let then = stored.read_json(&format!("json/run-{name}.json"));
     let now = stored.ask(&format!("run scenarios/{name}.toml --seed 1"), 0);
     for field in ["digest", "events", "faults"] {

@@ -56,7 +56,7 @@ pub(super) fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mu
 fn every_field_of_a_stored_result_is_still_written() {
     let commands = std::fs::read_to_string(frozen("commands.txt")).unwrap();
     for release in RELEASES {
-        let (stored, mut lost) = (Stored::copy(release), Vec::new());
+        let (stored, mut lost) = (Stored::copy_with_old_options(release), Vec::new());
         for (name, line) in commands.lines().map(|line| line.split_once(' ').unwrap()) {
             let now = stored.call(&format!("{line} --format json")).json();
             find_lost(

@@ -63,7 +63,7 @@ fn a_stored_trace_is_the_same_as_its_replay_and_no_other_run() {
 
 #[test]
 fn equal_steps_without_comparable_digests_prove_nothing() {
-    let stored = Stored::copy(FIRST);
+    let stored = Stored::copy_with_old_options(FIRST);
     stored.run("run scenarios/small.toml --seed 1 --trace now.jsonl", 0);
     assert!(stored.ask("diff traces/pass.jsonl.zst now.jsonl", 98)["same"].is_null());
 }
