@@ -32,6 +32,7 @@ fn a_real_file_can_be_read_but_no_call_changes_it() {
             assert!(read_only.set_len(0).is_err());
             read_only.set_permissions(fs::Permissions::from_mode(0o400))?;
             fs::set_permissions(&path, fs::Permissions::from_mode(0o400))?;
+            fs::create_dir_all(real_folder())?;
             fs::write(real_folder().join("other"), "simulated")?;
             answer_with(async || Ok(fs::read_to_string(real_folder().join("other"))?)).await
         }
@@ -40,7 +41,7 @@ fn a_real_file_can_be_read_but_no_call_changes_it() {
         assert_eq!(ask("a").await?, "simulated");
         Ok(())
     };
-    try_sim(own().seeds(1).reading(&folder).host("a", host).client("c", client)).unwrap();
+    try_sim(own().seeds(1).reading(&path).host("a", host).client("c", client)).unwrap();
     assert_eq!(fs::read_to_string(&path).unwrap(), "real");
     assert_eq!(fs::metadata(&path).unwrap().permissions(), before);
     assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);

@@ -119,6 +119,8 @@ impl Processes {
 
 fn list_declared(run: &Run) -> Vec<String> {
     let paths = run.service.reading().into_iter().map(|path| locate(&path));
+    // A closure's process reads the symbols of the test for a backtrace.
+    let paths = paths.chain(std::env::current_exe());
     paths.map(|path| path.to_string_lossy().into_owned()).collect()
 }
 
