@@ -124,7 +124,6 @@ impl Failure {
     }
 
     /// Returns the failure with the line from which its signature has its words.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_line(self, line: Option<&str>) -> Self {
         Self {
@@ -134,7 +133,6 @@ impl Failure {
     }
 
     /// Returns what the code under test has said of the failure, with the numbers that the signature leaves out.
-    #[doc(hidden)]
     pub fn telling_line(&self) -> Option<&str> {
         let of_panic = self.message.lines().next().filter(|_| self.kind == FailureKind::Panic);
         self.line.as_deref().or(of_panic)

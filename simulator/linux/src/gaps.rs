@@ -209,7 +209,8 @@ impl Gaps {
             let folders = plain::line(&self.hidden.join(", ")).to_string();
             lines.push(format!(
                 "Squall hid real folders from it: {folders}. If it needs one, link to that beside the system \
-                 file, or name it in `reading` in a Tokio test. What it writes there goes to its simulated disk"
+                 file or the program, or name it in `reading` in a Tokio test. What it writes there goes to its \
+                 simulated disk"
             ));
         }
         if !self.missing.is_empty() {

@@ -69,6 +69,11 @@ fn a_sweep_keeps_the_results_and_the_trace_of_another_failure() {
     assert!(second.err.contains("kept as out/results.previous.json"), "{second:?}");
     assert!(fs::read(folder.join("out/results.previous.json")).unwrap() == results);
     assert!(fs::read(failure.join("trace.previous.jsonl.zst")).unwrap() == trace);
+    let summary = fs::read_to_string(failure.join("summary.previous.md")).unwrap();
+    assert!(
+        summary.contains("/trace.previous.jsonl.zst") && !summary.contains("/trace.jsonl.zst"),
+        "{summary}"
+    );
     assert!(failure.join("capsule-other.json").exists() && folder.join("out/report.previous.html").exists());
 
     let passing = "sweep calm --set time.chaos=1s --seeds";

@@ -43,7 +43,7 @@ pub fn set_aside_run(folder: &Path, next: Option<&TraceHeader>) -> Result<(), Fi
     {
         return Ok(());
     }
-    previous::rename(folder, &[TRACE, "history.jsonl", "summary.md", STORY, PAGE])
+    previous::rename(folder, &[TRACE, "history.jsonl", previous::SUMMARY, STORY, PAGE])
 }
 
 fn read_header(folder: &Path) -> Option<TraceHeader> {

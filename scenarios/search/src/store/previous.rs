@@ -12,6 +12,7 @@ use squall_base::notices::Notices;
 use std::path::{Path, PathBuf};
 
 const MARK: &str = ".previous.";
+pub(super) const SUMMARY: &str = "summary.md";
 const RESULTS: &str = "results.json";
 
 /// Returns whether a file of this name was kept from an earlier command.
@@ -40,12 +41,26 @@ fn locate(folder: &Path, name: &str, mark: &str) -> PathBuf {
     folder.join(name.replacen('.', mark, 1))
 }
 
-/// Renames those of the `names` that are in `folder`.
+/// Renames those of the `names` that are in `folder`. A summary among them then names the others by their new names.
 pub(super) fn rename(folder: &Path, names: &[&str]) -> Result<(), FileError> {
-    for (path, kept) in plan(folder, names) {
-        atomic_file::rename(&path, &kept).map_err(|error| FileError::not_creatable(&kept, error))?;
+    let renames = plan(folder, names);
+    for (path, kept) in &renames {
+        atomic_file::rename(path, kept).map_err(|error| FileError::not_creatable(kept, error))?;
+    }
+    if let Some((_, summary)) = renames.iter().find(|(path, _)| path.ends_with(SUMMARY))
+        && let Ok(mut text) = std::fs::read_to_string(summary)
+    {
+        for (path, kept) in &renames {
+            text = text.replace(&name_in_path(path), &name_in_path(kept));
+        }
+        Draft::create(summary)?.write(|out| out.write_all(text.as_bytes()))?;
     }
     Ok(())
+}
+
+/// Returns the end of a path, as in `/history.jsonl`. Without the slash, it would match `shrunk-history.jsonl` too.
+fn name_in_path(path: &Path) -> String {
+    format!("/{}", path.file_name().unwrap_or_default().display())
 }
 
 /// Deals with the results in `out` before the `next` ones take their place. They and their page are kept if they have a

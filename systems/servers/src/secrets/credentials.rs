@@ -58,6 +58,8 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
         Rule::new(PASSWORD_CLUES, &format!("{PASSWORD}={word}"), Demand::Nothing),
         Rule::new(PASSWORD_CLUES, &format!("{PASSWORD}: +{word}"), Demand::NoProse),
         Rule::new(PASSWORD_CLUES, &option, Demand::Nothing),
+        // Redis quotes a line of its configuration that it cannot read.
+        Rule::new(PASSWORD_CLUES, &format!("(?:requirepass|masterauth) +{word}"), Demand::NoProse),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}{quoted}"), Demand::NoNumber),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}={word}"), Demand::NoNumber),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}: +{word}"), Demand::NoProse),
@@ -118,17 +120,27 @@ impl Rule {
     }
 }
 
+/// Rules out most texts in one pass. Each match of each rule has one of these.
+fn has_stem(lower_case: &[u8]) -> bool {
+    lower_case.windows(3).any(|it| {
+        matches!(it, b"pas" | b"aut" | b"sec" | b"pwd" | b"tok" | b"key" | b"coo" | b"ide" | b"etu" | b"://")
+    })
+}
+
 /// Returns whether the bytes of a packet may have a credential.
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
-    IN_ANY_TEXT.iter().chain(&*IN_PACKET).any(|rule| rule.has_clue_in(&lower_case))
+    has_stem(&lower_case) &&     IN_ANY_TEXT.iter().chain(&*IN_PACKET).any(|rule| rule.has_clue_in(&lower_case))
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
 pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
     let lower_case = text.as_bytes().to_ascii_lowercase();
-    let of_packet = IN_PACKET.iter().filter(|_| origin == Origin::Packet);
     let mut found = Vec::new();
+    if !has_stem(&lower_case) {
+        return found;
+    }
+    let of_packet = IN_PACKET.iter().filter(|_| origin == Origin::Packet);
     for rule in IN_ANY_TEXT.iter().chain(of_packet).filter(|rule| rule.has_clue_in(&lower_case)) {
         for groups in rule.pattern.captures_iter(text) {
             if let Some(value) = groups.iter().skip(1).flatten().next()

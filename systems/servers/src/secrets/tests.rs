@@ -80,6 +80,7 @@ fn a_credential_is_masked_by_its_place() {
         (r#"{"password": "cut sho"#, r#"{"password": "%"#),
         ("GET /v1/kv?token=a1&x=2", "GET /v1/kv?token=%&x=2"),
         ("user=ann&password=1234", "user=ann&password=%"),
+        (">>> 'requirepass abc7 # prod'", ">>> 'requirepass % # prod'"),
         ("Redis(password='abc')", "Redis(password='%')"),
         ("amqp://guest:abc@broker/", "amqp://guest:%@broker/"),
         ("ALTER ROLE app PASSWORD 'it''s'", "ALTER ROLE app PASSWORD '%'"),

@@ -31,8 +31,9 @@ use std::sync::Arc;
 pub(crate) const UNCONFINED: &str = "unconfined";
 
 /// What a user is told whose node has failed to start, perhaps because of its confinement.
-const REMINDER: &str = "The node is confined: it can use no socket, change no file outside $TMPDIR, and has none of \
-                        your variables. With --native it gets a disk of its own";
+const REMINDER: &str = "The node is confined: it can use no socket and change none of your files, but with --native it \
+                        gets a disk of its own. It has none of your variables, so set those that it needs as in \
+                        --program 'env NAME=value ./node'";
 
 /// Returns whether the user has lifted the confinement. Only the command line can: a file may be a stranger's.
 pub(crate) fn is_lifted() -> bool {
