@@ -109,7 +109,22 @@ fn no_restart_explains_the_loss_of_a_later_write() {
     let lab = Lab::new("");
     for (workload, _) in WORKLOADS {
         describe(&lab, "drops", workload);
-        assert_ends(&run(&lab, KILL, ""), 100, &["does not explain this"]);
+        assert_ends(&run(&lab, KILL, ""), 100, &["No restart explains this"]);
+    }
+}
+
+#[test]
+fn beside_another_process_a_store_may_forget_at_a_restart_but_not_after_the_faults() {
+    let lab = Lab::new("");
+    for (way, code, said) in [
+        ("memory", 0, "as `system.durable` allows"),
+        ("drops", 100, "g-set/lost"),
+    ] {
+        describe(&lab, way, "g-set");
+        let idle = "[[process]]\nname = 'idle'\nready = ''\ncommand = 'sleep 9999'\n";
+        lab.write("system.toml", &(lab.read("system.toml") + idle));
+        let fault = format!("{KILL}, target = 'keeper'");
+        assert_ends(&run(&lab, &fault, &claim("false")), code, &[said]);
     }
 }
 

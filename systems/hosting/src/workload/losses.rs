@@ -7,7 +7,8 @@
 //! - Each life is right by itself, whichever of the earlier writes it began with.
 //!
 //! If only a part of the system restarts, the others remember what it has forgotten, such as a vote or its share of a
-//! counter. That can cost a write at any later time, so only the lives before such a restart are checked.
+//! counter. That can cost a write while the faults last. So after such a restart, only the life that follows the faults
+//! and the last restart is checked.
 
 use super::refusals::{Item, list_seen, list_written, to_item};
 use super::{Durability, Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
@@ -153,7 +154,22 @@ fn has_repeated_element(read: &OperationRecord) -> bool {
     lists.any(|list| BTreeSet::from_iter(list.iter().map(Value::to_string)).len() < list.len())
 }
 
-/// Checks each life up to the first restart of only a part of the system.
+/// Returns the start and the end of each life that must be right by itself.
+fn list_lives(workload: &Workload, restarts: &[&Restart]) -> Vec<(Option<Time>, Option<Time>)> {
+    let mut lives = Vec::new();
+    let mut start = None;
+    for restart in restarts {
+        lives.push((start, Some(restart.at)));
+        start = Some(restart.at);
+        if !workload.is_one_process || restart.is_of_child {
+            start = restarts.last().map(|last| last.at.max(workload.settings.faults_end));
+            break;
+        }
+    }
+    lives.push((start, None));
+    lives
+}
+
 fn check_lives(
     workload: &Workload,
     records: &[OperationRecord],
@@ -163,12 +179,11 @@ fn check_lives(
     let service = workload.settings.service;
     let is_last_read = |record: &&OperationRecord| record.call >= workload.settings.faults_end && is_read(record);
     let last_reads_begin = records.iter().find(is_last_read).map(|record| record.call);
-    let mut start = None;
-    for end in restarts.iter().map(Some).chain([None]) {
+    for (start, end) in list_lives(workload, restarts) {
         let has_last_reads = end.is_none() && start < last_reads_begin;
         // Until the last reads, a set or a counter may lag by any amount.
         if has_last_reads || !(service.is_set() || service.is_counter()) {
-            let life = Life::new(service, records, start, end.map(|restart| restart.at));
+            let life = Life::new(service, records, start, end);
             let counts = |it: &Failure| {
                 it.is_undecided() || is_violation(it) && (has_last_reads || !OF_LAST_POLLS.contains(&it.rule()))
             };
@@ -177,10 +192,6 @@ fn check_lives(
                 return Some(failure);
             }
         }
-        start = Some(
-            end.filter(|restart| workload.is_one_process && !restart.is_of_child)?
-                .at,
-        );
     }
     None
 }
@@ -225,7 +236,7 @@ impl<'a> Life<'a> {
         match self.start {
             None => "This was before any restart that may lose writes.".to_owned(),
             Some(start) => format!(
-                "The restart at t={} does not explain this. What was written before it counts as missing here.",
+                "No restart explains this. What was written until t={} counts as missing here.",
                 Duration(start.0)
             ),
         }

@@ -41,7 +41,7 @@ static IS_NEVER_SECRET: LazyLock<Regex> = LazyLock::new(|| {
     let kinds = [
         r"(?:\.{0,2}|~|\{here\})/[\w./:{}@-]*",
         r"(?i:false|enabled|disabled|required)",
-        r"\d{1,4}000|\d{1,7}[a-zA-Z]{1,3}",
+        r"\d{1,4}000|\d{1,7}(?i:[num]?s|min|[hd]|[kmgt]i?b?|b)",
     ];
     compile(&format!("^(?:{})$", kinds.join("|")))
 });
@@ -62,7 +62,7 @@ static IS_ORDINARY: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// Each finds a secret within a line, as its first group.
-static WITHIN_LINE: LazyLock<[Regex; 6]> = LazyLock::new(|| {
+static WITHIN_LINE: LazyLock<[Regex; 7]> = LazyLock::new(|| {
     // `$`, `(` and `[` would make it code that finds a secret.
     let word = r#"([^\s"'$(\[,;&]+)"#;
     [
@@ -71,6 +71,8 @@ static WITHIN_LINE: LazyLock<[Regex; 6]> = LazyLock::new(|| {
         format!(r#"{SECRET_NAME}["']?\s*[:=\s]\s*["']([^"'$]+)["']"#),
         format!(r#"{SECRET_NAME}={word}(?:[\s"',;&]|$)"#),
         r"://[^\s/:@]*:([^\s/@$]+)@".to_owned(),
+        // A user of Redis.
+        r"\buser \S+ on\b.*? >([^\s'\x22]+)".to_owned(),
         // The address of a database, as Go's driver for MySQL takes it.
         r"\w:([^\s/:@$]+)@(?:tcp|unix)\(".to_owned(),
         format!(r#"(?:Bearer|Basic) {word}(?:["']|$)"#),
@@ -92,18 +94,20 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
     for value in file.values() {
         sections.extend(value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
     }
+    // Signatures and stories show these anyway. With `POSTGRES_PASSWORD=postgres`, a mask would only give it away.
+    let names: Vec<&str> = sections.iter().filter_map(|it| it.get("name")?.as_str()).collect();
     for section in &sections {
         for key in ["env", "files"] {
             for (name, value) in section.get(key).and_then(toml::Value::as_table).into_iter().flatten() {
                 let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
                 let mask = format!("<{key}.{name}>");
                 for secret in list_in_value(name, &value) {
-                    add(secret, &mask, known);
+                    add(secret, &mask, &names, known);
                 }
                 // A script holds commands.
                 for line in value.lines().filter(|_| value.starts_with("#!")) {
                     for secret in list_in_command(line, 1) {
-                        add(&secret, &mask, known);
+                        add(&secret, &mask, &names, known);
                     }
                 }
             }
@@ -114,14 +118,14 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
         for key in ["command", "upgrade"] {
             let line = section.get(key).and_then(toml::Value::as_str).unwrap_or_default();
             for secret in list_in_command(line, 0) {
-                add(&secret, &format!("<{key}.secret>"), known);
+                add(&secret, &format!("<{key}.secret>"), &names, known);
             }
         }
     }
 }
 
-fn add(secret: &str, mask: &str, known: &mut KnownSecrets) {
-    if may_be_secret(secret) {
+fn add(secret: &str, mask: &str, names: &[&str], known: &mut KnownSecrets) {
+    if may_be_secret(secret) && !names.contains(&secret) {
         for piece in NAME_IN_BRACES.split(secret) {
             known.add(piece, mask);
         }
@@ -149,7 +153,7 @@ fn list_in_value<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
 /// Returns the secrets in a command line.
 fn list_in_command(line: &str, depth: usize) -> Vec<String> {
     let words = shlex::split(line).unwrap_or_default();
-    let mut secrets = Vec::new();
+    let mut secrets: Vec<String> = list_within(line).into_iter().map(str::to_owned).collect();
     for (place, word) in words.iter().enumerate() {
         secrets.extend(list_in_argument(&words[..place], word).into_iter().map(str::to_owned));
         if word.contains(char::is_whitespace) && depth < DEPTH_MAX {

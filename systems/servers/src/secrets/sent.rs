@@ -23,6 +23,9 @@ const CONNECTIONS_MAX: usize = 64;
 /// A program may get a new token for each request. Those beyond this count are masked only by their place.
 const CREDENTIALS_MAX: usize = 256;
 
+/// Stands for a space within an argument of RESP, so that only spaces part the arguments.
+const SPACE_IN_ARGUMENT: &str = "\x1f";
+
 /// Matches what RESP puts before an argument, and before a command's first.
 static RESP_LENGTH: LazyLock<Regex> = LazyLock::new(|| compile(r"\r\n\$\d+\r\n"));
 static RESP_COUNT: LazyLock<Regex> = LazyLock::new(|| compile(r"(?m)^\*\d+ "));
@@ -67,6 +70,14 @@ impl SentCredentials {
     }
 
     fn add_with_parts(&mut self, credential: &str) {
+        // Of several cookies, any may be that of the session. A plain word is a preference.
+        if credential.contains("; ") {
+            let values = credential.split("; ").filter_map(|cookie| Some(cookie.split_once('=')?.1));
+            for value in values.filter(|value| !value.bytes().all(|byte| byte.is_ascii_lowercase())) {
+                self.add(value);
+            }
+            return;
+        }
         // Only the last word is surely secret in `Bearer TOKEN` and in Redis's `USER PASSWORD`.
         let last_word = credential.rsplit(' ').next().unwrap_or_default();
         self.add(last_word);
@@ -78,7 +89,7 @@ impl SentCredentials {
 
     fn add(&mut self, credential: &str) {
         if self.values.len() < CREDENTIALS_MAX && self.values.insert(credential.to_owned()) {
-            self.known.add(credential, MASK);
+            self.known.add(&credential.replace(SPACE_IN_ARGUMENT, " "), MASK);
         }
     }
 }
@@ -87,7 +98,10 @@ fn list_credentials(bytes: &[u8]) -> Vec<String> {
     if !credentials::has_clue(bytes) {
         return Vec::new();
     }
-    let text = String::from_utf8_lossy(bytes);
+    let mut text = String::from_utf8_lossy(bytes);
+    if RESP_LENGTH.is_match(&text) {
+        text = text.replace(' ', SPACE_IN_ARGUMENT).into();
+    }
     let text = RESP_LENGTH.replace_all(&text, " ");
     let text = RESP_COUNT.replace_all(&text, "");
     let found = credentials::find(&text, Origin::Packet).into_iter();

@@ -25,6 +25,7 @@ fn mask_after(packets: &[&[u8]], text: &str) -> String {
 fn a_password_is_found_wherever_a_command_has_it() {
     let commands = [
         "redis-server --requirepass swordfish --port 7000",
+        "redis-server --user app on >swordfish +@all",
         "app --db-password=swordfish",
         "java -Ddb.password=swordfish App",
         "app -token swordfish",
@@ -57,6 +58,20 @@ fn the_ordinary_words_of_a_command_are_shown() {
     for command in commands {
         assert_eq!(mask_with(&format!("command = \"{command}\""), command), command);
     }
+}
+
+#[test]
+fn a_password_may_begin_with_digits_but_is_not_the_name_of_a_process() {
+    assert_eq!(mask_with("env.DB_PW = '482913xy'", "482913xy"), "<env.DB_PW>");
+    assert_eq!(mask_with("name = 'postgres'\nenv.DB_PW = 'postgres'", "postgres"), "postgres");
+}
+
+#[test]
+fn a_password_with_spaces_and_each_cookie_are_learnt_whole() {
+    let login = b"*2\r\n$4\r\nAUTH\r\n$14\r\nred sword fish\r\n";
+    assert_eq!(mask_after(&[login], "red sword fish"), "<credential>");
+    let request = b"GET / HTTP/1.1\r\nCookie: sid=4f9a77c1; theme=midnight\r\n\r\n";
+    assert_eq!(mask_after(&[request], "4f9a77c1 midnight"), "<credential> midnight");
 }
 
 #[test]
