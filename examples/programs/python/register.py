@@ -1,6 +1,6 @@
 """A linearizable register for each key, by the algorithm of Attiya, Bar-Noy and Dolev (ABD), that survives crashes.
 
-    squall sweep --program 'python3 register.py [broken]' --workload lin-kv --set system.cas=false
+    squall sweep --program 'python3 register.py [broken]' -w lin-kv --set system.cas=false --set system.durable=true
 
 An operation asks a majority for the newest version, and then stores a version on a majority. There is no consensus,
 and so no `cas`: `Node` refuses that with code 10, like any request without a method.

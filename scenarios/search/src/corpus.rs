@@ -3,7 +3,7 @@
 //! A *capsule* is a file with all inputs of one run and the outcome to expect. Its size is the run's number of events.
 
 use crate::error::LoadError;
-use crate::findings::program::{is_any_left_out, list_program_files};
+use crate::findings::program::is_other_program;
 use crate::findings::record::ReplaySpec;
 use crate::findings::retry::{Patience, search};
 use crate::input::{Input, Kind};
@@ -51,9 +51,8 @@ impl CorpusEntry {
 
     /// Returns whether both are of one system and one program. The same signature in another is another failure.
     fn has_code_of(&self, other: &Self) -> bool {
-        let files = list_program_files(&list_options(&self.capsule));
         self.capsule.scenario.known.system == other.capsule.scenario.known.system
-            && !is_any_left_out(&files, &list_options(&other.capsule))
+            && !is_other_program(&list_options(&self.capsule), &[], &list_options(&other.capsule))
             && !self.is_of_other_program()
     }
 
@@ -74,10 +73,8 @@ impl CorpusEntry {
     /// Returns whether the command line names another program than the capsule's own.
     fn is_of_other_program(&self) -> bool {
         // The capsule in memory has the program that was given, so the file is read again.
-        files::read_earlier_capsule(&self.path).is_some_and(|stored| {
-            let files = list_program_files(&list_options(&stored));
-            is_any_left_out(&files, &list_options(&self.capsule))
-        })
+        files::read_earlier_capsule(&self.path)
+            .is_some_and(|stored| is_other_program(&list_options(&stored), &[], &list_options(&self.capsule)))
     }
 
     fn events(&self) -> u64 {

@@ -30,7 +30,6 @@ struct Slot {
 pub struct Controller {
     /// When the disk last reported an error.
     pub failed_at: Option<LocalTime>,
-    has_written: bool,
 }
 
 impl fmt::Debug for Device {
@@ -74,11 +73,6 @@ impl Device {
 }
 
 impl Controller {
-    /// Returns whether anything has been written or created.
-    pub fn has_written(&self) -> bool {
-        self.has_written
-    }
-
     /// Carries out the operation that waits in `device`, and returns whether there was one. The task must then be
     /// polled again.
     pub fn serve<P: Process>(&mut self, device: &Device, ctx: &mut Context<'_, P>) -> bool {
@@ -101,14 +95,12 @@ impl Controller {
 
     fn carry_out(&mut self, volume: &Volume, work: Work, now: LocalTime, drive: &mut dyn Drive) {
         let files = &mut *lock(&volume.0);
-        let changes = files.count_changes();
         let refusals = files.count_refusals();
         let has_failed = matches!(work(files, drive), Err(FileError::Io | FileError::NoSpace));
         // A write that a full disk has cut short has no error, but many programs take it for one.
         if has_failed || files.count_refusals() > refusals {
             self.failed_at = Some(now);
         }
-        self.has_written |= files.count_changes() > changes;
         files.tidy(drive);
     }
 }

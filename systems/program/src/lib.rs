@@ -27,6 +27,7 @@ use squall_engine::system::hooks::{HostHooks, Origin, Traits};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
 use squall_engine::system::shorthands::Shorthands;
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
+use squall_hosting::settings::SOAK;
 use squall_hosting::workload::Durability;
 use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 use squall_hosting::workload::{self, Workload};
@@ -222,12 +223,16 @@ impl HostHooks<Node> for Program {
         node.has_failed_sync
     }
 
+    fn soak(&self, scenario: &Scenario) -> Duration {
+        Duration(workload::settings::read_number(scenario, &SOAK))
+    }
+
     fn grade(&self, node: &Node, run: &FinishedRun<'_>) -> Option<Failure> {
         node.grade(run)
     }
 
     fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
-        config.count_incidents(counts);
+        config.count_activity(counts);
     }
 
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {

@@ -10,6 +10,7 @@ use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::binding::{self, Origin};
+use squall_hosting::settings::SOAK;
 use squall_hosting::workload::settings::{
     CAS, COMMITS, CONVERGE, ISOLATION, RATE, read_number, read_optional, read_word,
 };
@@ -117,7 +118,7 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
 }
 
-pub(crate) const ALL: [Setting; 26] = [
+pub(crate) const ALL: [Setting; 27] = [
     PROGRAM,
     NATIVE,
     UNCONFINED,
@@ -129,6 +130,7 @@ pub(crate) const ALL: [Setting; 26] = [
     MEMORY,
     WORK,
     DURABLE,
+    SOAK,
     CAS,
     COMMITS,
     RATE,

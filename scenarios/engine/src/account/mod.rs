@@ -19,7 +19,7 @@ pub use sizes::describe_size;
 
 use crate::tally::Tally;
 use serde::Serialize;
-use simulator::Exposure;
+use simulator::{Exposure, FaultClass};
 use squall_base::counts::{counted, grouped};
 use squall_run::run::activity::Counter;
 use squall_run::verdict::{Failure, FailureKind};
@@ -27,6 +27,10 @@ use squall_scenario::scenario::{Scenario, Verdict};
 
 /// The property of a failure that says what was never exercised.
 pub const NOT_EXERCISED: &str = "not-exercised";
+
+/// The subject of [`Counter::Awaited`] for a run in which a node has stored data, without a claim of what survives.
+#[doc(hidden)]
+pub const UNCLAIMED_DATA: &str = "unclaimed-data";
 
 /// A kind that would have had this many successes, at the rate of the other kinds, has not missed them all by chance:
 /// e to the power of -14 is below one in a million.
@@ -146,6 +150,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
     }
     let mut omissions = find_unsuccessful_operations(scenarios, tallies, &total);
     omissions.extend(find_unreached_assertions(&total));
+    omissions.extend(find_untested_recovery(tallies, &total));
     omissions.extend(servers::find_omissions(&total.exposure));
     // One is enough, since they would all have the same signature.
     let mut all = scenarios.iter().zip(tallies).enumerate();
@@ -196,6 +201,19 @@ fn find_unreached_assertions(total: &Tally) -> Option<Omission> {
     );
     let first_scenario = 0;
     Some(Omission::new(first_scenario, "script", message))
+}
+
+/// Returns an omission if nodes store data, but none was ever restarted, because nobody has said what must survive.
+fn find_untested_recovery(tallies: &[Tally], total: &Tally) -> Option<Omission> {
+    let has_data = |tally: &Tally| Counter::Awaited.get(&tally.exposure, UNCLAIMED_DATA) > 0;
+    if !has_data(total) || total.exposure.count(FaultClass::Restart) > 0 {
+        return None;
+    }
+    let message = "a node stores data, but no run restarted it, so its recovery is untested. Say what confirmed writes \
+                   survive: `--set system.durable=true` for power cuts, `system.durable=kill` for SIGKILL while the \
+                   machine stays up, or `system.durable=false` for no restart";
+    let first = tallies.iter().position(has_data)?;
+    Some(Omission::new(first, "restart", message.to_owned()))
 }
 
 /// Returns whether faults and luck fail to explain that `operation` never succeeded, given how `all` kinds fared.

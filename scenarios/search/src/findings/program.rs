@@ -1,8 +1,12 @@
 //! Tells programs apart by the files that their commands name. That one program passes says nothing about the failure
-//! of another, so it must close no finding and mend no capsule of the corpus.
+//! of another, so it must close no finding and mend no capsule of the corpus. Where no file tells which code a command
+//! runs, any other command is another program.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
+
+/// The options of interpreters that are followed by code, or by where to look for it.
+const OPTIONS_WITHOUT_SCRIPT: [&str; 6] = ["-c", "-e", "--eval", "-cp", "-classpath", "--class-path"];
 
 /// Returns whether two commands have the same words, however those are quoted.
 pub fn is_same_command(one: &str, other: &str) -> bool {
@@ -39,14 +43,19 @@ fn add_paths(command: &str, paths: &mut Vec<PathBuf>) {
         paths.extend(word.split_once('=').map(|(_, value)| value.into()));
         // As in `python3 -m nodes.echo`.
         if index > 0 && words[index - 1] == "-m" {
-            let module = word.replace('.', "/");
-            paths.extend([format!("{module}.py").into(), format!("{module}/__main__.py").into()]);
+            paths.extend(list_module_paths(word));
         }
         // As in `sh -c 'exec python3 node.py'`. Each level is shorter than the last, so this ends.
         if word.len() < command.len() && word.contains(char::is_whitespace) {
             add_paths(word, paths);
         }
     }
+}
+
+/// Returns where a module of Python may lie below the current directory.
+fn list_module_paths(name: &str) -> [PathBuf; 2] {
+    let module = name.replace('.', "/");
+    [format!("{module}.py").into(), format!("{module}/__main__.py").into()]
 }
 
 /// Returns the file that a bare name of a program stands for, unless the current directory has one of that name.
@@ -59,9 +68,64 @@ fn find_in_path(name: &str) -> Option<PathBuf> {
     candidates.find(|path| path.is_file())
 }
 
+/// Returns whether the options name another program `now` than they did `before`. `recorded` are the files that it had
+/// then, if they are known.
+pub(crate) fn is_other_program(before: &[(String, String)], recorded: &[String], now: &[(String, String)]) -> bool {
+    // The paths in a command hold only in the directory where it was given. Older records have no others.
+    let files = [&list_program_files(before), recorded].concat();
+    if is_any_left_out(&files, now) {
+        return true;
+    }
+    let (Some(before), Some(now)) = (find_command(before), find_command(now)) else {
+        return false;
+    };
+    // The earlier file may have been renamed since.
+    let was_file = |word: &str| is_file(word) || word.contains(['/', '.']) && !Path::new(word).exists();
+    !(is_same_command(before, now) || names_its_code(before, was_file) && names_its_code(now, is_file))
+}
+
+fn find_command(options: &[(String, String)]) -> Option<&str> {
+    let (_, command) = options.iter().find(|(name, _)| name == "program")?;
+    Some(command)
+}
+
+fn is_file(word: &str) -> bool {
+    Path::new(word).is_file()
+}
+
+/// Returns whether the first word that is no launcher, interpreter or option is a file, and so the code that runs. It
+/// might also be a class, a module on a search path, a folder, or a line of code.
+fn names_its_code(command: &str, is_code: impl Fn(&str) -> bool) -> bool {
+    let words = split(command);
+    for (index, word) in words.iter().enumerate() {
+        let is_search_path = word.split_once('=').is_some_and(|(name, _)| name.ends_with("PATH"));
+        if is_search_path || OPTIONS_WITHOUT_SCRIPT.contains(&word.as_str()) {
+            return false;
+        }
+        if index > 0 && words[index - 1] == "-m" {
+            return list_module_paths(word).iter().any(|path| path.is_file());
+        }
+        if is_installed(word) {
+            if words.len() == 1 {
+                return true;
+            }
+        } else if !word.starts_with('-') && !word.contains('=') {
+            return is_code(word);
+        }
+    }
+    false
+}
+
+/// Returns whether a word is a program such as `env` or `python3`, which may run any code.
+fn is_installed(word: &str) -> bool {
+    let folder = Path::new(word).parent();
+    find_in_path(word).is_some()
+        || is_file(word) && folder.is_some_and(|it| it.ends_with("bin") || it.ends_with("shims"))
+}
+
 /// Returns whether one of a program's `files` is still there, but is not among those that the options name `now`. That
 /// makes it another program. One that was renamed, or only has other arguments, counts as the same.
-pub(crate) fn is_any_left_out(files: &[String], now: &[(String, String)]) -> bool {
+fn is_any_left_out(files: &[String], now: &[(String, String)]) -> bool {
     let used = list_program_files(now);
     files
         .iter()
@@ -105,6 +169,33 @@ mod tests {
     fn to_options(command: &str, folder: &Path, name: &str) -> [(String, String); 1] {
         let command = command.replace("NAME", name).replace("DIR", folder.to_str().unwrap());
         [("program".to_owned(), command)]
+    }
+
+    #[test]
+    fn without_a_file_of_code_another_command_is_another_program() {
+        let folder = tempfile::Builder::new().prefix("nodes").tempdir().unwrap();
+        fs::create_dir(folder.path().join("bin")).unwrap();
+        for name in ["bin/run", "node.py", "lib.jar"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        let differ = |before: &str, now: &str| {
+            let before = to_options(&format!("DIR/bin/run {before}"), folder.path(), "bad");
+            let now = to_options(&format!("DIR/bin/run {now}"), folder.path(), "good");
+            is_other_program(&before, &[], &now)
+        };
+        for command in [
+            "-m NAME",
+            "-m nodes.NAME DIR/lib.jar",
+            "-cp DIR/lib.jar NAME",
+            "-c 'import NAME'",
+            "PYTHONPATH=NAME DIR/node.py",
+        ] {
+            assert!(differ(command, command), "{command}");
+            assert!(differ(command, "DIR/node.py DIR/lib.jar"), "{command}");
+        }
+        assert!(!differ("-m bad", "-m 'bad'"));
+        assert!(!differ("DIR/node.py NAME", "-u DIR/node.py NAME"));
+        assert!(!differ("DIR/renamed.py", "DIR/node.py"));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The record of a finding: all that is needed to make its run again, on other code and on another day.
 
-use super::program::{is_any_left_out, list_program_files};
+use super::program::{is_other_program, list_program_files};
 use crate::code::PROGRAM_HASH;
 use crate::error::LoadError;
 use crate::store::failures::folder_name;
@@ -74,7 +74,15 @@ impl ReplaySpec {
 
     /// Loads the scenario as its file has it today.
     pub fn load(&self, usual: &'static Info) -> Result<Subject, LoadError> {
-        let as_override = |(name, value): &(String, String)| (format!("system.{name}"), json!(value).to_string());
+        let as_override = |(name, value): &(String, String)| {
+            // A switch such as `--native` sets a flag, which takes no quotes.
+            let written = if binding::is_switch(name) {
+                value.clone()
+            } else {
+                json!(value).to_string()
+            };
+            (format!("system.{name}"), written)
+        };
         let mut set = self.set.clone();
         set.extend(self.options.iter().map(as_override));
         let loader = Loader {
@@ -253,10 +261,7 @@ impl Record {
         let now = ReplaySpec::of(subject).options;
         let mut changed = self.run.options.iter().filter(|option| !now.contains(option));
         let (_, program) = changed.next()?;
-        // The paths in the command hold only in the directory where it was given. Older records have no others.
-        let mut files = list_program_files(&self.run.options);
-        files.extend(self.files.iter().cloned());
-        is_any_left_out(&files, &now).then_some(program)
+        is_other_program(&self.run.options, &self.files, &now).then_some(program)
     }
 
     /// Returns a hash of what results, ledgers and capsules all say of a failing run.

@@ -30,6 +30,7 @@ pub(super) fn warn_of_hidden(path: &str) {
 
 /// Returns what a command may read on any kind of node, beside the system's folders. The paths are absolute.
 pub(super) fn list_declared(words: &[String]) -> Vec<PathBuf> {
+    let words = &expand_nested(words);
     let mut declared = Vec::new();
     for name in SEARCH_PATHS.into_iter().filter(|name| *name != "PATH") {
         if let Some(value) = std::env::var_os(name) {
@@ -39,6 +40,8 @@ pub(super) fn list_declared(words: &[String]) -> Vec<PathBuf> {
     for (place, word) in words.iter().enumerate() {
         if place > 0 && CLASS_PATHS.contains(&words[place - 1].as_str()) {
             declare_list(word, &mut declared);
+        } else if place > 0 && words[place - 1] == "cd" {
+            declare_package(Path::new(word), &mut declared);
         } else if Path::new(word).is_file() {
             declare_file(Path::new(word), &mut declared);
         } else if let Some((name, value)) = word.split_once('=') {
@@ -51,6 +54,33 @@ pub(super) fn list_declared(words: &[String]) -> Vec<PathBuf> {
         }
     }
     declared
+}
+
+/// Returns the words, each followed by those of a command that it holds, as in `sh -c 'exec python3 node.py'`.
+fn expand_nested(words: &[String]) -> Vec<String> {
+    let mut all = Vec::new();
+    for word in words {
+        all.push(word.clone());
+        if Path::new(word).exists() {
+            continue;
+        }
+        let inner = shlex::split(word).unwrap_or_default();
+        // A shell needs no space around these. Each level is shorter than the last, so this ends.
+        let parts = inner.iter().flat_map(|it| match Path::new(it).exists() {
+            true => vec![it.as_str()],
+            false => it.split([';', '&', '|']).collect(),
+        });
+        let parts = parts.filter(|part| !part.is_empty() && part.len() < word.len());
+        all.extend(expand_nested(&Vec::from_iter(parts.map(str::to_owned))));
+    }
+    all
+}
+
+/// Declares a folder that a command names, unless it holds much else.
+fn declare_package(folder: &Path, declared: &mut Vec<PathBuf>) {
+    if let Some(folder) = folder.canonicalize().ok().filter(|it| it.is_dir() && !is_shared(it)) {
+        declare_folder(&folder, declared);
+    }
 }
 
 fn declare_list(list: &str, declared: &mut Vec<PathBuf>) {
@@ -147,6 +177,7 @@ impl Readable {
 /// Unlike a node on the simulated Linux, this kind works in the user's folder and finds programs on the user's `PATH`.
 pub(super) fn for_process(words: &[String]) -> Readable {
     let mut declared = list_declared(words);
+    let words = &expand_nested(words);
     declared.extend(SYSTEM.map(PathBuf::from));
     declared.extend(find_user_base().map(|base| base.join("lib")));
     if let Ok(current) = std::env::current_dir() {
@@ -175,10 +206,8 @@ pub(super) fn for_process(words: &[String]) -> Readable {
         declared.push(folder);
     }
     // A folder among the arguments may be a package with a `__main__.py` or an `index.js`.
-    for folder in words.iter().map(Path::new).filter(|word| word.is_dir()) {
-        if let Some(folder) = folder.canonicalize().ok().filter(|it| !is_shared(it)) {
-            declare_folder(&folder, &mut declared);
-        }
+    for word in words {
+        declare_package(Path::new(word), &mut declared);
     }
     let mut paths = Vec::new();
     for path in declared.iter().filter_map(|path| path.canonicalize().ok()) {

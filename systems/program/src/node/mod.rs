@@ -43,9 +43,10 @@ use services::Services;
 use simulator::Endpoint;
 use simulator::delays::Delays;
 use simulator::trace::LogLevel;
+use squall_engine::account::UNCLAIMED_DATA;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
-use squall_engine::system::binding;
+use squall_engine::run::activity::Counter;
 use squall_fs::{Controller, Device, FileError, Files, Volume};
 use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
@@ -68,16 +69,13 @@ const LOG_LINE_BYTES_MAX: usize = 1 << 16;
 /// The share of events after which a thread of a native program is late.
 const DELAYS_PPM: u64 = 50_000;
 
-const UNTESTED_FILES: &str = "a node writes files, but the default scenarios never restart it. If it recovers from \
-                              them, add --set system.durable=true";
-
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
     program: Result<(Settings, Arc<Variant>), String>,
     clients: u16,
-    /// Whether the first write to a file draws the warning [`UNTESTED_FILES`].
-    warns_of_files: bool,
+    /// Whether this scenario is a default one, and restarts are left out because `system.durable` is not set.
+    lacks_claim: bool,
     /// What the wall clock reads when the run begins, in nanoseconds since 1970.
     date: u64,
     /// The machine of each node.
@@ -104,6 +102,8 @@ struct Shared {
     delivered: u64,
     /// Whether any node has sent a message to a node or a service.
     has_messages: bool,
+    /// Whether any node has synced a file or used the service `disk`. A mere write may be to a log or a cache.
+    has_stored_data: bool,
     /// The nodes that have reported a log.
     with_logs: BTreeSet<NodeId>,
     /// For each index or key, the first node that has reported a decided value, and that value.
@@ -127,7 +127,7 @@ impl NodeConfig {
             .map(|node| Identity::new(cluster, Endpoint::Node(NodeId(node)), 0, None))
             .collect();
         // A user who has chosen other scenarios than the default ones has also chosen their faults.
-        let warns_of_files = Durability::of(cluster.scenario) == Durability::Unstated
+        let lacks_claim = Durability::of(cluster.scenario) == Durability::Unstated
             && settings.as_ref().is_ok_and(|it| it.must_survive(cluster.scenario));
         // A test with a rate is graded by its latencies, to which Maelstrom adds no such delays.
         let is_graded = settings.as_ref().is_ok_and(|settings| settings.workload.rate.is_some());
@@ -139,7 +139,7 @@ impl NodeConfig {
         });
         Self {
             program,
-            warns_of_files,
+            lacks_claim,
             date: machine::read_date(cluster).as_nanos() as u64,
             machines,
             clients: cluster.clients(),
@@ -159,9 +159,13 @@ impl NodeConfig {
         self.machines[0].is_first_edition
     }
 
-    /// Adds what has gone wrong without failing the run to its activity.
-    pub(crate) fn count_incidents(&self, counts: &mut simulator::Exposure) {
-        self.shared().incidents.count(counts);
+    /// Adds what has gone wrong without failing the run to its activity, and whether it has left stored data untested.
+    pub(crate) fn count_activity(&self, counts: &mut simulator::Exposure) {
+        let shared = self.shared();
+        shared.incidents.count(counts);
+        if self.lacks_claim && shared.has_stored_data {
+            Counter::Awaited.add(counts, UNCLAIMED_DATA, 1);
+        }
     }
 
     fn shared(&self) -> MutexGuard<'_, Shared> {
@@ -355,6 +359,7 @@ impl Node {
     }
 
     fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, ctx: &mut Ctx<'_>) {
+        self.config.shared().has_stored_data = true;
         if let Some(guest) = &mut self.guest {
             guest.end_sync(token, result, ctx.now());
         }
@@ -376,13 +381,9 @@ impl Node {
         if let Some(guest) = &mut self.guest {
             guest.begin_event(self.clocks);
         }
-        let had_written = self.disk.has_written();
         if let Err(fault) = self.deliver_calls(ctx).and_then(|()| self.run_guest(ctx)) {
             self.guest = None;
             self.fault = Some(fault);
-        }
-        if self.config.warns_of_files && !had_written && self.disk.has_written() {
-            binding::warn_once(UNTESTED_FILES);
         }
     }
 
@@ -527,7 +528,10 @@ impl Node {
                 let taken = self.reports.take(envelope.body(), &mut self.config.shared(), ctx);
                 taken.map_err(|objection| Fault::of_objection(objection, text))?;
             }
-            "disk" => self.disk_service.submit(envelope.body(), &self.volume)?,
+            "disk" => {
+                self.config.shared().has_stored_data = true;
+                self.disk_service.submit(envelope.body(), &self.volume)?;
+            }
             // The made-up client that has sent `init` and `topology`.
             client if client == setup::name_client(self.config.clients) => {
                 let reply = envelope.body();

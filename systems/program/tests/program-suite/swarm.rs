@@ -7,7 +7,7 @@ use squall_engine::swarm::resolve;
 
 /// Drawing needs no program that runs: the swarm then assumes a pace.
 const ANY_PROGRAM: [(&str, &str); 2] = [("system.program", "absent.wasm"), ("system.workload", "lin-kv")];
-const HINT: &str = "a node writes files";
+const HINT: &str = "a node stores data";
 
 fn load_swarm(set: &[(&str, &str)]) -> Scenario {
     let info = squall_program::register().info();
@@ -76,8 +76,7 @@ fn the_swarm_finds_a_missing_sync_in_a_durable_program() {
 }
 
 #[test]
-fn a_node_that_writes_files_without_the_claim_is_told_the_setting_once() {
+fn a_node_that_uses_the_disk_without_the_claim_is_no_pass() {
     let ran = sweep_ids("calm --seeds 0..2 --set time.chaos=1s");
-    ran.exits(0).says("add --set system.durable=true");
-    assert_eq!(ran.text.matches(HINT).count(), 1, "{}", ran.text);
+    ran.exits(exit::INCONCLUSIVE).says("not-exercised/restart").says(HINT);
 }
