@@ -29,7 +29,6 @@ use squall_scenario::scenario::{Scenario, Verdict};
 pub const NOT_EXERCISED: &str = "not-exercised";
 
 /// The subject of [`Counter::Awaited`] for a run in which a node has stored data, without a claim of what survives.
-#[doc(hidden)]
 pub const UNCLAIMED_DATA: &str = "unclaimed-data";
 
 /// A kind that would have had this many successes, at the rate of the other kinds, has not missed them all by chance:
