@@ -51,7 +51,8 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     secrets::learn(text);
     // An error quotes a line of the file, and may end up in the log of CI.
     let variants = Variants::read(path, text, list_given_overrides());
-    let variants: &'static Variants = Box::leak(Box::new(variants.map_err(|error| secrets::mask(&error).into_owned())?));
+    let variants: &'static Variants =
+        Box::leak(Box::new(variants.map_err(|error| secrets::mask(&error).into_owned())?));
     let file = &variants.given.file;
     if system::find(&file.name).is_ok() {
         let what = format!("Squall has a system \"{}\" of its own", file.name);

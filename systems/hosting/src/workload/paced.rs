@@ -70,8 +70,13 @@ impl Paced {
 
     /// Draws one of the keys in use. Each is half as likely as the one before it.
     pub(super) fn draw_key(&self, is_write: bool, stream: &mut Stream) -> u32 {
+        self.use_key(stream.below(1 << 32).trailing_ones(), is_write)
+    }
+
+    /// Returns the key that is now at a place of the pool.
+    pub(super) fn use_key(&self, place: u32, is_write: bool) -> u32 {
         let keys = u32::from(self.keys);
-        let place = stream.below(1 << 32).trailing_ones() % keys;
+        let place = place % keys;
         let mut pool = self.pool();
         pool.writes.resize(self.keys.into(), 0);
         let writes = &mut pool.writes[place as usize];

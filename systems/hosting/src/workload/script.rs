@@ -340,7 +340,12 @@ impl Script {
             Service::Broadcast => json!({ "type": "broadcast", "message": self.make_value() }),
             Service::GSet => json!({ "type": "add", "element": self.make_value() }),
             Service::Kafka => {
-                let key = self.client % u64::from(self.keys);
+                let place = (self.client % u64::from(self.keys)) as u32;
+                let is_write = true;
+                let key = self
+                    .paced
+                    .as_ref()
+                    .map_or(place, |paced| paced.use_key(place, is_write));
                 json!({ "type": "send", "key": key.to_string(), "msg": self.make_value() })
             }
             _ => json!({ "type": "add", "delta": 1 }),

@@ -233,7 +233,7 @@ fn at_most_1020_files_are_open() {
 #[track_caller]
 fn log_after_crash(guest: Guest, lost: &str) -> Vec<String> {
     let lab = Lab::with_guest(&Guest::echo(guest)).with_fault(POWER_LOSS);
-    lab.run(&format!("--set disk.lost={lost}")).passes();
+    lab.run(&format!("--set disk.lost={lost} --set disk.torn=0%")).passes();
     let log = lab.read_log();
     log[log.len() / 2..].to_vec()
 }
@@ -301,7 +301,9 @@ fn a_trap_long_after_an_error_of_the_disk_is_a_failure() {
         .sleep(2_000_000_000)
         .log("much later");
     let lab = Lab::with_guest(&guest.trap()).with_fault(DISK_ERROR);
-    lab.run("").fails(exit::PANIC, "program/trap").says("much later");
+    // When the faults end, a node whose sync has failed is restarted.
+    let ran = lab.run("--set time.chaos=3s");
+    ran.fails(exit::PANIC, "program/trap").says("much later");
 }
 
 /// Adds requests to `disk`, which are numbered from 0.

@@ -137,8 +137,14 @@ fn no_login_shows_its_credentials_however_short() {
         (b"ACL SETUSER ann on >abc\r\n", "ACL SETUSER ann on >#"),
         (b"*2\r\n$11\r\nrequirepass\r\n$3\r\nabc\r\n", "requirepass #"),
         (b"Host: n0\r\nCookie: id=abc\r\n\r\n", "Host: n0\nCookie: #"),
-        (b"CONNECT {\"user\":\"ann\",\"pass\":\"abc\"}\r\n", "CONNECT {\"user\":\"ann\",\"pass\":\"#\"}"),
-        (&frame(b'Q', b"CREATE ROLE ann PASSWORD 'abc'\0"), "CREATE ROLE ann PASSWORD '#'"),
+        (
+            b"CONNECT {\"user\":\"ann\",\"pass\":\"abc\"}\r\n",
+            "CONNECT {\"user\":\"ann\",\"pass\":\"#\"}",
+        ),
+        (
+            &frame(b'Q', b"CREATE ROLE ann PASSWORD 'abc'\0"),
+            "CREATE ROLE ann PASSWORD '#'",
+        ),
     ];
     for (packet, shown) in cases {
         assert_eq!(read(packet), shown.replace('#', "<credential>"));

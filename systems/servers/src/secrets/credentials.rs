@@ -59,7 +59,11 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
         Rule::new(PASSWORD_CLUES, &format!("{PASSWORD}: +{word}"), Demand::NoProse),
         Rule::new(PASSWORD_CLUES, &option, Demand::Nothing),
         // Redis quotes a line of its configuration that it cannot read.
-        Rule::new(PASSWORD_CLUES, &format!("(?:requirepass|masterauth) +{word}"), Demand::NoProse),
+        Rule::new(
+            PASSWORD_CLUES,
+            &format!("(?:requirepass|masterauth) +{word}"),
+            Demand::NoProse,
+        ),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}{quoted}"), Demand::NoNumber),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}={word}"), Demand::NoNumber),
         Rule::new(TOKEN_CLUES, &format!("{TOKEN}: +{word}"), Demand::NoProse),
@@ -75,10 +79,19 @@ static IN_PACKET: LazyLock<Vec<Rule>> = LazyLock::new(|| {
         // Redis. A password may have spaces, so the name of a user before it is masked too.
         (&["auth"], r"^(?:(?:hello|migrate) .*? auth2?|auth) +"),
         (&["setuser"], r"^acl setuser \S+ .*?[<>#!]"),
-        (PASSWORD_CLUES, r"\b(?:requirepass|(?:master|primary)auth|(?:auth|sentinel|file)-pass) +"),
+        (
+            PASSWORD_CLUES,
+            r"\b(?:requirepass|(?:master|primary)auth|(?:auth|sentinel|file)-pass) +",
+        ),
         // HTTP's headers, which show only where a packet does not begin with the request.
-        (&["authoriz", "cookie"], r"^(?:(?:proxy-)?authorization|(?:set-)?cookie): *"),
-        (&["key:", "token:", "auth:", "secret:"], r"^(?:[\w-]*api-?key|x-[\w-]*(?:token|auth|secret)): *"),
+        (
+            &["authoriz", "cookie"],
+            r"^(?:(?:proxy-)?authorization|(?:set-)?cookie): *",
+        ),
+        (
+            &["key:", "token:", "auth:", "secret:"],
+            r"^(?:[\w-]*api-?key|x-[\w-]*(?:token|auth|secret)): *",
+        ),
         // The login of POP3, FTP and IRC.
         (&["pass "], r"^(?-i:PASS) +"),
     ];
@@ -100,7 +113,10 @@ static IS_PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
 impl Demand {
     fn is_met_by(self, value: &str) -> bool {
         let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
-        let is_word = value.trim_end_matches(['.', ':']).bytes().all(|byte| byte.is_ascii_alphabetic());
+        let is_word = value
+            .trim_end_matches(['.', ':'])
+            .bytes()
+            .all(|byte| byte.is_ascii_alphabetic());
         match self {
             Self::Nothing => true,
             Self::NoNumber => !is_number,
@@ -116,21 +132,30 @@ impl Rule {
     }
 
     fn has_clue_in(&self, lower_case: &[u8]) -> bool {
-        self.clues.iter().any(|clue| memmem::find(lower_case, clue.as_bytes()).is_some())
+        self.clues
+            .iter()
+            .any(|clue| memmem::find(lower_case, clue.as_bytes()).is_some())
     }
 }
 
 /// Rules out most texts in one pass. Each match of each rule has one of these.
 fn has_stem(lower_case: &[u8]) -> bool {
     lower_case.windows(3).any(|it| {
-        matches!(it, b"pas" | b"aut" | b"sec" | b"pwd" | b"tok" | b"key" | b"coo" | b"ide" | b"etu" | b"://")
+        matches!(
+            it,
+            b"pas" | b"aut" | b"sec" | b"pwd" | b"tok" | b"key" | b"coo" | b"ide" | b"etu" | b"://"
+        )
     })
 }
 
 /// Returns whether the bytes of a packet may have a credential.
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
-    has_stem(&lower_case) &&     IN_ANY_TEXT.iter().chain(&*IN_PACKET).any(|rule| rule.has_clue_in(&lower_case))
+    has_stem(&lower_case)
+        && IN_ANY_TEXT
+            .iter()
+            .chain(&*IN_PACKET)
+            .any(|rule| rule.has_clue_in(&lower_case))
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
@@ -141,7 +166,11 @@ pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
         return found;
     }
     let of_packet = IN_PACKET.iter().filter(|_| origin == Origin::Packet);
-    for rule in IN_ANY_TEXT.iter().chain(of_packet).filter(|rule| rule.has_clue_in(&lower_case)) {
+    for rule in IN_ANY_TEXT
+        .iter()
+        .chain(of_packet)
+        .filter(|rule| rule.has_clue_in(&lower_case))
+    {
         for groups in rule.pattern.captures_iter(text) {
             if let Some(value) = groups.iter().skip(1).flatten().next()
                 && rule.demand.is_met_by(value.as_str())

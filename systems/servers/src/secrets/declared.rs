@@ -9,8 +9,8 @@
 //! - within any value: what is assigned to a name like `password`, the password of a URL, and a long word of letters
 //!   and digits, such as a line of a PEM file.
 
-use super::known::{KnownSecrets, PART_BYTES};
 use super::compile;
+use super::known::{KnownSecrets, PART_BYTES};
 use regex_lite::Regex;
 use std::sync::LazyLock;
 

@@ -72,7 +72,9 @@ impl SentCredentials {
     fn add_with_parts(&mut self, credential: &str) {
         // Of several cookies, any may be that of the session. A plain word is a preference.
         if credential.contains("; ") {
-            let values = credential.split("; ").filter_map(|cookie| Some(cookie.split_once('=')?.1));
+            let values = credential
+                .split("; ")
+                .filter_map(|cookie| Some(cookie.split_once('=')?.1));
             for value in values.filter(|value| !value.bytes().all(|byte| byte.is_ascii_lowercase())) {
                 self.add(value);
             }
@@ -81,7 +83,10 @@ impl SentCredentials {
         // Only the last word is surely secret in `Bearer TOKEN` and in Redis's `USER PASSWORD`.
         let last_word = credential.rsplit(' ').next().unwrap_or_default();
         self.add(last_word);
-        let decoded = STANDARD.decode(last_word).ok().and_then(|it| String::from_utf8(it).ok());
+        let decoded = STANDARD
+            .decode(last_word)
+            .ok()
+            .and_then(|it| String::from_utf8(it).ok());
         if let Some((_, password)) = decoded.as_deref().and_then(|basic| basic.split_once(':')) {
             self.add(password);
         }

@@ -63,7 +63,10 @@ fn the_ordinary_words_of_a_command_are_shown() {
 #[test]
 fn a_password_may_begin_with_digits_but_is_not_the_name_of_a_process() {
     assert_eq!(mask_with("env.DB_PW = '482913xy'", "482913xy"), "<env.DB_PW>");
-    assert_eq!(mask_with("name = 'postgres'\nenv.DB_PW = 'postgres'", "postgres"), "postgres");
+    assert_eq!(
+        mask_with("name = 'postgres'\nenv.DB_PW = 'postgres'", "postgres"),
+        "postgres"
+    );
 }
 
 #[test]
@@ -90,7 +93,10 @@ fn a_credential_is_masked_by_its_place() {
     let cases = [
         ("Authorization: Basic YTpi", "Authorization: Basic %"),
         ("{'Authorization': 'Bearer abc'}", "{'Authorization': 'Bearer %'}"),
-        (r#"{"name":"root","password":"a \" b"}"#, r#"{"name":"root","password":"%"}"#),
+        (
+            r#"{"name":"root","password":"a \" b"}"#,
+            r#"{"name":"root","password":"%"}"#,
+        ),
         (r#"{\"api_key\": \"abc\"}"#, r#"{\"api_key\": \"%\"}"#),
         (r#"{"password": "cut sho"#, r#"{"password": "%"#),
         ("GET /v1/kv?token=a1&x=2", "GET /v1/kv?token=%&x=2"),
