@@ -93,7 +93,7 @@ const [large, evil, other] = [`${folder}/large`, `${folder}/evil`, `${folder}/ot
 const seqs = await writeTrace(`${large}.jsonl`, 100_000);
 await writeTrace(`${evil}.jsonl`, 200, EVIL);
 await writeTrace(`${other}.jsonl`, 300, EVIL);
-for (const name of [large, evil]) console.log(execFileSync(squall, ["view", `${name}.jsonl`]).toString().trim());
+for (const name of [large, evil]) console.log(execFileSync(squall, ["view", `${name}.jsonl`, "-o", `${name}.html`]).toString().trim());
 
 await test("opens at the failure with nothing on the console", async () => {
   await open(`${large}.html`);
@@ -126,7 +126,7 @@ await test("a system without roles, terms and logs has none on its page, and its
     const out = createWriteStream(`${own}.jsonl`);
     out.end(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
     await once(out, "finish");
-    execFileSync(squall, ["view", `${own}.jsonl`]);
+    execFileSync(squall, ["view", `${own}.jsonl`, "-o", `${own}.html`]);
     await open(`${own}.html`);
     await press("0", "2");
     return page.evaluate(() => document.body.innerText);
@@ -260,7 +260,7 @@ await test("a run that passed opens where something happened, and tells what; cl
   const out = createWriteStream(`${calm}.jsonl`);
   out.end(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   await once(out, "finish");
-  execFileSync(squall, ["view", `${calm}.jsonl`]);
+  execFileSync(squall, ["view", `${calm}.jsonl`, "-o", `${calm}.html`]);
   await open(`${calm}.html`);
   const told = await page.locator("#story button").allTextContents();
   assert.deepEqual(told.map((text) => text.replace(/^[\d.]+ s/, "")), ["world: the network is cut: c0 c1 c2 ∥ n1, until the end", "n0: becomes leader (term 2) for 898 ms", "n0: crashes, until the end"]);

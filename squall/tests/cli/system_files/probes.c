@@ -25,7 +25,11 @@ static void *probe(void *unused) {
     try("an unused number", 350, 0);
     // A large block is a mapping of its own, which the next one keeps from growing in place.
     char *large = malloc(1 << 20), *next = malloc(1 << 20);
-    printf("addresses: %p %p %p %p\n", (void *)&large, (void *)printf, (void *)next, realloc(next, 9 << 20));
+    printf("addresses: %p %p %p", (void *)&large, (void *)printf, (void *)next);
+    char *grown = realloc(next, 9 << 20);
+    printf(" %p\n", (void *)grown);
+    free(grown);
+    free(large);
     return unused;
 }
 
@@ -33,7 +37,9 @@ int main(void) {
     pthread_t thread;
     setlinebuf(stdout);
     puts("ready");
-    printf("addresses: %p %p %p\n", (void *)&thread, (void *)main, malloc(1));
+    void *small = malloc(1);
+    printf("addresses: %p %p %p\n", (void *)&thread, (void *)main, small);
+    free(small);
     usleep(100000);
     pthread_create(&thread, NULL, probe, NULL);
     pthread_join(thread, NULL);
