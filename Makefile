@@ -262,7 +262,8 @@ shapes: test-programs ## give correct systems of unusual shape 1,000 default run
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
 	cargo build --release -p squall-cli
-	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --conformance all --out target/pairs
+	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --conformance all --out target/pairs \
+	    --set system.core_options=false --set system.flow_control=false
 	target/release/squall list pairs --from target/pairs --save squall/pairs.json
 
 shares: ## measure how a sweep that is given only a time should divide it, and write both tables (about ten minutes)

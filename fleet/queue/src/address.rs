@@ -46,7 +46,7 @@ impl Address {
 
     fn from_url(url: &Url) -> Result<Self, Error> {
         let warnings = check_options(url)?;
-        let tls = Tls::choose(url, &|name| std::env::var(name).ok())?;
+        let tls = Tls::choose(url, &|name| std::env::var_os(name)?.into_string().ok())?;
         let options = PgConnectOptions::from_str(url.as_str());
         let options = options.map_err(|error| Error::BadAddress(error.to_string()))?;
         Ok(Self {
