@@ -15,7 +15,7 @@ fn main() -> ExitCode {
 
 #[cfg(feature = "servers")]
 fn run_command_line() -> ExitCode {
-    squall_binary::accept_system_files();
+    squall_servers::accept_system_files();
     squall::main_with([raft_kv::system(), squall_program::register()], [exhaust::COMMAND])
 }
 

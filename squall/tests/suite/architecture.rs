@@ -103,7 +103,7 @@ const LAYERS: [(&str, &[&str]); 36] = [
         ],
     ),
     (
-        "squall-binary",
+        "squall-servers",
         &[
             "squall-base",
             "squall-engine",

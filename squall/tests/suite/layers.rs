@@ -49,14 +49,14 @@ fn the_engine_asks_what_a_system_is_like_and_not_whether_it_has_a_system_file() 
 
 #[test]
 fn one_host_boots_all_kernels() {
-    let folders = ["systems", "simulator", "scenarios", "squall"];
+    let folders = ["hosts", "systems", "simulator", "scenarios", "squall"];
     for words in [
         &[" Kernel::boot(", "(Kernel::boot(", "::Kernel::boot("][..],
         &["impl Host for", "> Host for", "squall_linux::Host for"],
     ] {
         let found = find(&folders, words);
         assert!(
-            found.len() == 1 && found[0].starts_with("systems/hosting/"),
+            found.len() == 1 && found[0].starts_with("hosts/common/"),
             "{words:?}: {found:?}"
         );
     }
@@ -64,10 +64,10 @@ fn one_host_boots_all_kernels() {
 
 #[test]
 fn only_the_adapter_makes_a_state_machine_of_real_servers() {
-    let found = find(&["systems/servers", "systems/hosting"], &[" System for ", "HostHooks<"]);
+    let found = find(&["hosts/servers", "hosts/common"], &[" System for ", "HostHooks<"]);
     assert!(!found.is_empty());
     assert!(
-        found.iter().all(|path| path == "systems/hosting/src/hosted/adapter.rs"),
+        found.iter().all(|path| path == "hosts/common/src/hosted/adapter.rs"),
         "{found:?}"
     );
 }
@@ -84,7 +84,7 @@ fn the_kernel_knows_no_language() {
 #[test]
 fn no_library_mounts_a_file_from_elsewhere() {
     let mut found = find(
-        &["simulator", "scenarios", "systems", "checker", "raft-core"],
+        &["simulator", "scenarios", "hosts", "systems", "checker", "raft-core"],
         &["#[path"],
     );
     found.retain(|path| path.contains("/src/"));

@@ -235,10 +235,10 @@ fn no_crate_of_the_harness_has_a_circle_of_modules() {
     let mut packages = Vec::new();
     for parent in [
         "scenarios",
-        "systems/servers",
+        "hosts/servers",
         "simulator/fs",
-        "systems/hosting",
-        "systems/program",
+        "hosts/common",
+        "hosts/maelstrom",
         "systems/tokio",
     ] {
         packages.push(root.join(parent));

@@ -5,7 +5,7 @@
 const PATH: &str = "fuzzed.toml";
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    if let Err(error) = squall_binary::check_system_file(PATH, text) {
+    if let Err(error) = squall_servers::check_system_file(PATH, text) {
         assert!(error.contains(PATH), "{error}");
     }
 });

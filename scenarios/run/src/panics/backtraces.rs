@@ -156,8 +156,8 @@ impl Frame<'_> {
             "scenarios/run/src",
             "scenarios/engine/src",
             "systems/tokio/src",
-            "systems/tokio/core/src",
-            "systems/tokio/libc/src",
+            "hosts/tokio/core/src",
+            "hosts/tokio/libc/src",
         ];
         std_folders.iter().any(|part| file.contains(part))
             || file.contains("/tokio-1.")

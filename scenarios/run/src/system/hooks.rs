@@ -1,6 +1,6 @@
 //! What a *host* needs of the engine beyond [`System`](super::System). This is no stable interface.
 //!
-//! A host is a system that runs other people's programs as its nodes: `squall-binary`, `squall-program` and
+//! A host is a system that runs other people's programs as its nodes: `squall-servers`, `squall-program` and
 //! `squall-tokio`.
 
 pub use super::traits::{Declaration, Traits};

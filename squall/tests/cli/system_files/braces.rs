@@ -1,4 +1,4 @@
-//! The warning for a name in braces that looks misspelt reaches the user. `squall-binary` tests which names get one.
+//! The warning for a name in braces that looks misspelt reaches the user. `squall-servers` tests which names get one.
 
 use super::{Lab, assert_ends};
 

@@ -1,4 +1,4 @@
-//! A mistake in the file gets its line and a remedy, before any run. `squall-binary` tests most messages itself.
+//! A mistake in the file gets its line and a remedy, before any run. `squall-servers` tests most messages itself.
 
 use super::{CLIENT, Lab, SERVER, assert_ends};
 use std::os::unix::fs::PermissionsExt;

@@ -1,4 +1,4 @@
-//! `--set` has the same effect as a key in the system file. `systems/servers/src/file/tests.rs` tries every key.
+//! `--set` has the same effect as a key in the system file. `hosts/servers/src/file/tests.rs` tries every key.
 
 use super::{Lab, SERVER, assert_ends};
 

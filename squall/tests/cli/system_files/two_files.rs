@@ -11,7 +11,7 @@ fn each_of_two_system_files_in_one_process_has_its_own_runs() {
     let exits =
         "[[process]]\nname = 'quitter'\ncommand = \"sh -c 'echo $TOKEN; exit 7'\"\nenv.TOKEN = 'hunter2hunter2'\n";
     let files = [("works", format!("{CLIENT}{SERVER}")), ("fails", exits.to_owned())];
-    squall_binary::accept_system_files();
+    squall_servers::accept_system_files();
     let mut paths = Vec::new();
     for (name, text) in files {
         let text = HEAD.replace("store", name) + &text;

@@ -1,6 +1,6 @@
 //! A late task gets exactly the budget that was drawn for it, on the real Tokio.
 
-#[path = "../../core/src/machine/budget.rs"]
+#[path = "../../../../hosts/tokio/core/src/machine/budget.rs"]
 mod under_test;
 
 use std::future::poll_fn;

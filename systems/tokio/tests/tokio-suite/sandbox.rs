@@ -206,7 +206,7 @@ fn the_watchdog_names_the_event_in_which_a_forked_run_is_stuck() {
 
 squall_engine::check! {
     /// The double run would find the static changed, if it were shared.
-    the_macro_forks_too(register_counting_nodes(), "../hosting/scenarios/single/calm.toml", cases = 2)
+    the_macro_forks_too(register_counting_nodes(), "../../hosts/common/scenarios/single/calm.toml", cases = 2)
 }
 
 fn register_counting_nodes() -> squall_engine::Registered {
