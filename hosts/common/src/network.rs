@@ -15,8 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const RETRY_MIN: u64 = 20_000_000;
 /// The longest pause, as on Linux.
 const RETRY_MAX: u64 = 120_000_000_000;
-/// The longest pause of a run with hardly any time for faults. Also that of the first edition, the older version of
-/// the simulation under which old saved runs replay.
+/// The longest pause of a run with hardly any time for faults.
 const RETRY_SHORT: u64 = 400_000_000;
 
 /// A node whose programs use sockets.
@@ -28,8 +27,6 @@ impl<P: Process<Message = Packet, Response = Packet>> Wired for P {}
 pub struct Network {
     directory: Directory,
     describe: Describe,
-    /// Whether TCP is simulated as release 1f7a410 did.
-    is_first_edition: bool,
     clients: Arc<AtomicU64>,
     connections: Arc<AtomicU64>,
     cuts_made: Arc<AtomicU64>,
@@ -39,11 +36,10 @@ pub struct Network {
 
 impl Network {
     /// Connects the machines of a directory. `describe` shows their packets in a trace.
-    pub fn new(directory: Directory, describe: Describe, is_first_edition: bool) -> Self {
+    pub fn new(directory: Directory, describe: Describe) -> Self {
         Self {
             directory,
             describe,
-            is_first_edition,
             clients: Arc::default(),
             connections: Arc::default(),
             cuts_made: Arc::default(),
@@ -90,11 +86,10 @@ impl Network {
             cuts_made: Arc::clone(&self.cuts_made),
             describe: self.describe,
             retry: choose_retry(cluster.scenario),
-            retry_max: choose_retry_max(cluster.scenario, self.is_first_edition),
+            retry_max: choose_retry_max(cluster.scenario),
             partial: read_ratio(PARTIAL_IO),
             resets: read_ratio(RESETS),
             accept_errors: read_ratio(ACCEPT_ERRORS),
-            is_first_edition: self.is_first_edition,
         }
     }
 
@@ -159,17 +154,13 @@ fn choose_retry(scenario: &Scenario) -> u64 {
 
 /// Returns the longest pause before TCP sends again, which is capped at the length of the faults to keep [`catch_up`]
 /// short. The cap matters only if a clock leaps: a pause that doubles is about as long as the outage so far.
-fn choose_retry_max(scenario: &Scenario, is_first_edition: bool) -> u64 {
-    let longest = if is_first_edition {
-        RETRY_SHORT
-    } else {
-        scenario.time.chaos_ns.clamp(RETRY_SHORT, RETRY_MAX)
-    };
+fn choose_retry_max(scenario: &Scenario) -> u64 {
+    let longest = scenario.time.chaos_ns.clamp(RETRY_SHORT, RETRY_MAX);
     longest.max(choose_retry(scenario))
 }
 
 /// Returns the time that TCP may need once the faults have ended. It may have just begun its longest pause. What it
 /// then sends may find the connection gone, and the first try at a new one may have been lost as well.
-pub fn catch_up(scenario: &Scenario, is_first_edition: bool) -> Duration {
-    Duration(choose_retry_max(scenario, is_first_edition) + RETRY_SHORT.max(choose_retry(scenario)))
+pub fn catch_up(scenario: &Scenario) -> Duration {
+    Duration(choose_retry_max(scenario) + RETRY_SHORT.max(choose_retry(scenario)))
 }

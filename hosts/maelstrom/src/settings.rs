@@ -67,26 +67,6 @@ const STRICT: Setting = Setting::flag(
 )
 .fixed()
 .added_later();
-const SERVICES: Setting = Setting::word(
-    "services",
-    &["auto", "far", "near"],
-    "whether services are as `far` as other nodes, which `auto` chooses for a new run, or as `near` as the clients",
-)
-.fixed()
-.added_later();
-
-/// The built-in scenarios name a later date. A file that names none keeps that of the releases, and so its seeds.
-const DATE: Setting = machine::date("2025-01-01");
-/// Unlike with [`machine::EDITION`], `bind` writes the edition into a new run. So traces and sweeps name it too.
-const MACHINE_EDITION: Setting = Setting::count(
-    machine::EDITION.name,
-    0,
-    (0, 2),
-    "1 gives nodes the uptime, process IDs and input of release 4 (ea309e0); 0 means 2 in a new run, and 1 in a \
-     stored one",
-)
-.fixed()
-.added_later();
 
 const AVAILABILITY: Setting = Setting::ratio_or_off(
     "availability",
@@ -118,7 +98,7 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
 }
 
-pub(crate) const ALL: [Setting; 27] = [
+pub(crate) const ALL: [Setting; 25] = [
     PROGRAM,
     NATIVE,
     UNCONFINED,
@@ -135,10 +115,8 @@ pub(crate) const ALL: [Setting; 27] = [
     COMMITS,
     RATE,
     STRICT,
-    SERVICES,
-    DATE,
+    machine::DATE,
     machine::CORES,
-    MACHINE_EDITION,
     AVAILABILITY,
     MESSAGES_PER_OP,
     LATENCY_MEDIAN,
@@ -167,8 +145,6 @@ pub(crate) struct Settings {
     pub topology: &'static str,
     pub limits: Limits,
     pub is_strict: bool,
-    /// Whether Maelstrom's services have the latency of clients, and not that of other nodes.
-    pub has_near_services: bool,
     /// In parts per million.
     pub availability: Option<u64>,
     pub thresholds: Thresholds,
@@ -209,8 +185,6 @@ impl Settings {
                 work: read_number(scenario, &WORK) * 1_000_000,
             },
             is_strict: scenario.setting(&STRICT) == SettingValue::Flag(true),
-            // `bind` turns `auto` into `far` for a new run. It remains only in old stored runs, which had them near.
-            has_near_services: read_word(scenario, &SERVICES) != "far",
             availability: read_optional(scenario, &AVAILABILITY),
             thresholds,
         })
@@ -275,14 +249,6 @@ fn bind_workload(scenario: &mut Scenario, origin: Origin) -> Result<(), String> 
 pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     let arguments_warning = bind_program(scenario, origin);
     bind_workload(scenario, origin)?;
-    // A stored run that does not say where its services are is older than the setting, and had them near.
-    if origin == Origin::Scenario && read_word(scenario, &SERVICES) == "auto" {
-        set_word(scenario, &SERVICES, "far");
-    }
-    if origin == Origin::Scenario && read_number(scenario, &MACHINE_EDITION) == 0 {
-        // The third edition changes nothing for a program.
-        scenario.set(&MACHINE_EDITION, SettingValue::Number(2));
-    }
     if binding::find_given(NATIVE.name).is_some() {
         scenario.set(&NATIVE, SettingValue::Flag(true));
     }

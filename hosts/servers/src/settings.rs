@@ -66,7 +66,7 @@ pub(crate) const HOLDS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 17] = [
+const OF_MACHINES: [Setting; 16] = [
     FILE,
     IMAGES,
     OVERRIDES,
@@ -83,7 +83,6 @@ const OF_MACHINES: [Setting; 17] = [
     machine::DATE,
     CORES,
     TIMER_SLACK,
-    machine::EDITION,
 ];
 
 pub(crate) fn list() -> Vec<Setting> {

@@ -46,14 +46,13 @@ impl Setup {
             resolve: |_| None,
             names,
         };
-        let is_first_edition = false;
         Self {
             file,
             names,
             scenario: cluster.scenario.clone(),
             draw: *cluster.draw,
             choices: cluster.scenario.named_choices(),
-            network: Network::new(directory, packets::describe, is_first_edition),
+            network: Network::new(directory, packets::describe),
             launcher: OnceCell::new(),
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),

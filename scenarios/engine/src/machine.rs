@@ -1,8 +1,8 @@
 //! The machine that a node believes it runs on: its date, uptime, process ID, host name and number of cores.
 //!
-//! A host that runs other people's code declares [`DATE`], [`CORES`] and [`EDITION`] among its settings, and shows each
-//! boot of a node its [`Identity`]. An identity draws nothing from the seed, so it moves no other choice of a run, and
-//! a capsule needs only the settings to repeat it.
+//! A host that runs other people's code declares [`DATE`] and [`CORES`] among its settings, and shows each boot of a
+//! node its [`Identity`]. An identity draws nothing from the seed, so it moves no other choice of a run, and a capsule
+//! needs only the settings to repeat it.
 
 use crate::system::Cluster;
 use simulator::Endpoint;
@@ -12,13 +12,11 @@ use std::time::Duration;
 /// `system.date`, with the usual default.
 pub const DATE: Setting = date("2027-01-01");
 
-/// Declares `system.date` with another default. A capsule always records its date, so one without is older than the
-/// setting, and gets 1 January 2025.
+/// Declares `system.date` with another default.
 pub const fn date(default: &'static str) -> Setting {
     Setting::date(
         "date",
         default,
-        "2025-01-01",
         "what the wall clocks read when a run begins, in UTC: a day, or a time such as 2027-03-01T12:00:00Z",
     )
 }
@@ -27,14 +25,6 @@ pub const fn date(default: &'static str) -> Setting {
 pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of cores that each node sees")
     .fixed()
     .added_later();
-
-/// `system.machine_edition`.
-pub const EDITION: Setting = Setting::edition(
-    "machine_edition",
-    3,
-    "1 shows nodes their machine as release 4 (ea309e0) did, and 2 lets printing change a run as release 5 (99978be) \
-     did",
-);
 
 /// Programs subtract from the monotonic clock, and expect that to work.
 const UPTIME_MIN: Duration = Duration::from_secs(30 * 86_400);
@@ -62,20 +52,15 @@ pub struct Identity {
     pub host_name: String,
     /// At least 1.
     pub cores: u16,
-    /// Whether the run is of the first [`EDITION`]. Then all machines have the date itself as their `epoch`, an
-    /// `uptime` of 30 days and the `process_id` 5,000,000, as Tokio hosts had in those releases.
-    pub is_first_edition: bool,
 }
 
 impl Identity {
     /// Returns the identity of `endpoint` in boot number `boots`.
     ///
     /// # Panics
-    /// Panics if the system does not declare the three settings of this module.
+    /// Panics if the system does not declare the two settings of this module.
     pub fn new(cluster: &Cluster<'_>, endpoint: Endpoint, boots: u32, name: Option<&str>) -> Self {
-        let is_first_edition = cluster.number(EDITION.name) < 2;
         let machine = match endpoint {
-            _ if is_first_edition => 0,
             Endpoint::Node(node) => u32::from(node.0),
             Endpoint::Client(client) => u32::from(cluster.nodes()) + u32::from(client.0),
         };
@@ -85,7 +70,6 @@ impl Identity {
             process_id: PROCESS_ID_MIN + PROCESS_IDS * machine,
             host_name: name.map_or_else(|| endpoint.to_string(), str::to_owned),
             cores: u16::try_from(cluster.number(CORES.name)).expect("the setting's bounds fit"),
-            is_first_edition,
         };
         first_life.at_boot(boots)
     }
@@ -93,10 +77,8 @@ impl Identity {
     /// Returns the identity of the same node in boot number `boots`.
     #[must_use]
     pub fn at_boot(mut self, boots: u32) -> Self {
-        if !self.is_first_edition {
-            let life = (self.process_id - PROCESS_ID_MIN) % PROCESS_IDS;
-            self.process_id = self.process_id - life + boots % PROCESS_IDS;
-        }
+        let life = (self.process_id - PROCESS_ID_MIN) % PROCESS_IDS;
+        self.process_id = self.process_id - life + boots % PROCESS_IDS;
         self
     }
 }

@@ -189,10 +189,9 @@ impl Loader<'_> {
     /// so Squall's estimates for it are minutes long, and would make a deadline meaningless.
     fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<String> {
         run::find_sandbox(scenario)?;
-        // A scenario file that was written for a release keeps its runs.
-        let counts_text = binding::find_declaration(self.system.name).is_some() && self.system.scenario(name).is_err();
+        let is_users = self.system.scenario(name).is_err();
         let is_given =
-            |key: &str| self.set.iter().any(|(path, _)| path == key) || counts_text && scenario::has_key(text, key);
+            |key: &str| self.set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);
         let before = scenario.firm_deadlines();
         let mut firm = scenario::DEADLINES.to_vec();
         firm.retain(|key| is_given(key) || before.iter().any(|known| known == key));

@@ -57,8 +57,6 @@ pub struct Rules {
     /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of
     /// those sleeps would be an event.
     pub timer_slack: u64,
-    /// As in release 99978be: printing counts like any other call.
-    pub is_second_edition: bool,
     /// For Tokio's hosts, which keep their runs that way: sockets have no `TIME_WAIT` and buffers of one size, and
     /// `epoll` reports in the order of descriptors.
     pub has_simple_sockets: bool,

@@ -97,8 +97,6 @@ pub struct Connection {
     /// `TCP_USER_TIMEOUT`: how long what was sent may take to arrive.
     pub user_timeout: Option<Duration>,
     options: StreamOptions,
-    /// Whether to keep an older behaviour that is less like Linux, so that runs saved under it replay unchanged.
-    is_first_edition: bool,
     /// Whether the program has dropped it. It stays until all that was written has arrived.
     pub is_dropped: bool,
     /// Whether the program has shut down its reading.
@@ -130,7 +128,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    pub fn new(link: Arc<Link>, end: usize, peer: Endpoint, is_first_edition: bool) -> Self {
+    pub fn new(link: Arc<Link>, end: usize, peer: Endpoint) -> Self {
         Self {
             link,
             end,
@@ -143,7 +141,6 @@ impl Connection {
             is_unanswered: false,
             user_timeout: None,
             options: StreamOptions::default(),
-            is_first_edition,
             is_dropped: false,
             is_read_shut: false,
             retry: None,
@@ -257,7 +254,7 @@ impl Connection {
     }
 
     pub fn peer_address(&self) -> io::Result<SocketAddr> {
-        if self.is_closed() && !self.is_first_edition {
+        if self.is_closed() {
             return Err(ErrorKind::NotConnected.into());
         }
         Ok(self.link.addresses[1 - self.end])
@@ -279,7 +276,7 @@ impl Connection {
     /// Returns its flags. Only an interest in writing asks the other end to say when there is room.
     pub fn readiness(&self, interest: Readiness) -> Readiness {
         let mut flags = Readiness::EMPTY;
-        if self.is_readable() || self.seems_readable && !self.is_first_edition {
+        if self.is_readable() || self.seems_readable {
             flags |= Readiness::READABLE;
         }
         if interest.has(Readiness::WRITABLE) && self.is_writable() {
@@ -485,9 +482,9 @@ impl Connection {
     pub fn receive_reset(&mut self) {
         if self.is_connecting {
             self.fail(ErrorKind::ConnectionRefused);
-        } else if self.has_ended && !self.is_shut && !self.is_first_edition {
+        } else if self.has_ended && !self.is_shut {
             self.fail(ErrorKind::BrokenPipe);
-        } else if !self.is_closed() || self.is_first_edition {
+        } else if !self.is_closed() {
             self.fail(ErrorKind::ConnectionReset);
         }
     }

@@ -58,7 +58,6 @@ impl Machine {
             partial: Ratio::from_ppm(0),
             resets: Ratio::from_ppm(0),
             accept_errors: Ratio::from_ppm(0),
-            is_first_edition: false,
         };
         let wire = Wire {
             sent: Vec::new(),

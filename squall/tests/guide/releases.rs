@@ -1,6 +1,6 @@
 //! A release has a number, and the hash of its commit is an alias. All places must pair the two alike.
 
-use super::{environment, root};
+use super::root;
 use regex::Regex;
 use std::fs;
 
@@ -36,23 +36,5 @@ fn each_folder_of_stored_files_has_the_hash_of_a_release() {
         let path = entry.expect("it can be read").path();
         let is_listed = releases.iter().any(|(_, hash)| path.ends_with(hash));
         assert!(is_listed || path.is_file(), "{}", path.display());
-    }
-}
-
-#[test]
-fn the_editions_name_a_release_by_its_number_and_by_its_hash() {
-    let releases = list_releases();
-    let file = root().join("scenarios/commands/template/server/system.toml");
-    for system in ["program".as_ref(), file.as_os_str()] {
-        let mut list = environment::command(env!("CARGO_BIN_EXE_squall"));
-        list.args(["list", "settings", "--format", "json", "--system"])
-            .arg(system);
-        let output = list.output().expect("the binary starts");
-        let text = String::from_utf8(output.stdout).expect("JSON is text");
-        let named = find_pairs(r"release (\d+) \(([0-9a-f]{7})\)", &text);
-        assert!(named.iter().all(|pair| releases.contains(pair)), "{named:?}");
-        let hashes: usize = releases.iter().map(|(_, hash)| text.matches(hash).count()).sum();
-        assert_eq!(hashes, named.len(), "a hash stands without its number");
-        assert!(hashes > 0 || system != "program", "no edition is listed");
     }
 }

@@ -16,13 +16,6 @@ use squall::prelude::*;
 use squall::scenario::log::{SNAPSHOT_CHUNK, SNAPSHOT_TAIL, SNAPSHOT_THRESHOLD};
 use squall_tokio::sim::{Description, Error, Host, Node, Service};
 
-/// Capsules of earlier servers name this.
-const EDITION: Setting = Setting::edition(
-    "server_edition",
-    3,
-    "1 runs the server without the options of raft-core, as release 4 (ea309e0) did, whose capsules imply it",
-);
-
 /// The adapter.
 #[derive(Clone, Copy, Debug)]
 pub struct KvServer;
@@ -59,10 +52,6 @@ impl Service for KvServer {
             .or(Some(100));
         raft.snapshot_tail = cluster.number(SNAPSHOT_TAIL.name);
         raft.snapshot_chunk_bytes = cluster.number(SNAPSHOT_CHUNK.name) as usize;
-        if cluster.number(EDITION.name) == 1 {
-            options.core = raft_core::Options::none();
-            options.has_fresh_seed = true;
-        }
         options.mistake = Bug::of(&cluster).and_then(Bug::to_mistake);
         Ok(operator::run_node(&host, options, |status| report(&host, status)).await?)
     }
@@ -122,7 +111,6 @@ impl Service for KvServer {
             SNAPSHOT_THRESHOLD,
             SNAPSHOT_TAIL,
             SNAPSHOT_CHUNK,
-            EDITION,
             OMITS_FOUNDERS,
             OMITS_VOLUMES,
             DAMAGES_LOG,

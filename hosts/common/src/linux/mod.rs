@@ -218,7 +218,6 @@ pub fn convert_identity(identity: machine::Identity) -> Identity {
 pub fn find_rules(cluster: &Cluster<'_>) -> Rules {
     Rules {
         timer_slack: cluster.number(TIMER_SLACK.name),
-        is_second_edition: cluster.number(machine::EDITION.name) <= 2,
         has_simple_sockets: false,
         preempts_anywhere: false,
         has_fixed_processor: false,

@@ -209,7 +209,6 @@ about = "{about}"
 {faults}
 [system]
 name = "program"
-date = "2027-01-01"
 workload = "{workload}"
 isolation = "{isolation}"
 rate = {rate}

@@ -64,13 +64,8 @@ impl Node {
         self.config.shared().has_messages = true;
         let (min, max) = self.config.latency;
         // If all requests take equally long, they arrive in the order in which they were sent. Carrying each out at
-        // once then gives the same replies, and saves an event. With `system.services = "near"` that is always done,
-        // so that no request is overtaken.
-        let has_near_services = self
-            .config
-            .settings()
-            .is_some_and(|settings| settings.has_near_services);
-        if min == max || has_near_services {
+        // once then gives the same replies, and saves an event.
+        if min == max {
             return self.serve(&request, THERE_AND_BACK, ctx);
         }
         self.dispatch(Call::Request(request), ONE_WAY);

@@ -113,12 +113,8 @@ struct Shared {
 impl NodeConfig {
     pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
         let settings = Settings::read(cluster.scenario);
-        // Near services are as far away as the clients. Otherwise they are as far as other nodes.
-        let latency = if settings.as_ref().is_ok_and(|settings| settings.has_near_services) {
-            cluster.scenario.network.client_latency
-        } else {
-            cluster.scenario.network.latency
-        };
+        // Services are as far away as other nodes.
+        let latency = cluster.scenario.network.latency;
         let shared = Shared {
             ledger: Ledger::new(Duration(cluster.scenario.workload.timeout_ns)),
             ..Shared::default()
@@ -153,10 +149,6 @@ impl NodeConfig {
 
     fn settings(&self) -> Option<&Settings> {
         self.program.as_ref().ok().map(|(settings, _)| settings)
-    }
-
-    fn is_first_edition(&self) -> bool {
-        self.machines[0].is_first_edition
     }
 
     /// Adds what has gone wrong without failing the run to its activity, and whether it has left stored data untested.
@@ -235,7 +227,7 @@ impl Process for Node {
         let identity = config.machines[id.index()].clone().at_boot(ctx.boots());
         // In lock-step, `now` is a clock of the protocol and not of the machine. Nodes rely on where it begins.
         let is_lockstep = config.program.as_ref().is_ok_and(|(_, variant)| variant.is_lockstep());
-        let uptime = if identity.is_first_edition || is_lockstep {
+        let uptime = if is_lockstep {
             SECOND
         } else {
             identity.uptime.as_nanos() as u64 + ctx.now().0
@@ -349,13 +341,9 @@ impl Node {
     fn push(&mut self, line: &str) {
         let Some(guest) = &mut self.guest else { return };
         self.has_new_input = true;
-        if self.config.is_first_edition() {
-            guest.push(line);
-        } else {
-            let mut shared = self.config.shared();
-            guest.push(&line::set_id(line, shared.delivered));
-            shared.delivered += 1;
-        }
+        let mut shared = self.config.shared();
+        guest.push(&line::set_id(line, shared.delivered));
+        shared.delivered += 1;
     }
 
     fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, ctx: &mut Ctx<'_>) {

@@ -98,12 +98,3 @@ fn every_line_has_an_id_of_its_own() {
     }
     assert_eq!(Vec::from_iter(kinds), ["echo", "init", "list_ok", "note", "ts_ok"]);
 }
-
-#[test]
-fn the_first_edition_shows_what_the_releases_did() {
-    let lab = write_node(
-        "log(int(time.monotonic()), os.getpid() < 2**22, 'id' in json.loads(line := input()))\nhandle(line); serve()",
-    );
-    let log = run(&lab, PYTHON, "--set system.machine_edition=1");
-    assert_eq!(log[..3], ["1", "True", "False"]);
-}

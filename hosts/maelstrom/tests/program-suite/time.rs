@@ -26,8 +26,8 @@ fn clocks_stand_still_in_an_event_but_for_a_nanosecond_a_reading() {
     assert_eq!(numbers[1] - numbers[0], 1);
     assert_eq!(
         numbers[2] / (1_000 * MILLISECOND),
-        1_735_689_600,
-        "the wall clock begins with 2025"
+        1_798_761_600,
+        "the wall clock begins with 2027"
     );
 }
 

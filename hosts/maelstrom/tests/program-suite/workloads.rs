@@ -101,9 +101,6 @@ fn the_reply_of_a_service_takes_a_round_trip() {
             .send("lin-tso", &json!({ "type": "ts", "msg_id": 9 }))
             .echo(),
     );
-    lab.run("--set network.client_latency=1ms --set system.services=near")
-        .passes();
-    assert_eq!(lab.read_logged_events()[0].1["t"], 2_000_000);
     lab.run("--set network.latency=3ms").passes();
     let (line, event) = &lab.read_logged_events()[0];
     let body = json!({ "type": "ts_ok", "ts": 0, "in_reply_to": 9 });

@@ -47,7 +47,7 @@ pub(crate) struct Key {
     system: &'static str,
     loops: KnownLoops,
     stuck_after: Duration,
-    settings: [SettingValue; 7],
+    settings: [SettingValue; 6],
     has_ordered_listings: bool,
     patience: u64,
     offsets: Vec<LocalTime>,
@@ -92,7 +92,6 @@ impl Key {
             Setting::CHOICES,
             crate::settings::OVERRIDES,
             machine::CORES,
-            machine::EDITION,
             DATE,
             TIMER_SLACK,
         ];

@@ -175,7 +175,6 @@ impl Process for Node {
                 partial: Ratio::from_ppm(0),
                 resets: Ratio::from_ppm(0),
                 accept_errors: Ratio::from_ppm(0),
-                is_first_edition: false,
             },
             reading: read_clock(ctx),
             random: Stream::new(ctx.random(), "node", 0),

@@ -22,12 +22,10 @@ impl Sockets {
             return false;
         };
         let ends = matches!(signal, Signal::Reset | Signal::Data(Segment { is_last: true, .. }));
-        // Runs that were saved under the first edition of the simulation have no such event.
-        ends && !self.wiring.is_first_edition
-            && self
-                .connections
-                .get(Key::of(link, *to))
-                .is_some_and(|it| it.is_unanswered && !it.is_dropped)
+        ends && self
+            .connections
+            .get(Key::of(link, *to))
+            .is_some_and(|it| it.is_unanswered && !it.is_dropped)
     }
 
     /// Hands a packet to its connection or UDP socket.
@@ -119,7 +117,7 @@ impl Sockets {
                 Some(listener) if listener.queue.len() >= listener.capacity => return,
                 Some(listener) => {
                     link.is_accepted.store(true, Relaxed);
-                    let mut connection = Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition);
+                    let mut connection = Connection::new(Arc::clone(&link), end, from);
                     connection.set_options(listener.options);
                     connection.heard_at = now;
                     let key = self.connections.insert(connection);

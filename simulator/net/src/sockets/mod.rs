@@ -55,8 +55,6 @@ pub struct Wiring {
     pub partial: Ratio,
     pub resets: Ratio,
     pub accept_errors: Ratio,
-    /// Whether to keep the older simulation (`system.tokio_edition = 1`), so that runs saved by release 1f7a410 replay.
-    pub is_first_edition: bool,
 }
 
 #[derive(Debug)]
@@ -206,7 +204,7 @@ impl Sockets {
             is_accepted: false.into(),
         });
         let connecting_end = 0;
-        let connection = Connection::new(link, connecting_end, peer, self.wiring.is_first_edition);
+        let connection = Connection::new(link, connecting_end, peer);
         let key = self.connections.insert(connection);
         self.signal(key, Signal::Connect);
         self.touch(key);
@@ -269,13 +267,12 @@ impl Sockets {
 
     /// Closes a connection that the program has dropped. `is_abrupt` stands for a linger of zero.
     pub fn close(&mut self, key: Key, is_abrupt: bool) {
-        let is_first_edition = self.wiring.is_first_edition;
         let is_input_due = self.find_local_peer(key).is_some_and(|peer| peer.measure_unsent() > 0);
         let connection = self.touch(key);
         connection.is_dropped = true;
         connection.probing = None;
         // The peer must learn that some of its bytes were never read (RFC 2525, section 2.17).
-        let resets = is_abrupt || is_input_due || connection.has_unread_input() && !is_first_edition;
+        let resets = is_abrupt || is_input_due || connection.has_unread_input();
         if connection.is_connecting {
             connection.fail(ErrorKind::ConnectionAborted);
         } else if resets && !connection.is_closed() {

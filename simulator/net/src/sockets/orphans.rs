@@ -43,13 +43,12 @@ impl Sockets {
         .collect()
     }
 
-    /// Returns whether the peer reads the end of the stream, and no reset. The first edition of the simulation, which
-    /// is kept for old saved runs, always resets.
+    /// Returns whether the peer reads the end of the stream, and no reset.
     fn ends_cleanly(&self, connection: &Connection) -> bool {
         let mut unaccepted = self.listeners.sockets().flat_map(|backlog| &backlog.queue);
         let is_unaccepted = unaccepted.any(|(key, _)| key.id() == connection.link.id);
         let loses_bytes = connection.has_unread_input() || connection.is_window_full();
-        !(is_unaccepted || connection.is_connecting || loses_bytes || self.wiring.is_first_edition)
+        !(is_unaccepted || connection.is_connecting || loses_bytes)
     }
 }
 

@@ -235,7 +235,6 @@ pub struct Mailbox {
     pub drops: u32,
     /// The error that the next call gets.
     error: Option<ErrorKind>,
-    is_first_edition: bool,
 }
 
 impl Socket for Mailbox {
@@ -254,7 +253,7 @@ fn measure_cost(len: usize) -> usize {
 }
 
 impl Mailbox {
-    pub fn new(local: SocketAddr, is_first_edition: bool) -> Self {
+    pub fn new(local: SocketAddr) -> Self {
         Self {
             local,
             peer: None,
@@ -265,7 +264,6 @@ impl Mailbox {
             queued: 0,
             drops: 0,
             error: None,
-            is_first_edition,
         }
     }
 
@@ -332,9 +330,8 @@ impl Mailbox {
         } else {
             self.queue.front().cloned()
         };
-        // Tokio clears the flags only once a read finds nothing. The first edition of the simulation, which is kept
-        // for old saved runs, clears them as soon as the queue is empty.
-        if first.is_none() || self.is_first_edition && self.queue.is_empty() {
+        // Tokio clears the flags only once a read finds nothing.
+        if first.is_none() {
             self.readiness = self.readiness - flags;
         }
         first.map(|(datagram, _)| datagram).ok_or(ErrorKind::WouldBlock.into())

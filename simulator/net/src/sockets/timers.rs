@@ -1,7 +1,6 @@
 //! The timers of connections: when to send something again, when to give up, and when held bytes become readable.
 //!
-//! There are no acknowledgements. In their place a sender *looks* from time to time at how much has arrived. The
-//! branches for the *first edition* keep an older simulation, so that runs saved under it replay unchanged.
+//! There are no acknowledgements. In their place a sender *looks* from time to time at how much has arrived.
 
 use super::{Key, Sockets, Wiring};
 use crate::Environment;
@@ -22,9 +21,6 @@ const PATIENCE_CONNECTING: Duration = Duration::from_secs(127);
 impl Sockets {
     /// Returns the time by which every connection that has backed off will have tried again.
     pub fn stalled_until(&self) -> Option<u64> {
-        if self.wiring.is_first_edition {
-            return None;
-        }
         let waiting = self.connections.list().filter(|it| !it.is_settled());
         waiting.filter_map(|it| Some(it.retry?.resend_at)).max()
     }
@@ -100,7 +96,6 @@ impl Sockets {
             retry: first_pause,
             retry_max,
             resets,
-            is_first_edition,
             ..
         } = self.wiring;
         let patience = self.choose_patience(key);
@@ -109,9 +104,8 @@ impl Sockets {
             return;
         };
         let arrived = connection.measure_arrived();
-        if arrived > retry.arrived && !is_first_edition {
-            // The link works again, so the back-off starts over. The first edition of the simulation lacked this, and
-            // the runs that were saved under it must replay unchanged.
+        if arrived > retry.arrived {
+            // The link works again, so the back-off starts over.
             retry = Retry {
                 resend_at: now,
                 pause: first_pause,
@@ -129,7 +123,7 @@ impl Sockets {
         // Beside the timeout, each resend may break the connection at random, as an injected fault.
         if gives_up && (is_lost || is_impatient) || is_lost && is_due && draw_break(resets, env.stream()) {
             env.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
-            connection.fail(choose_error(connection, gives_up, is_first_edition));
+            connection.fail(choose_error(connection, gives_up));
             // If this is lost too, the connection stays half open.
             return self.signal(key, Signal::Reset);
         }
@@ -146,9 +140,6 @@ impl Sockets {
 
     /// Returns how long a connection may go without progress before it times out.
     fn choose_patience(&mut self, key: Key) -> Duration {
-        if self.wiring.is_first_edition {
-            return PATIENCE;
-        }
         let connection = self.get(key);
         if connection.is_connecting {
             return PATIENCE_CONNECTING;
@@ -158,8 +149,8 @@ impl Sockets {
 }
 
 /// Returns the error of a connection that breaks, because it has timed out or else by an injected fault.
-fn choose_error(connection: &Connection, has_timed_out: bool, is_first_edition: bool) -> ErrorKind {
-    if has_timed_out || connection.is_connecting && is_first_edition {
+fn choose_error(connection: &Connection, has_timed_out: bool) -> ErrorKind {
+    if has_timed_out {
         ErrorKind::TimedOut
     } else if connection.is_connecting {
         // Before its time is up, only a router's answer ends an attempt.

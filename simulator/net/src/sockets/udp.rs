@@ -21,7 +21,7 @@ impl Sockets {
 
     /// Adds a UDP socket beside any others at its port. The caller has checked that they allow it.
     pub fn share_mailbox(&mut self, receiver: Receiver, claim: Claim) {
-        let mailbox = Mailbox::new(receiver.address, self.wiring.is_first_edition);
+        let mailbox = Mailbox::new(receiver.address);
         self.mailboxes.insert(receiver, claim, mailbox);
     }
 
@@ -84,8 +84,7 @@ impl Sockets {
         let from = datagram.0;
         if let Some(mailbox) = self.mailboxes.find_receiver(from, to) {
             mailbox.deliver(datagram, to.ip());
-        } else if !self.wiring.is_first_edition {
-            // The first edition of the simulation, which is kept for old saved runs, drops it silently.
+        } else {
             self.outbox.push_back((sender, Body::Unreachable { from, to }));
         }
     }

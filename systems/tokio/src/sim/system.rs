@@ -235,7 +235,7 @@ impl System for Simulated {
 
     /// When the faults end, a node may be about to restart.
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
-        let of_network = network::catch_up(cluster.scenario, settings::is_first_edition(cluster));
+        let of_network = network::catch_up(cluster.scenario);
         Duration(RESTART_AFTER.0 + of_network.0 + self.service.catch_up(cluster).0)
     }
 

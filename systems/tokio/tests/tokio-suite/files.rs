@@ -210,14 +210,12 @@ fn a_write_that_is_dropped_without_a_flush_races_with_a_read() {
 }
 
 #[test]
-fn no_write_is_late_after_a_flush_or_in_the_first_edition() {
-    let first_edition = nodes(&[("system.tokio_edition", "1")], "", read_back::<false>);
-    for scenario in [first_edition, nodes(&[], "", read_back::<true>)] {
-        for seed in 0..10 {
-            let report = pass(&scenario, seed);
-            assert_eq!(said(&report), ["x", "x"]);
-            assert_eq!(list(&report, "late-write").count(), 0);
-        }
+fn no_write_is_late_after_a_flush() {
+    let scenario = nodes(&[], "", read_back::<true>);
+    for seed in 0..10 {
+        let report = pass(&scenario, seed);
+        assert_eq!(said(&report), ["x", "x"]);
+        assert_eq!(list(&report, "late-write").count(), 0);
     }
 }
 

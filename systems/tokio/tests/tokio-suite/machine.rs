@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal, Read};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-const FIRST_EDITION: (&str, &str) = ("system.machine_edition", "1");
-
 fn list_different(scenario: &Scenario) -> BTreeSet<String> {
     said(&pass(scenario, 1)).iter().map(Value::to_string).collect()
 }
@@ -48,7 +46,6 @@ fn machines_differ_in_their_clocks_and_lives_in_their_ids() {
         forever().await
     }
     assert_eq!(list_different(&nodes(&[], "", tell_start)).len(), 4);
-    assert_eq!(list_different(&nodes(&[FIRST_EDITION], "", tell_start)).len(), 2);
 
     async fn tell_id(host: Host) -> Result<(), Error> {
         say(&host, std::process::id());
@@ -56,10 +53,6 @@ fn machines_differ_in_their_clocks_and_lives_in_their_ids() {
     }
     let crash = fault("crash", "100ms", "target = \"n1\"\nfor = \"100ms\"");
     assert_eq!(list_different(&nodes(&[], &crash, tell_id)).len(), 3);
-    assert_eq!(
-        said(&pass(&nodes(&[FIRST_EDITION], &crash, tell_id), 1)),
-        [5_000_000; 3]
-    );
 }
 
 #[test]
@@ -89,7 +82,7 @@ fn hosts_and_clients_have_the_names_that_the_test_gives_them() {
 }
 
 #[test]
-fn a_node_sees_its_own_name_and_cores_except_in_the_first_edition() {
+fn a_node_sees_its_own_name_and_cores() {
     fn describe_machine() -> Value {
         json!([read_host_name(), std::thread::available_parallelism().unwrap()])
     }
@@ -99,8 +92,6 @@ fn a_node_sees_its_own_name_and_cores_except_in_the_first_edition() {
     }
     let many = nodes(&[("system.cores", "77")], "", tell);
     assert_eq!(said(&pass(&many, 1)), [json!(["n0", 77]), json!(["n1", 77])]);
-    let first = nodes(&[FIRST_EDITION], "", tell);
-    assert_eq!(said(&pass(&first, 1)), [describe_machine(), describe_machine()]);
 }
 
 /// The real input of a test's process is a pipe that stays open.
@@ -137,7 +128,7 @@ fn the_order_of_ahash_follows_the_seed() {
 }
 
 #[test]
-fn the_select_of_futures_follows_the_seed_except_in_the_first_edition() {
+fn the_select_of_futures_follows_the_seed() {
     async fn toss(host: Host) -> Result<(), Error> {
         for _ in 0..32 {
             say(
@@ -147,12 +138,9 @@ fn the_select_of_futures_follows_the_seed_except_in_the_first_edition() {
         }
         forever().await
     }
-    let [newest, first] = [&[][..], &[FIRST_EDITION]].map(|set| nodes(set, "", toss));
-    let answers = ask_forks(&newest, [1, 2, 1]);
+    let answers = ask_forks(&nodes(&[], "", toss), [1, 2, 1]);
     assert_eq!(answers[0], answers[2]);
     assert_ne!(answers[0], answers[1]);
-    let answers = ask_forks(&first, [1, 2, 1]);
-    assert_eq!(answers[0], answers[1]);
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use crate::lab::*;
 use squall_engine::capsule::Capsule;
-use squall_engine::scenario::Scenario;
 use squall_tokio::io::{AsyncReadExt, AsyncWriteExt};
 use squall_tokio::net::TcpStream;
 use squall_tokio::sim::{Error, Sim};
@@ -151,18 +150,13 @@ fn a_correct_counter_bears_any_delay() {
 }
 
 #[test]
-fn a_capsule_has_the_delays_and_its_edition_and_an_older_one_has_neither() {
+fn a_capsule_has_the_delays() {
     let set = [("system.task_delays", "20%"), ("workload.clients", "4")];
     let scenario = with_client(&set, "", |_| serve(Between::Nothing), |_| increment());
     let seed = (0..10).find(|seed| run(&scenario, *seed).failure.is_some()).unwrap();
     let capsule = Capsule::of_seed("lab", &scenario, seed, None).unwrap();
     let text = capsule.to_json();
     assert_has(&text, &["own-work n0", "lost update"]);
-    let replay = |text: &str| Capsule::parse("a capsule", text).unwrap().run(Default::default());
-    assert_eq!(replay(&text).digest, run(&scenario, seed).digest);
-    assert_eq!(replay(&text.replace("tokio_edition = 2", "")).failure, None);
-    assert!(
-        !Scenario::to_toml(&scenario).contains("tokio_edition"),
-        "stored sweeps have a hash of this text"
-    );
+    let replayed = Capsule::parse("a capsule", &text).unwrap().run(Default::default());
+    assert_eq!(replayed.digest, run(&scenario, seed).digest);
 }

@@ -220,15 +220,12 @@ fn a_killed_server_cuts_its_reply_off_with_a_clean_end_unless_it_has_unread_inpu
     for (scenario, expected) in [
         (nodes(&[], &crash, ask::<1>), "Ok(4)"),
         (nodes(&[], &crash, ask::<2>), "Err(ConnectionReset)"),
-        (nodes(&[FIRST_EDITION], &crash, ask::<1>), "Err(ConnectionReset)"),
     ] {
         let mut ends: Vec<_> = (0..8).flat_map(|seed| said(&pass(&scenario, seed))).collect();
         ends.dedup();
         assert_eq!(ends, [expected]);
     }
 }
-
-const FIRST_EDITION: (&str, &str) = ("system.tokio_edition", "1");
 
 #[test]
 fn a_process_that_exits_ends_its_streams_cleanly() {
@@ -271,18 +268,14 @@ async fn write_into_cut<const USER_TIMEOUT: u64>(host: Host) -> Result<(), Error
 #[test]
 fn the_pause_doubles_during_a_cut_and_starts_over_when_something_arrives() {
     let cut = fault("isolate", "1s", "target = \"n0\"\nfor = \"30s\"");
-    let set = [("time.chaos", "60s"), ("system.resets", "0%"), FIRST_EDITION];
-    assert_eq!(
-        said(&pass(&nodes(&set[..2], &cut, write_into_cut::<0>), 1)),
-        ["42 Ok(200000)"]
-    );
+    let set = [("time.chaos", "60s"), ("system.resets", "0%")];
     assert_eq!(
         said(&pass(&nodes(&set, &cut, write_into_cut::<0>), 1)),
-        ["32 Ok(200000)"]
+        ["42 Ok(200000)"]
     );
     #[cfg(target_os = "linux")]
     assert_eq!(
-        said(&pass(&nodes(&set[..2], &cut, write_into_cut::<5>), 1)),
+        said(&pass(&nodes(&set, &cut, write_into_cut::<5>), 1)),
         ["6 Err(TimedOut)"]
     );
 }

@@ -57,20 +57,18 @@ fn a_task_that_sleeps_or_spins_on_its_thread_takes_simulated_time() {
     assert_eq!(list_times(&pass(&scenario, 1)), [2_000_007]);
 }
 
+/// A runtime is paused only where Squall cannot stand in for the C library.
+#[cfg(not(target_os = "linux"))]
 #[test]
 fn on_a_paused_runtime_tokios_own_timers_are_exact_for_the_task_and_nearly_so_for_the_world() {
-    let scenario = nodes(
-        &[("system.tokio_edition", "1"), ("time.chaos", "3000s")],
-        "",
-        |host| async move {
-            let start = Instant::now();
-            for pause in [10, 50, 1_000, 2_000_000] {
-                tokio::time::sleep(Duration::from_millis(pause)).await;
-                say(&host, start.elapsed().as_millis() as u64);
-            }
-            forever().await
-        },
-    );
+    let scenario = nodes(&[("time.chaos", "3000s")], "", |host| async move {
+        let start = Instant::now();
+        for pause in [10, 50, 1_000, 2_000_000] {
+            tokio::time::sleep(Duration::from_millis(pause)).await;
+            say(&host, start.elapsed().as_millis() as u64);
+        }
+        forever().await
+    });
     let report = pass(&scenario, 1);
     let mut elapsed = said(&report);
     elapsed.dedup();

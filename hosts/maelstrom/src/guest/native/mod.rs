@@ -122,7 +122,6 @@ fn start_kernel(
         partial: Ratio::ZERO,
         resets: Ratio::ZERO,
         accept_errors: Ratio::ZERO,
-        is_first_edition: false,
     };
     let of_kernel = squall_linux::Boot {
         node: boot.node.0,

@@ -31,7 +31,6 @@ use std::io::{self, Read as _};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 /// A node that is ready to be started many times.
 pub(crate) struct Program {
@@ -64,21 +63,7 @@ impl Program {
     }
 
     pub(crate) fn start(self: &Arc<Self>, boot: &Boot) -> Wrapped {
-        let mut random = boot.random.clone();
-        let mut identity = boot.identity.clone();
-        // The first edition drew the process ID. Later ones still draw, so that the seed which follows stays the same.
-        let drawn = 1 + random.below(4_000) as u32;
-        if identity.is_first_edition {
-            let node: u32 = boot
-                .node
-                .to_string()
-                .trim_start_matches('n')
-                .parse()
-                .unwrap_or_default();
-            identity.process_id = drawn * 1_024 + node;
-            identity.uptime = Duration::ZERO;
-        }
-        self.start_with(random.next_u64(), &identity)
+        self.start_with(boot.random.clone().next_u64(), &boot.identity)
     }
 
     fn start_with(self: &Arc<Self>, seed: u64, identity: &Identity) -> Wrapped {

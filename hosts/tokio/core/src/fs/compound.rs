@@ -1,18 +1,13 @@
 //! The functions that make several system calls. Other tasks can see what lies between those, such as an empty file.
 
-use super::{File, canonicalize, is_first_edition, metadata, read_dir, remove_dir, remove_file};
+use super::{File, canonicalize, metadata, read_dir, remove_dir, remove_file};
 use crate::machine::find_current;
 use std::io::{self, Error, ErrorKind};
 use std::path::{Path, PathBuf};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
 /// Runs `work` to its end even if the caller is cancelled, as Tokio's thread does.
-///
-/// The first edition, an older version of the simulation under which old saved runs replay, spawns no task for it.
 async fn detach<T: Send + 'static>(work: impl Future<Output = io::Result<T>> + Send + 'static) -> io::Result<T> {
-    if is_first_edition() {
-        return work.await;
-    }
     tokio::spawn(work).await?
 }
 
@@ -47,10 +42,6 @@ async fn fill(mut file: File, bytes: &[u8]) -> io::Result<()> {
 pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
     if find_current().is_none() {
         return tokio::fs::copy(from, to).await;
-    }
-    if is_first_edition() {
-        let bytes = read(from).await?;
-        return write(to, &bytes).await.map(|()| bytes.len() as u64);
     }
     detach(copy_file(from.as_ref().to_owned(), to.as_ref().to_owned())).await
 }

@@ -112,10 +112,6 @@ impl DirEntry {
 impl Listed {
     /// Looks the name up again: the file may have changed or gone since the listing.
     async fn measure(&self) -> io::Result<Metadata> {
-        // Runs that were saved under the first edition of the simulation have no such step, and must replay unchanged.
-        if self.machine.has_first_edition_files() {
-            return Ok(self.metadata.clone());
-        }
         let directory = self.directory;
         let name = self.name.clone();
         let ticket = self.machine.submit(move |files| async move {

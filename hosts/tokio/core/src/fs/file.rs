@@ -212,7 +212,7 @@ impl AsyncWrite for File {
     fn is_write_vectored(&self) -> bool {
         match &self.0 {
             Either::Real(real) => real.is_write_vectored(),
-            Either::Simulated(file) => file.is_write_vectored(),
+            Either::Simulated(_) => true,
         }
     }
 

@@ -5,7 +5,6 @@
     reason = "a simulated file's time is from its node's clock"
 )]
 
-use super::is_first_edition;
 use super::refused::NO_BIRTH;
 use crate::machine::{refuse_call, with_current};
 use crate::net::Either;
@@ -132,7 +131,6 @@ impl Metadata {
     pub fn modified(&self) -> io::Result<SystemTime> {
         match &self.0 {
             Either::Real(real) => real.modified(),
-            _ if is_first_edition() => Err(Error::new(ErrorKind::Unsupported, "a file's time cannot be simulated")),
             Either::Simulated(it) => Ok(UNIX_EPOCH + it.date(it.status.modified)),
         }
     }

@@ -49,11 +49,6 @@ fn to_canonical(path: &str) -> PathBuf {
     format!("/{}", normalize(path).join("/")).into()
 }
 
-/// Returns whether this run uses the older version of the simulation, under which old saved runs replay unchanged.
-fn is_first_edition() -> bool {
-    find_current().is_some_and(|machine| machine.has_first_edition_files())
-}
-
 /// Starts an operation on a path, or returns `None` outside a simulation.
 fn submit<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
     path: &Path,
@@ -163,7 +158,7 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<reported::Metadata> 
     })
 }
 
-/// Its result has the type of `std` even without the patch, as it had in release 1f7a410.
+/// Its result has the type of `std` even without the patch.
 pub async fn symlink_metadata(path: impl AsRef<Path>) -> io::Result<std::fs::Metadata> {
     reported::to_std(match submit_measuring(path.as_ref(), false) {
         Some(ticket) => ticket.await?,

@@ -3,8 +3,7 @@
 //! As in Tokio, a write returns before it is made, and its error is that of the next write or flush. Every other call
 //! on the same `File`, a sync too, waits for the write but does not report that error.
 //!
-//! Each operation joins the queue of the node's disk, which returns a `Ticket`: the future of its result. The branches
-//! for the *first edition* keep an older, less faithful simulation, so that runs saved under it replay unchanged.
+//! Each operation joins the queue of the node's disk, which returns a `Ticket`: the future of its result.
 
 use super::Metadata;
 use crate::machine::Machine;
@@ -159,8 +158,7 @@ impl OpenFile {
     pub fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.order_write();
         self.seeking = None;
-        let is_first_edition = self.machine.has_first_edition_files();
-        if buffer.remaining() == 0 && !is_first_edition {
+        if buffer.remaining() == 0 {
             return Poll::Ready(Ok(()));
         }
         if self.is_resized.swap(false, Relaxed) {
@@ -168,20 +166,14 @@ impl OpenFile {
         }
         let ticket = match self.reading.take() {
             Some(ticket) => ticket,
-            None => self
-                .start_read(buffer.remaining())
-                .map_err(|failure| failure.to_error(is_first_edition))?,
+            None => self.start_read(buffer.remaining()).map_err(Failure::to_error)?,
         };
         // The ticket stays in `self` while it is pending, for the next poll.
         let bytes = ready!(Pin::new(self.reading.insert(ticket)).poll(context));
         self.reading = None;
         let bytes = bytes?;
         // After a cancellation, the buffer can be smaller than the one that started the read.
-        let mut len = bytes.len().min(buffer.remaining());
-        // The first edition cuts a read short here, and later ones in `start_read`.
-        if is_first_edition {
-            len = shorten(&self.machine, &self.path, "partial-read", len);
-        }
+        let len = bytes.len().min(buffer.remaining());
         buffer.put_slice(&bytes[..len]);
         // The read has moved the cursor past all its bytes. Step back over those that the program did not get.
         self.cursor.unread.fetch_sub(len as u64, Relaxed);
@@ -203,30 +195,23 @@ impl OpenFile {
         // Reading and moving the cursor are one step, or two clones could get the same bytes.
         Ok(self.machine.submit(move |files| async move {
             let mut bytes = files.read(&file, cursor.settle(), most).await?;
-            if !machine.has_first_edition_files() {
-                bytes.truncate(shorten(&machine, &path, "partial-read", bytes.len()));
-            }
+            bytes.truncate(shorten(&machine, &path, "partial-read", bytes.len()));
             cursor.position.fetch_add(bytes.len() as u64, Relaxed);
             cursor.unread.store(bytes.len() as u64, Relaxed);
             Ok(bytes)
         }))
     }
 
-    pub fn is_write_vectored(&self) -> bool {
-        !self.machine.has_first_edition_files()
-    }
-
     /// Waits for the previous write, then queues this one and reports it as done. The seed may cut it short.
     pub fn poll_write(&mut self, context: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
         ready!(self.poll_flush(context))?;
-        let slices_max = if self.is_write_vectored() { slices.len() } else { 1 };
         let mut bytes = Vec::new();
-        for slice in slices.iter().filter(|slice| !slice.is_empty()).take(slices_max) {
+        for slice in slices {
             let room = self.bytes_max - bytes.len();
             bytes.extend_from_slice(&slice[..slice.len().min(room)]);
         }
         // Tokio and Linux append a buffer in one piece, and tasks that share a log rely on that.
-        let len = if self.access.appends && !self.machine.has_first_edition_files() {
+        let len = if self.access.appends {
             bytes.len()
         } else {
             shorten(&self.machine, &self.path, "partial-write", bytes.len())
@@ -279,7 +264,6 @@ impl OpenFile {
     pub fn start_seek(&mut self, to: SeekFrom) -> io::Result<()> {
         if let Some((_, write)) = &self.writing
             && !write.is_awaited.load(Relaxed)
-            && !self.machine.has_first_edition_files()
         {
             return Err(Error::other(
                 "other file operation is pending, call poll_complete before start_seek",

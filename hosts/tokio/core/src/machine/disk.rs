@@ -59,11 +59,6 @@ impl<T> Future for Ticket<T> {
 }
 
 impl Machine {
-    /// Returns whether files follow the first edition: an older simulation, kept so that its saved runs still replay.
-    pub(crate) fn has_first_edition_files(&self) -> bool {
-        self.lock().sockets.wiring.is_first_edition
-    }
-
     pub(crate) fn submit<T: Send + 'static, F: Future<Output = Result<T, Failure>> + Send + 'static>(
         &self,
         work: impl FnOnce(Files) -> F + Send + 'static,
@@ -77,18 +72,19 @@ impl Machine {
         write: Option<Arc<BackgroundWrite>>,
         work: impl FnOnce(Files) -> F + Send + 'static,
     ) -> Ticket<T> {
-        let is_first_edition = self.has_first_edition_files();
         let (done, ticket) = oneshot::channel();
         let begin = Box::new(move |files| -> Work {
             Box::pin(async move {
                 let result = work(files).await;
-                _ = done.send(result.map_err(|failure| failure.to_error(is_first_edition)));
+                _ = done.send(result.map_err(Failure::to_error));
             })
         });
         if let Some(jobs) = &mut self.lock().jobs {
-            // The first edition has no late writes, so nothing is left to draw.
-            let passes = is_first_edition.then_some(0);
-            jobs.push_back(Job { write, passes, begin });
+            jobs.push_back(Job {
+                write,
+                passes: None,
+                begin,
+            });
         }
         Ticket(ticket)
     }

@@ -19,11 +19,8 @@ impl From<FileError> for Failure {
 
 impl Failure {
     /// Returns the operating system's own error where possible, and otherwise one of the same kind.
-    pub(crate) fn to_error(self, is_first_edition: bool) -> Error {
-        // A message can end up in a trace. The first edition of the simulation keeps its own, so that the runs that
-        // were saved under it replay unchanged.
+    pub(crate) fn to_error(self) -> Error {
         if cfg!(unix)
-            && !is_first_edition
             && let Some(number) = self.number()
         {
             return Error::from_raw_os_error(number);

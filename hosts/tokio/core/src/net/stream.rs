@@ -76,7 +76,7 @@ impl TcpStream {
     linger_options!();
 
     pub(super) fn is_write_vectored_shared(&self) -> bool {
-        either!(self.is_write_vectored(), |stream| stream.is_write_vectored())
+        either!(self.is_write_vectored(), |_stream| true)
     }
 
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {

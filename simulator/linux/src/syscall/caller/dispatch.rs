@@ -77,13 +77,12 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
 
 /// Returns the effect by which the scheduler goes. Private calls have a budget, or a loop of them would stop the time.
 fn settle_effect(caller: &mut Caller<'_>, outcome: &Outcome) -> Effect {
-    let Kernel { threads, rules, .. } = &mut *caller.kernel;
+    let threads = &mut caller.kernel.threads;
     match caller.effect {
         // Most of these stop only for a trace of calls, which must not change the run.
         _ if matches!(outcome, Err(SyscallError::Native)) => Effect::Private,
-        Effect::Printing if !rules.is_second_edition && threads.admit_private_call() => Effect::Private,
+        Effect::Printing | Effect::Private if threads.admit_private_call() => Effect::Private,
         Effect::Printing | Effect::SeenByOthers => Effect::SeenByOthers,
-        Effect::Private if threads.admit_private_call() => Effect::Private,
         Effect::Private | Effect::Counted => Effect::Counted,
     }
 }

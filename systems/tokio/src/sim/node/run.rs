@@ -6,7 +6,6 @@ use crate::machine::addresses::Directory;
 use crate::machine::packet::Packet;
 use crate::sim::runtime::{Owner, Runtime, Start, read_delays};
 use crate::sim::script::{Plan, Script};
-use crate::sim::settings::is_first_edition;
 use simulator::{Endpoint, Stream};
 use squall_engine::machine::Identity;
 use squall_engine::system::Cluster;
@@ -47,7 +46,7 @@ impl Run {
             service,
             cluster: Arc::new(OwnedCluster::new(cluster)),
             script: plan.map(|plan| Script::begin(plan, cluster.scenario)),
-            network: Network::new(directory, service.describer(), is_first_edition(cluster)),
+            network: Network::new(directory, service.describer()),
             names,
             volumes: (0..cluster.nodes()).map(|_| Volume::default()).collect(),
             has_hidden_timers: Default::default(),

@@ -22,8 +22,8 @@ impl RandomSource for AhashSeeds {
     }
 }
 
-/// Seeds them for the calling thread. With `is_first_edition`, it leaves alone what old runs depend on.
-pub(crate) fn seed_thread(seed: u64, is_first_edition: bool) {
+/// Seeds them for the calling thread.
+pub(crate) fn seed_thread(seed: u64) {
     // It would take the number of the calling thread, which depends on all earlier runs.
     fastrand::seed(seed);
 
@@ -33,10 +33,8 @@ pub(crate) fn seed_thread(seed: u64, is_first_edition: bool) {
     AHASH_SEED.set(seed as usize);
 
     // This generator has the same sequence in every run, and cannot be set. But each choice moves it on by one.
-    if !is_first_edition {
-        for _ in 0..seed % SELECT_STARTS {
-            choose_a_branch().now_or_never();
-        }
+    for _ in 0..seed % SELECT_STARTS {
+        choose_a_branch().now_or_never();
     }
 }
 

@@ -4,14 +4,14 @@ use squall_engine::machine::Identity;
 use std::ffi::CString;
 use std::time::Duration;
 
-/// Returns what the C library is to say, or `None` in the first edition, which showed the real machine.
-pub(super) fn convert(identity: Identity) -> Option<squall_libc::Identity> {
-    (!identity.is_first_edition).then(|| squall_libc::Identity {
+/// Returns what the C library is to say.
+pub(super) fn convert(identity: Identity) -> squall_libc::Identity {
+    squall_libc::Identity {
         process_id: identity.process_id,
         // A test's name for a host can be any text.
         host_name: CString::new(identity.host_name).unwrap_or_default(),
         cores: identity.cores,
-    })
+    }
 }
 
 /// Returns the content of the file at `path`, if it is one that would describe the real machine.

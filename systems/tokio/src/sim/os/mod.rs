@@ -78,8 +78,7 @@ pub(super) struct Os {
     pub time: ProcessTime,
     pub threads: Threads,
     parking: Parking,
-    /// `None` in the first edition of the machine.
-    identity: Option<squall_libc::Identity>,
+    identity: squall_libc::Identity,
     seed: u64,
     /// How often the keys of `HashMap` were set.
     turns: AtomicU64,
@@ -125,7 +124,7 @@ impl Os {
     fn seed_thread(&self) {
         let mut seed = [0; 8];
         self.fill_random(&mut seed);
-        generators::seed_thread(u64::from_le_bytes(seed), self.identity.is_none());
+        generators::seed_thread(u64::from_le_bytes(seed));
     }
 
     /// Calls code of this process.
@@ -220,11 +219,11 @@ impl Kernel for Os {
     }
 
     fn identity(&self) -> Option<&squall_libc::Identity> {
-        self.identity.as_ref()
+        Some(&self.identity)
     }
 
     fn read_system_file(&self, path: &str) -> Option<String> {
-        identity::read_file(self.identity.as_ref()?, self.time.read(Clock::Monotonic), path)
+        identity::read_file(&self.identity, self.time.read(Clock::Monotonic), path)
     }
 
     fn fill_random(&self, bytes: &mut [u8]) {

@@ -2,17 +2,13 @@
 
 use super::Owner;
 use crate::machine::late_tasks::Note;
-use crate::sim::settings::EDITION;
 use simulator::delays::{Delay, Delays, Moment};
 use squall_base::text::span;
 use squall_engine::system::Cluster;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
 
 pub(crate) fn read_delays(cluster: &Cluster<'_>) -> Delays {
-    // Runs that were saved under the first edition of the simulation had no delays.
-    let is_on = cluster.number(EDITION.name) > 1;
-    let ppm = if is_on { cluster.number(TASK_DELAYS.name) } else { 0 };
-    make_delays(ppm, cluster.scenario)
+    make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario)
 }
 
 /// Draws how much later than it could a thread runs.

@@ -115,9 +115,8 @@ impl Runtime {
         let seed = start.random.next_u64();
         let epoch = start.identity.epoch;
         let os = Os::new(seed, start.local, start.identity, start.wiring.directory, start.volume);
-        // Waits are seen by standing in for the C library. The first edition of the simulation did not see them, and
-        // the runs that were saved under it must replay unchanged.
-        let sees_waits = squall_libc::is_available() && !start.wiring.is_first_edition;
+        // Waits are seen by standing in for the C library.
+        let sees_waits = squall_libc::is_available();
         // The builder seeds Tokio from the keys of `HashMap`, which inside `enter` follow from the seed.
         let mut builder = os.enter(Builder::new_current_thread);
         builder.enable_time();

@@ -1,5 +1,4 @@
-//! Drives a runtime whose waits the simulator cannot see: where it cannot stand in for the C library, and in the first
-//! edition of the simulation, which is kept for old saved runs.
+//! Drives a runtime whose waits the simulator cannot see, because it cannot stand in for the C library.
 //!
 //! Tokio's clock is paused and moved by hand. The machine's [clock](crate::machine::clock) says when to look at it.
 

@@ -1,6 +1,6 @@
 //! The handle of a UDP socket.
 
-use super::{Budget, Mode, select_flags, to_tokio, would_block};
+use super::{Mode, select_flags, spend_budget, to_tokio, would_block};
 use crate::machine::readiness::Readiness;
 use crate::machine::sockets::Mailbox;
 use crate::machine::{Machine, refuse_call};
@@ -20,7 +20,6 @@ type Received = io::Result<(usize, SocketAddr)>;
 #[derive(Debug)]
 pub(in crate::net) struct Datagrams {
     machine: Machine,
-    budget: Budget,
     address: SocketAddr,
     pub options: Options,
 }
@@ -30,7 +29,6 @@ impl Datagrams {
         let address = machine.lock().sockets.open_mailbox(address)?;
         Ok(Self {
             machine: machine.clone(),
-            budget: Budget::of(machine),
             address,
             options: Options::new(address, Type::DGRAM),
         })
@@ -50,9 +48,7 @@ impl Datagrams {
     }
 
     pub fn poll_ready(&self, context: &mut Context<'_>, interest: Interest) -> Poll<io::Result<()>> {
-        self.budget
-            .spend(context, |context| self.poll_flags(context, interest))
-            .map(|_| Ok(()))
+        spend_budget(context, |context| self.poll_flags(context, interest)).map(|_| Ok(()))
     }
 
     fn poll_flags(&self, context: &Context<'_>, interest: Interest) -> Poll<Ready> {
@@ -69,7 +65,7 @@ impl Datagrams {
     /// Sends to the connected peer if `to` is `None`.
     pub fn try_send(&self, bytes: &[u8], to: Option<SocketAddr>) -> io::Result<usize> {
         let is_for_many = to.is_some_and(|to| to.ip().is_multicast() || to.ip() == Ipv4Addr::BROADCAST);
-        if is_for_many && !self.machine.lock().sockets.wiring.is_first_edition {
+        if is_for_many {
             return Err(refuse_call("UdpSocket::send_to", NO_GROUPS));
         }
         self.machine.lock().sockets.send_datagram(self.address, to, bytes)?;
@@ -82,7 +78,7 @@ impl Datagrams {
         bytes: &[u8],
         to: Option<SocketAddr>,
     ) -> Poll<io::Result<usize>> {
-        self.budget.spend(context, |_| Poll::Ready(self.try_send(bytes, to)))
+        spend_budget(context, |_| Poll::Ready(self.try_send(bytes, to)))
     }
 
     pub async fn send(&self, bytes: &[u8], to: Option<SocketAddr>) -> io::Result<usize> {
@@ -112,7 +108,7 @@ impl Datagrams {
         buffer: impl BufMut,
         mode: Mode,
     ) -> Poll<Received> {
-        let polled = self.budget.spend(context, |context| {
+        let polled = spend_budget(context, |context| {
             self.with(|mailbox| {
                 let result = mailbox.read(flags, mode == Mode::Take);
                 if would_block(&result) {

@@ -1,6 +1,6 @@
 //! The handles of TCP sockets that have no connection.
 
-use super::{Budget, Stream};
+use super::{Stream, spend_budget};
 use crate::machine::Machine;
 use crate::net::options::Options;
 use std::io::{self, ErrorKind};
@@ -44,7 +44,6 @@ impl Unconnected {
 #[derive(Debug)]
 pub(in crate::net) struct Listener {
     machine: Machine,
-    budget: Budget,
     pub address: SocketAddr,
     pub options: Options,
 }
@@ -54,7 +53,6 @@ impl Listener {
         let address = machine.lock().sockets.listen(address)?;
         Ok(Self {
             machine: machine.clone(),
-            budget: Budget::of(machine),
             address,
             options,
         })
@@ -66,7 +64,7 @@ impl Listener {
     }
 
     pub fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<(Stream, SocketAddr)>> {
-        let (key, peer) = ready!(self.budget.spend(context, |context| {
+        let (key, peer) = ready!(spend_budget(context, |context| {
             self.machine
                 .lock()
                 .sockets

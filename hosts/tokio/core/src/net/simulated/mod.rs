@@ -10,7 +10,6 @@ pub(super) use datagrams::Datagrams;
 pub(super) use listener::{Listener, Unconnected};
 pub(super) use stream::Stream;
 
-use crate::machine::Machine;
 use crate::machine::readiness::Readiness;
 use std::io::{self, ErrorKind};
 use std::task::{Context, Poll, ready};
@@ -23,33 +22,14 @@ pub(super) enum Mode {
     Peek,
 }
 
-/// Spends Tokio's cooperative budget, so that a task whose socket is always ready lets the others run.
-#[derive(Clone, Copy, Debug)]
-struct Budget {
-    is_unlimited: bool,
-}
-
-impl Budget {
-    fn of(machine: &Machine) -> Self {
-        // Runs that were saved under the first edition of the simulation spent none, and must replay unchanged.
-        let is_unlimited = machine.lock().sockets.wiring.is_first_edition;
-        Self { is_unlimited }
-    }
-
-    /// Calls `poll` unless the task must yield. Only a call that completes costs anything.
-    #[inline(always)]
-    fn spend<T>(self, context: &mut Context<'_>, poll: impl FnOnce(&Context<'_>) -> Poll<T>) -> Poll<T> {
-        let permit = if self.is_unlimited {
-            None
-        } else {
-            Some(ready!(tokio::task::coop::poll_proceed(context)))
-        };
-        let result = ready!(poll(context));
-        if let Some(permit) = permit {
-            permit.made_progress();
-        }
-        Poll::Ready(result)
-    }
+/// Calls `poll`, unless the task must yield because it has spent Tokio's cooperative budget. So a task whose socket is
+/// always ready lets the others run. Only a call that completes costs anything.
+#[inline(always)]
+fn spend_budget<T>(context: &mut Context<'_>, poll: impl FnOnce(&Context<'_>) -> Poll<T>) -> Poll<T> {
+    let permit = ready!(tokio::task::coop::poll_proceed(context));
+    let result = ready!(poll(context));
+    permit.made_progress();
+    Poll::Ready(result)
 }
 
 pub(super) fn would_block<T>(result: &io::Result<T>) -> bool {

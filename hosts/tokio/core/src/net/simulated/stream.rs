@@ -1,6 +1,6 @@
 //! The handle of one end of a connection.
 
-use super::{Budget, Mode, select_flags, to_tokio};
+use super::{Mode, select_flags, spend_budget, to_tokio};
 use crate::machine::connection::Connection;
 use crate::machine::packet::Signal;
 use crate::machine::readiness::Readiness;
@@ -17,8 +17,6 @@ use tokio::io::{Interest, ReadBuf, Ready};
 #[derive(Debug)]
 pub(in crate::net) struct Stream {
     machine: Machine,
-    /// Charges calls to Tokio's cooperative budget, which makes a busy task yield.
-    budget: Budget,
     key: Key,
     pub options: Box<Options>,
 }
@@ -26,7 +24,6 @@ pub(in crate::net) struct Stream {
 impl Stream {
     pub fn new(machine: Machine, key: Key, options: Options) -> Self {
         Self {
-            budget: Budget::of(&machine),
             machine,
             key,
             options: Box::new(options),
@@ -57,9 +54,7 @@ impl Stream {
     }
 
     pub fn poll_ready(&self, context: &mut Context<'_>, interest: Interest) -> Poll<io::Result<()>> {
-        self.budget
-            .spend(context, |context| self.poll_flags(context, interest))
-            .map(|_| Ok(()))
+        spend_budget(context, |context| self.poll_flags(context, interest)).map(|_| Ok(()))
     }
 
     /// Returns the readiness that `interest` asks for, or makes the task wait for it.
@@ -118,7 +113,7 @@ impl Stream {
         buffer: &mut ReadBuf<'_>,
         mode: Mode,
     ) -> Poll<io::Result<usize>> {
-        self.budget.spend(context, |context| {
+        spend_budget(context, |context| {
             let state = &mut *self.machine.lock();
             let connection = state.sockets.get(self.key);
             if !connection.is_readable() {
@@ -140,10 +135,6 @@ impl Stream {
         })
     }
 
-    pub fn is_write_vectored(&self) -> bool {
-        !self.machine.lock().sockets.wiring.is_first_edition
-    }
-
     pub fn try_write(&self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         self.follow_options();
         self.write(&mut self.machine.lock(), pieces)
@@ -152,7 +143,7 @@ impl Stream {
     #[inline]
     pub fn poll_write(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
         self.follow_options();
-        self.budget.spend(context, |context| {
+        spend_budget(context, |context| {
             let state = &mut *self.machine.lock();
             let connection = state.sockets.touch(self.key);
             if !connection.is_writable() {
@@ -176,13 +167,7 @@ impl Stream {
     /// Writes as much of `pieces` as there is room for, unless the seed cuts the write shorter.
     #[inline]
     fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        let mut lengths = pieces.iter().map(|piece| piece.len());
-        // The first edition of the simulation, which is kept for old saved runs, writes only one piece at a time.
-        let offered = if state.sockets.wiring.is_first_edition {
-            lengths.find(|len| *len > 0).unwrap_or(0)
-        } else {
-            lengths.sum()
-        };
+        let offered = pieces.iter().map(|piece| piece.len()).sum();
         // Linux answers an empty `writev` without a look at the socket. A single piece stands for a plain write.
         if offered == 0 && pieces.len() != 1 {
             return Ok(0);

@@ -41,8 +41,7 @@ pub(super) fn live(run: &Run) {
 }
 
 fn seed_generators() {
-    let is_first_edition = false;
-    generators::seed_thread(crate::random(), is_first_edition);
+    generators::seed_thread(crate::random());
 }
 
 fn serve(run: &Run, order: Order) -> Result<(), String> {
