@@ -57,14 +57,11 @@ pub struct Rules {
     /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of
     /// those sleeps would be an event.
     pub timer_slack: u64,
-    /// For Tokio's hosts, which keep their runs that way: sockets have no `TIME_WAIT` and buffers of one size, and
-    /// `epoll` reports in the order of descriptors.
-    pub has_simple_sockets: bool,
-    /// For system files, whose seeds may change: every call is a place to switch threads, and many readings of the
-    /// clock in a row take time.
-    pub preempts_anywhere: bool,
-    /// For system files too: each program that is executed sees the same processor on every machine.
-    pub has_fixed_processor: bool,
+    /// Whether many readings of the clock in a row take time, so that code can measure its own work.
+    ///
+    /// Each such nudge costs a stop, and a boot of Node.js has about 700. That made short runs of a native node in
+    /// JavaScript take 17 % more CPU time. So only hosts that start their runs from a snapshot of a boot ask for it.
+    pub has_clock_nudges: bool,
     /// For a first process that schedules tasks in user space: writes a delay into its memory, for one of those tasks.
     /// Without this, every delay holds up a whole thread.
     pub user_scheduler: Option<fn(Delay, Memory<'_>)>,
@@ -148,12 +145,12 @@ impl Kernel {
         let first = Pid(boot.identity.process_id as i32);
         let mut kernel = Self {
             node: boot.node,
-            clock: Clock::new(&boot.identity, boot.reading, boot.rules.preempts_anywhere),
+            clock: Clock::new(&boot.identity, boot.reading, boot.rules.has_clock_nudges),
             timers: Timers::default(),
             processes: Processes::new(first),
             threads: Threads::new(first, boot.delays),
             open_files: OpenFiles::default(),
-            network: Network::new(boot.wiring, boot.rules.has_simple_sockets),
+            network: Network::new(boot.wiring),
             files: FileSystem::new(boot.volume, launcher.backings.clone()),
             identity: boot.identity,
             random: boot.random,

@@ -218,9 +218,7 @@ pub fn convert_identity(identity: machine::Identity) -> Identity {
 pub fn find_rules(cluster: &Cluster<'_>) -> Rules {
     Rules {
         timer_slack: cluster.number(TIMER_SLACK.name),
-        has_simple_sockets: false,
-        preempts_anywhere: false,
-        has_fixed_processor: false,
+        has_clock_nudges: false,
         user_scheduler: None,
     }
 }

@@ -132,8 +132,7 @@ impl Machine {
             random: Stream::new(start.seed, "server-machine", index),
             delays: NO_DELAYS,
             rules: Rules {
-                preempts_anywhere: true,
-                has_fixed_processor: true,
+                has_clock_nudges: true,
                 ..linux::find_rules(&cluster)
             },
             volume: start.volume.clone(),

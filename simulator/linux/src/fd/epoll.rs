@@ -15,7 +15,6 @@ use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::rc::{Rc, Weak};
 use std::sync::{self, Arc, Mutex, MutexGuard, PoisonError};
 
@@ -56,8 +55,6 @@ pub(crate) struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// It may also have keys of interests that have been removed.
     awake: Arc<Awake>,
-    /// The descriptor that was reported last. With simple sockets, the next report begins after it.
-    last: Cell<i32>,
 }
 
 #[derive(Clone)]
@@ -97,7 +94,7 @@ impl Interest {
             place: Cell::new(Place::Listed(earlier.unwrap_or(now))),
         };
         // Looking also has a socket announce its next change.
-        if !poller.sockets.is_simple && interest.find_ready(poller).is_none() {
+        if interest.find_ready(poller).is_none() {
             interest.unlist(now);
         }
         interest
@@ -136,7 +133,7 @@ impl Interest {
         // An error or the end of a stream comes as input, and concerns every interest.
         let is_concerned = has_input_edge && (self.wanted.events & IN != 0 || events & (ALWAYS | INPUT_ENDED) != 0)
             || has_room_edge && self.wanted.events & OUT != 0;
-        (events != 0 && (is_concerned || poller.sockets.is_simple)).then_some(Ready { events, edges })
+        (events != 0 && is_concerned).then_some(Ready { events, edges })
     }
 
     /// Returns its place in the ready list, if it was there or its file has changed since.
@@ -185,7 +182,6 @@ impl Epoll {
         Self {
             awake: Arc::new(Mutex::new(interests.keys().copied().collect())),
             interests,
-            last: self.last.clone(),
         }
     }
 
@@ -248,9 +244,6 @@ impl Epoll {
 
     /// Returns up to `most` events, which count as reported from now on.
     pub(crate) fn report(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
-        if poller.sockets.is_simple {
-            return self.report_by_descriptor(most, poller);
-        }
         let now = make_stamp();
         let mut list = Vec::new();
         lock(&self.awake).retain(|key| {
@@ -276,21 +269,5 @@ impl Epoll {
             .take(most)
             .map(|(_, interest, ready)| interest.report(ready))
             .collect()
-    }
-
-    /// Goes round through the descriptors in the order of their numbers.
-    fn report_by_descriptor(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
-        let last: Key = (Fd(self.last.get()), u64::MAX);
-        let later = self.interests.range((Bound::Excluded(last), Bound::Unbounded));
-        let mut reported = Vec::new();
-        for ((fd, _), interest) in later.chain(self.interests.range(..=last)) {
-            if reported.len() < most
-                && let Some(ready) = interest.find_ready(poller)
-            {
-                self.last.set(fd.0);
-                reported.push(interest.report(&ready));
-            }
-        }
-        reported
     }
 }

@@ -164,7 +164,7 @@ impl Kernel {
     pub(crate) fn renew_readings(&mut self, id: ThreadId) {
         if self.threads[id].looping.has_slow_clock() {
             self.clock.allow_readings(&self.clock_page, 0);
-        } else if self.rules.preempts_anywhere {
+        } else {
             self.clock.renew_readings(&self.clock_page);
         }
     }

@@ -53,9 +53,7 @@ impl Kernel {
         if self.threads.calls <= CALLS_MAX / u64::from(factor) {
             return None;
         }
-        if self.rules.preempts_anywhere {
-            self.threads.overruns.note(now);
-        }
+        self.threads.overruns.note(now);
         // A thread that only works through much input is to be slowed no sooner for the milder throttle.
         let weight = u32::from(factor != MILD_THROTTLE);
         let overruns = &mut self.threads.get(id).schedule.overruns;

@@ -225,19 +225,17 @@ impl Kernel {
             return Ok(self.hold(id, until, result));
         }
         // With shared memory, another thread can notice where any call is made.
-        if effect == Effect::SeenByOthers || self.rules.preempts_anywhere {
-            let answer = Resumption::Answer(result);
-            let now = self.clock.now();
-            if self.threads.hold_if_hit(id, Moment::Operation, answer, now, host) {
-                return Ok(Next::GivesWay);
-            }
-            // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
-            // place of its loop, it may hold that lock again.
-            let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_given_way();
-            if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
-                self.threads.make_ready(id, answer);
-                return Ok(Next::GivesWay);
-            }
+        let answer = Resumption::Answer(result);
+        let now = self.clock.now();
+        if self.threads.hold_if_hit(id, Moment::Operation, answer, now, host) {
+            return Ok(Next::GivesWay);
+        }
+        // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
+        // place of its loop, it may hold that lock again.
+        let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_given_way();
+        if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
+            self.threads.make_ready(id, answer);
+            return Ok(Next::GivesWay);
         }
         Ok(self.answer(id, result))
     }

@@ -210,12 +210,11 @@ fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path
         .map_or(0, |[_, value]| *value);
     let top = (path_at + real_path_len as u64).next_multiple_of(PAGE_BYTES);
 
-    if caller.fix_processor() {
-        // Older kernels lack some of these entries, which would move the stack. So all are removed first.
-        let is_of_processor = |key: &u64| PROCESSOR_VECTOR.iter().any(|[fixed, _]| fixed == key);
-        vector.retain(|[key, _]| !is_of_processor(key) && !AT_RSEQ.contains(key));
-        vector.splice(..0, PROCESSOR_VECTOR);
-    }
+    caller.fix_processor();
+    // Older kernels lack some of these entries, which would move the stack. So all are removed first.
+    let is_of_processor = |key: &u64| PROCESSOR_VECTOR.iter().any(|[fixed, _]| fixed == key);
+    vector.retain(|[key, _]| !is_of_processor(key) && !AT_RSEQ.contains(key));
+    vector.splice(..0, PROCESSOR_VECTOR);
 
     // getauxval(3): `AT_RANDOM` points to 16 random bytes, from which the C library makes its stack canary.
     let mut strings = caller.draw_bytes(16);

@@ -80,7 +80,6 @@ pub(super) fn getsockopt(
         }
         ((SOL_SOCKET, libc::SO_PROTOCOL), Protocol::Netlink(netlink)) => number(netlink.protocol),
         ((libc::IPPROTO_TCP, libc::TCP_INFO), Protocol::Tcp(tcp)) => tcp_info::encode(tcp, sockets),
-        (name, _) if sockets.is_simple => socket.options.get(name),
         ((libc::IPPROTO_TCP, libc::TCP_MAXSEG), Protocol::Tcp(tcp)) if tcp.key().is_some() => {
             number(tcp_info::measure_segment(tcp, sockets) as i32)
         }

@@ -37,16 +37,3 @@ fn bytes_wait_at_a_closed_socket_until_its_peer_has_room() {
 fn a_loopback_address_reaches_no_other_node() {
     assert_eq!(run_on_two_nodes("from_loopback"), "tcp: EINVAL\nudp: EINVAL\n");
 }
-
-#[test]
-fn the_simple_sockets_of_tokio_hosts_keep_their_rules() {
-    let folder = tempfile::tempdir().unwrap();
-    let run_simply = |program: &str, case: &str| {
-        let mut run = Run::new(&compile(program, folder.path(), &[]), &[case]);
-        run.rules.has_simple_sockets = true;
-        run.run().output
-    };
-    assert!(run_simply("ports", "port_of_client").contains("local_address(client)): 0\n"));
-    assert!(run_simply("buffers", "megabyte").starts_with("sent > 1 << 20: 0\n"));
-    assert!(run_simply("polling", "epoll_order").starts_with("two: 4 8\n"));
-}

@@ -70,8 +70,6 @@ pub struct Sockets {
     timers: BinaryHeap<Reverse<(u64, Key)>>,
     last_port: u16,
     lingering: Lingering,
-    /// Whether it leaves out `TIME_WAIT`, and shortens the loopback's rules. Tokio's hosts keep their runs that way.
-    pub is_simple: bool,
     now: u64,
 }
 
@@ -88,7 +86,6 @@ impl Sockets {
             timers: BinaryHeap::new(),
             last_port: 0,
             lingering: Lingering::default(),
-            is_simple: true,
             now: 0,
         }
     }
@@ -188,13 +185,11 @@ impl Sockets {
         };
         let to = specify(to);
         let (peer, mut from) = self.route(to, port)?;
-        if !self.is_simple {
-            from.set_ip(self.choose_source(bound.ip(), from.ip(), peer)?);
-            // connect(2): two open connections cannot have the same pair of addresses.
-            let is_same = |it: Summary| it.local == from && it.peer == to && it.ends_at.is_none();
-            if bound.port() != 0 && self.summarize(Some(port)).any(is_same) {
-                return Err(ErrorKind::AddrNotAvailable.into());
-            }
+        from.set_ip(self.choose_source(bound.ip(), from.ip(), peer)?);
+        // connect(2): two open connections cannot have the same pair of addresses.
+        let is_same = |it: Summary| it.local == from && it.peer == to && it.ends_at.is_none();
+        if bound.port() != 0 && self.summarize(Some(port)).any(is_same) {
+            return Err(ErrorKind::AddrNotAvailable.into());
         }
         let link = Arc::new(Link {
             id: self.wiring.connections.fetch_add(1, Relaxed) + 1,
@@ -251,7 +246,7 @@ impl Sockets {
     /// Linux's loopback delivers within the call that sends, and this one only at the next flush. So what the other end
     /// has done since then must count as known here.
     fn find_local_peer(&self, key: Key) -> Option<&Connection> {
-        let connection = self.connections.get(key).filter(|_| !self.is_simple)?;
+        let connection = self.connections.get(key)?;
         self.connections.get(Key::of(&connection.link, 1 - connection.end))
     }
 
@@ -314,9 +309,7 @@ impl Sockets {
         let is_over = |it: &&Connection| it.is_dropped && it.is_settled() && !self.touched.contains(&key);
         if let Some(connection) = self.connections.get(key).filter(is_over) {
             connection.ours().is_closed.store(!connection.has_failed, Relaxed);
-            if !self.is_simple {
-                self.lingering.keep(key, connection, self.now);
-            }
+            self.lingering.keep(key, connection, self.now);
             self.connections.remove(key);
         }
     }

@@ -71,7 +71,7 @@ impl Sockets {
         // A machine has several addresses of its own, and the answer must find this socket.
         if peer == self.wiring.me && !address.ip().is_unspecified() {
             from = address;
-        } else if peer != self.wiring.me && !self.is_simple {
+        } else if peer != self.wiring.me {
             from.set_ip(self.choose_source(address.ip(), from.ip(), peer)?);
         }
         let bytes = bytes.into();

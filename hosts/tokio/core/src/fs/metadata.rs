@@ -10,7 +10,7 @@ use crate::machine::{refuse_call, with_current};
 use crate::net::Either;
 use squall_fs::{FileTime, Status};
 use std::fs::Permissions;
-use std::io::{self, Error, ErrorKind};
+use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -55,9 +55,8 @@ impl Network {
         }
     }
 
-    pub(crate) fn new(wiring: Wiring, is_simple: bool) -> Self {
-        let mut sockets = Sockets::new(wiring);
-        sockets.is_simple = is_simple;
+    pub(crate) fn new(wiring: Wiring) -> Self {
+        let sockets = Sockets::new(wiring);
         Self {
             cuts: Cuts::new(&sockets.wiring),
             sockets,
@@ -167,10 +166,10 @@ impl Socket {
         match &mut self.protocol {
             Protocol::Tcp(tcp) => tcp.apply(&self.options, network),
             Protocol::Udp(udp) => udp.apply(&self.options, network),
-            Protocol::Unix(unix) if !network.sockets.is_simple => {
+            Protocol::Unix(unix) => {
                 unix.set_capacity(self.options.send_bytes.unwrap_or(unix::CAPACITY));
             }
-            Protocol::Unix(_) | Protocol::Netlink(_) => {}
+            Protocol::Netlink(_) => {}
         }
     }
 

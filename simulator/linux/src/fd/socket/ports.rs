@@ -23,8 +23,6 @@ pub(super) struct Binding {
     pub has_chosen_port: bool,
     reuses_address: bool,
     reuses_port: bool,
-    /// Whether it has one queue with all others at its address, as simple sockets have.
-    shares_queue: bool,
 }
 
 impl Binding {
@@ -38,7 +36,6 @@ impl Binding {
             has_chosen_port: false,
             reuses_address: connection.options.reuses_address,
             reuses_port: connection.options.reuses_port,
-            shares_queue: false,
         }
     }
 
@@ -55,7 +52,7 @@ impl Binding {
     pub(super) fn receiver(self) -> Receiver {
         Receiver {
             address: self.route(),
-            member: if self.shares_queue { 0 } else { self.id },
+            member: self.id,
         }
     }
 
@@ -100,7 +97,7 @@ impl Network {
     fn is_free(&self, wanted: Binding) -> bool {
         let mut bound = self.ports.bindings.values();
         let mut connections = self.sockets.summarize(Some(wanted.address.port()));
-        let is_lenient = self.sockets.is_simple || self.ports.ignores_connections && wanted.has_chosen_port;
+        let is_lenient = self.ports.ignores_connections && wanted.has_chosen_port;
         bound.all(|(other, receives)| wanted.tolerates(*other, *receives))
             && (is_lenient || connections.all(|it| wanted.tolerates(Binding::of_connection(it), false)))
     }
@@ -111,12 +108,7 @@ impl Network {
 
     /// Follows `SO_REUSEADDR` and `SO_REUSEPORT`, which a program may still change after `bind`.
     pub(super) fn update_binding(&mut self, binding: &mut Binding, options: &Options) {
-        if let Some((known, _)) = self
-            .ports
-            .bindings
-            .get_mut(&binding.id)
-            .filter(|_| !self.sockets.is_simple)
-        {
+        if let Some((known, _)) = self.ports.bindings.get_mut(&binding.id) {
             binding.reuses_address = options.reuses_address;
             binding.reuses_port = options.reuses_port;
             *known = *binding;
@@ -134,7 +126,6 @@ impl Network {
             has_chosen_port: wanted.port() != 0,
             reuses_address: options.reuses_address,
             reuses_port: options.reuses_port,
-            shares_queue: self.sockets.is_simple,
         };
         require(!binding.is_only_v6 || wanted.is_ipv6(), Errno::INVAL)?;
         // Each try gets the next port.

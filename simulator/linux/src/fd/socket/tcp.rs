@@ -89,10 +89,7 @@ impl Tcp {
     /// Returns whether more bytes can come than a `MSG_PEEK` has seen. If so, they will be the event [`MORE_INPUT`].
     pub(crate) fn expect_more(&mut self, peeked: usize, sockets: &mut Sockets) -> bool {
         self.peeked = Some(peeked);
-        let connection = self
-            .key()
-            .filter(|_| !sockets.is_simple && !self.is_read_shut)
-            .map(|key| sockets.get(key));
+        let connection = self.key().filter(|_| !self.is_read_shut).map(|key| sockets.get(key));
         connection.is_some_and(|it| !it.readiness(Readiness::READABLE).has(Readiness::READ_CLOSED))
     }
 
@@ -247,16 +244,13 @@ impl Tcp {
             network.update_binding(binding, options);
         }
         let sockets = &mut network.sockets;
-        let mut stream = StreamOptions {
+        let stream = StreamOptions {
             is_ipv6: self.is_ipv6,
             reuses_address: options.reuses_address,
             reuses_port: options.reuses_port,
-            ..StreamOptions::default()
+            send_bytes: options.send_bytes.unwrap_or(SEND_BYTES) as u64,
+            receive_bytes: options.receive_bytes.map_or(RECEIVE_BYTES, |bytes| bytes as u64),
         };
-        if !sockets.is_simple {
-            stream.send_bytes = options.send_bytes.unwrap_or(SEND_BYTES) as u64;
-            stream.receive_bytes = options.receive_bytes.map_or(RECEIVE_BYTES, |bytes| bytes as u64);
-        }
         match self.state {
             State::Closed => {}
             State::Listening(receiver) => sockets.backlog(receiver).options = stream,
@@ -346,7 +340,7 @@ impl Tcp {
             sockets.shut(key);
         }
         self.is_read_shut |= reading;
-        sockets.get(key).is_read_shut = self.is_read_shut && !sockets.is_simple;
+        sockets.get(key).is_read_shut = self.is_read_shut;
         Ok(())
     }
 

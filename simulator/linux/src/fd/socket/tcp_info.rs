@@ -6,7 +6,6 @@
 use super::netlink::{ETHERNET_MTU, LOOPBACK_MTU};
 use super::tcp::Tcp;
 use squall_net::sockets::Sockets;
-use squall_net::state::State;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// The size of Linux 6.1's `struct tcp_info`, and the offsets of its fields, of which `libc` knows only some.
@@ -48,15 +47,6 @@ pub(crate) fn measure_segment(tcp: &Tcp, sockets: &mut Sockets) -> u64 {
 
 pub(crate) fn encode(tcp: &Tcp, sockets: &mut Sockets) -> Vec<u8> {
     let mut info = vec![0; BYTES];
-    if sockets.is_simple {
-        // Simple sockets tell only whether they have a peer.
-        info[0] = match tcp.peer_address(sockets) {
-            Some(_) => State::Established,
-            None if tcp.is_listening() => State::Listen,
-            None => State::Close,
-        } as u8;
-        return info;
-    }
     info[0] = tcp.find_state(sockets) as u8;
     // Linux puts a listener's queue and backlog into two fields for which it has no other use.
     if let Some((waiting, backlog)) = tcp.measure_backlog(sockets) {

@@ -58,7 +58,7 @@ impl Udp {
 
     /// Tells its port and its mailbox of the options that concern them.
     pub(super) fn apply(&mut self, options: &Options, network: &mut Network) {
-        if let Some(binding) = self.binding.as_mut().filter(|_| !network.sockets.is_simple) {
+        if let Some(binding) = &mut self.binding {
             network.update_binding(binding, options);
             let capacity = options.receive_bytes.unwrap_or(BUFFER_BYTES_MAX as usize);
             network.sockets.mailbox(binding.receiver()).capacity = Some(capacity);

@@ -35,9 +35,7 @@ impl Caller<'_> {
 
     /// Delivers the packets that wait for the end of the turn. Linux's loopback has done so in the call that sent them.
     pub(crate) fn settle_loopback(&mut self) {
-        if !self.kernel.rules.has_simple_sockets {
-            self.kernel.flush_sockets(self.host);
-        }
+        self.kernel.flush_sockets(self.host);
     }
 
     pub(crate) fn list_sockets(&mut self) -> Listing {

@@ -8,13 +8,9 @@ use crate::thread::{Resumption, ThreadId};
 use squall_tracer::Tracee;
 
 impl Caller<'_> {
-    /// Shows the program that the caller has just executed the fixed processor, if the rules say so. Returns whether
-    /// they do.
-    pub(crate) fn fix_processor(&mut self) -> bool {
-        if self.kernel.rules.has_fixed_processor {
-            self.thread().tracee.fix_processor();
-        }
-        self.kernel.rules.has_fixed_processor
+    /// Shows the program that the caller has just executed the fixed processor.
+    pub(crate) fn fix_processor(&mut self) {
+        self.thread().tracee.fix_processor();
     }
 
     /// Adds a ready thread with the caller's name: one of the caller's process, or else the first of a new process.

@@ -91,7 +91,6 @@ impl Processes {
             random,
             delays: read_delays(&cluster),
             rules: Rules {
-                has_simple_sockets: true,
                 user_scheduler: Some(tasks::hand_over_delay),
                 ..linux::find_rules(&cluster)
             },
