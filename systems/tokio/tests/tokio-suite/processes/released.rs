@@ -1,7 +1,6 @@
 //! Runs that release 99978be made of hosts with processes of their own. The files never change.
 //!
-//! These hosts write files, and that release had a wrong model of crashes. So their digests are no longer those that it
-//! recorded. Its seeds must still pass, and its capsules must lead to the same bug.
+//! Today's runs may differ from those. The seeds must still pass, and the capsules must open and lead to the same bug.
 
 // Neither a formatter nor a new lint may change a frozen file.
 #[rustfmt::skip]
@@ -9,10 +8,8 @@
 #[path = "../../../../../squall/tests/released/99978be/tokio/registers.rs"]
 mod registers;
 
-use crate::released::frozen;
+use crate::released::{assert_retry_finds_bug, frozen, replay};
 use registers::Registers;
-use squall_engine::capsule::Capsule;
-use squall_engine::retry::{Finding, Outcome, retry};
 use squall_engine::run::{RunOptions, guarded};
 use squall_engine::{Registered, scenario};
 use squall_tokio::sim::{self, Binary};
@@ -51,15 +48,11 @@ fn assert_seeds_pass(name: &str, system: Registered) {
 }
 
 fn assert_capsules_are_retried(name: &str) {
-    let open = |kind: &str| {
-        let file = format!("{name}-{kind}.capsule.json");
-        Capsule::parse(&file, &read(&file)).unwrap()
-    };
-    assert_eq!(open("pass").run(RunOptions::default()).failure, None);
+    let locate = |kind: &str| format!("99978be/tokio/{name}-{kind}.capsule.json");
+    assert_eq!(replay(&locate("pass")).failure, None);
     for kind in ["whole", "shrunk"] {
-        let finding = Finding::of_capsule(open(kind)).unwrap();
-        let outcome = retry(&finding, &[], &mut |attempt| Ok(attempt.run())).outcome;
-        assert!(matches!(outcome, Outcome::Fails(_)), "{name}-{kind}: {outcome:?}");
+        replay(&locate(kind));
+        assert_retry_finds_bug(&locate(kind));
     }
 }
 
