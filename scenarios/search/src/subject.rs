@@ -188,7 +188,9 @@ impl Loader<'_> {
     /// Those of a state machine were checked against its timeouts when they were read. Nothing is known of a program's,
     /// so Squall's estimates for it are minutes long, and would make a deadline meaningless.
     fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<String> {
-        run::find_sandbox(scenario)?;
+        if !binding::traits_of(scenario.known.system).has_files {
+            return None;
+        }
         let is_users = self.system.scenario(name).is_err();
         let is_given =
             |key: &str| self.set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);

@@ -239,6 +239,8 @@ impl Expansion<'_> {
                 raise_election(self.scenario.cluster.election, mean_ms),
             );
             self.set("time.settle", "600s");
+            // That is our estimate and not the user's deadline, so it may still be extended.
+            self.set("recovery.firm", "[]");
         }
         Ok(())
     }

@@ -30,6 +30,7 @@ about = "A few requests."
 system = { name = "program" }
 cluster = { nodes = 1 }
 time = { chaos = "300ms", settle = "30s" }
+recovery = { firm = [] }
 workload = { clients = 2, think = "50ms", timeout = "1s" }
 network = { clients = "connections" }
 "#;

@@ -205,3 +205,18 @@ fn a_node_that_stalls_behind_slow_links_still_misses_its_deadline() {
     let options = "--set network.latency=200ms --set cluster.nodes=2 --set time.max_time=10m";
     run_node("echo) type=ignored", options).exits(exit::LIVENESS);
 }
+
+#[test]
+fn a_deadline_in_a_file_is_firm_unless_the_file_says_otherwise() {
+    let lab = write_node("echo) type=ignored");
+    let measure_end = || {
+        let ran = lab.run_program(COMMAND);
+        ran.exits(exit::LIVENESS).json()["end_ns"].as_u64().unwrap() / 1_000_000_000
+    };
+    assert!(measure_end() > 60);
+    lab.write(
+        "short.toml",
+        lab.read("short.toml").replace("recovery = { firm = [] }", ""),
+    );
+    assert!(measure_end() <= 30);
+}

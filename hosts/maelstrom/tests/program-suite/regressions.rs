@@ -11,6 +11,7 @@ name = "slow"
 system = { name = "program" }
 cluster = { nodes = 2, election = "1s..3s" }
 time = { chaos = "500ms", settle = "20s" }
+recovery = { firm = [] }
 workload = { clients = 1 }
 network = { latency = "10ms..100ms" }
 "#;
