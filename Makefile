@@ -37,7 +37,7 @@ demo: ## from a fresh clone: run a seed under faults, then find, shrink, replay 
 	RUSTFLAGS="$$RUSTFLAGS $(DEMO_FLAGS)" cargo build --profile demo --no-default-features --features bugs
 	@$(WITHOUT_SETTINGS) tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
-NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
+NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-tokio-sim --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
 CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" \
     cargo test --no-fail-fast --config 'target."cfg(all())".runner = ["tools/run-test"]'

@@ -1,7 +1,7 @@
 //! What the systems that run other people's programs have in common. It is no stable interface.
 //!
 //! `squall-net` and `squall-linux` know nothing of scenarios and verdicts. This crate joins them to the engine, for
-//! `squall-servers`, `squall-program` and `squall-tokio`.
+//! `squall-servers`, `squall-program` and `squall-tokio-sim`.
 //!
 //! | module | what it owns |
 //! |---|---|

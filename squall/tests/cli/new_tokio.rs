@@ -275,7 +275,7 @@ fn the_command_line_is_optional_and_has_nothing_compiled_again() {
     for changed in for_tests.difference(&with_cli) {
         assert!(
             changed.starts_with("app-simulation "),
-            "the command line adds features to {changed}: add them to SHARED_FEATURES, or to `patched` in squall-tokio"
+            "the command line adds features to {changed}: add them to SHARED_FEATURES, or to `patched` in squall-tokio-sim"
         );
     }
 }

@@ -239,7 +239,7 @@ fn no_crate_of_the_harness_has_a_circle_of_modules() {
         "simulator/fs",
         "hosts/common",
         "hosts/maelstrom",
-        "systems/tokio",
+        "hosts/tokio/sim",
     ] {
         packages.push(root.join(parent));
         packages.extend(

@@ -28,14 +28,32 @@
 
 #![warn(unreachable_pub)]
 
-// Under the patch, the package `tokio` is `squall-tokio-core`.
-#[cfg(all(feature = "sim", not(feature = "patched")))]
-pub use squall_tokio_core::*;
-#[cfg(any(not(feature = "sim"), feature = "patched"))]
+// Under the patch, the package `tokio` is `squall-tokio-core`, and so has our items already.
 pub use tokio::*;
 
+#[cfg(all(feature = "sim", not(feature = "patched"), feature = "signal"))]
+pub use squall_tokio_core::signal;
+#[cfg(all(feature = "sim", not(feature = "patched")))]
+pub use squall_tokio_core::{fs, is_simulated, net, random, select, spawn, task, time, wall_clock};
+
+/// Describes a Tokio program to Squall.
+///
+/// Write a test of hosts and clients with [`Sim`](sim::Sim). Or, to have Squall draw the operations and check their
+/// history, implement [`Service`](sim::Service) and [`register`](sim::register) it:
+///
+/// ```ignore
+/// fn main() -> std::process::ExitCode {
+///     squall::main([squall_tokio::sim::register(MyServer)])
+/// }
+/// ```
 #[cfg(feature = "harness")]
-pub mod sim;
+pub mod sim {
+    #[doc(inline)]
+    pub use squall_tokio_sim::{
+        Binary, Description, Error, Fault, Host, Node, Service, Sim, crash, lookup, partition, partition_oneway,
+        register, repair, restart,
+    };
+}
 
 /// Returns 64 random bits, which in simulation follow from the seed. They are not fit for secrets.
 #[cfg(not(feature = "harness"))]

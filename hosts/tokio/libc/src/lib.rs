@@ -4,7 +4,7 @@
 //! these. On a thread that is [`inside`] a [`Kernel`] they ask that kernel. Anywhere else they call the real function.
 //!
 //! Only this crate and `squall-tracer` have `unsafe` code. It translates between C and Rust and decides nothing: the
-//! answers are in `squall-tokio`. It is no security boundary, since a raw system call gets past it.
+//! answers are in `squall-tokio-sim`. It is no security boundary, since a raw system call gets past it.
 
 #![warn(missing_docs, unreachable_pub, clippy::undocumented_unsafe_blocks)]
 #![deny(unsafe_op_in_unsafe_fn)]

@@ -103,7 +103,7 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
 }
 
 /// The crates of the standard library, of Squall and of Tokio, as they begin the name of a function.
-const OTHERS_CRATES: [&str; 17] = [
+const OTHERS_CRATES: [&str; 18] = [
     "std",
     "core",
     "alloc",
@@ -120,6 +120,7 @@ const OTHERS_CRATES: [&str; 17] = [
     "squall_net",
     "squall_tokio",
     "squall_tokio_core",
+    "squall_tokio_sim",
     "tokio",
 ];
 
@@ -155,7 +156,7 @@ impl Frame<'_> {
             "scenarios/base/src",
             "scenarios/run/src",
             "scenarios/engine/src",
-            "systems/tokio/src",
+            "hosts/tokio/sim/src",
             "hosts/tokio/core/src",
             "hosts/tokio/libc/src",
         ];

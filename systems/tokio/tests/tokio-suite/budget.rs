@@ -1,8 +1,6 @@
 //! A late task gets exactly the budget that was drawn for it, on the real Tokio.
 
-#[path = "../../../../hosts/tokio/core/src/machine/budget.rs"]
-mod under_test;
-
+use squall_tokio_core::machine::budget;
 use std::future::poll_fn;
 use std::task::Poll;
 
@@ -13,8 +11,8 @@ fn a_kept_permit_leaves_as_many_operations_as_spending_does() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         for operations in 0..128 {
             let left = runtime.block_on(poll_fn(|context| {
-                under_test::lower_to(operations, context);
-                Poll::Ready(under_test::spend(1_000, context))
+                budget::lower_to(operations, context);
+                Poll::Ready(budget::spend(1_000, context))
             }));
             assert_eq!(left, operations, "round {round}");
         }

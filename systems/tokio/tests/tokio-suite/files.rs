@@ -333,7 +333,7 @@ fn a_full_disk_fails_the_write_and_not_the_sync() {
 /// Returns the name of the call that has just been refused, and lets the run go on.
 fn take_refusal<T>(result: io::Result<T>) -> &'static str {
     assert_eq!(result.err().unwrap().kind(), io::ErrorKind::Unsupported);
-    let machine = squall_tokio::machine::find_current().unwrap();
+    let machine = squall_tokio_core::machine::find_current().unwrap();
     machine.lock().refusal.take().unwrap().call
 }
 

@@ -14,7 +14,7 @@ thread_local! {
 }
 
 /// Leaves a task that has its full budget with exactly `operations`, which must be less than that.
-pub(super) fn lower_to(operations: u64, context: &mut Context<'_>) {
+pub fn lower_to(operations: u64, context: &mut Context<'_>) {
     PERMITS.with_borrow_mut(|permits| {
         let kept = &mut permits[operations as usize];
         // Both arms leave `operations + 1`. Taking a new permit, to keep for next time, uses up the extra one.
@@ -27,7 +27,7 @@ pub(super) fn lower_to(operations: u64, context: &mut Context<'_>) {
 }
 
 /// Uses up to `most` of the budget, and returns how much there was of that.
-pub(super) fn spend(most: u64, context: &mut Context<'_>) -> u64 {
+pub fn spend(most: u64, context: &mut Context<'_>) -> u64 {
     let mut spent = 0;
     while spent < most
         && let Some(permit) = take_permit(context)

@@ -3,7 +3,7 @@
 //! A task cannot keep the simulator's context across an `await`. So it leaves its effects here, and the node or the
 //! client carries them out once all tasks wait.
 
-mod budget;
+pub mod budget;
 pub mod clock;
 pub mod disk;
 pub(crate) mod file_failure;
@@ -71,7 +71,7 @@ pub struct State {
     pub sockets: Sockets,
     /// The file operations that have not begun, or `None` on a client, which has no disk.
     pub jobs: Option<VecDeque<Job>>,
-    /// What the tasks have told their `Host`. Only `squall-tokio` knows the type.
+    /// What the tasks have told their `Host`. Only `squall-tokio-sim` knows the type.
     pub reports: Vec<Box<dyn Any + Send>>,
     /// The first call that could not be simulated.
     pub refusal: Option<Refusal>,

@@ -1,6 +1,6 @@
 //! What tasks do in a node that has a process of its own. No machine is current there, and Tokio's I/O is its own.
 //!
-//! `squall-tokio` installs a [`Supervisor`] in such a process. Without one, nothing here has an effect.
+//! `squall-tokio-sim` installs a [`Supervisor`] in such a process. Without one, nothing here has an effect.
 
 use super::task_name::TaskName;
 use simulator::delays::Delay;
