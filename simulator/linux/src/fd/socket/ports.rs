@@ -83,16 +83,6 @@ pub(super) struct Ports {
     ignores_connections: bool,
 }
 
-impl Ports {
-    fn count_receivers(&self, binding: Binding) -> usize {
-        let all = self.bindings.values();
-        all.filter(|(other, receives)| {
-            *receives && other.is_tcp == binding.is_tcp && other.receiver() == binding.receiver()
-        })
-        .count()
-    }
-}
-
 impl Network {
     fn is_free(&self, wanted: Binding) -> bool {
         let mut bound = self.ports.bindings.values();
@@ -144,8 +134,8 @@ impl Network {
     /// Has packets to a claimed address delivered from now on.
     pub(super) fn begin_receiving(&mut self, binding: Binding) -> Outcome<()> {
         require(self.is_free(binding), Errno::ADDRINUSE)?;
-        // Of the sockets that share a queue, the first opens it and the last closes it.
-        if self.ports.count_receivers(binding) == 0 {
+        let was_receiving = self.ports.bindings.insert(binding.id, (binding, true));
+        if !was_receiving.is_some_and(|(_, receives)| receives) {
             let claim = Claim {
                 is_wildcard: binding.address.ip().is_unspecified(),
                 is_only_v6: binding.is_only_v6,
@@ -157,13 +147,12 @@ impl Network {
                 self.sockets.share_mailbox(binding.receiver(), claim);
             }
         }
-        self.ports.bindings.insert(binding.id, (binding, true));
         Ok(())
     }
 
     pub(super) fn stop_receiving(&mut self, binding: Binding) {
         let was_receiving = self.ports.bindings.insert(binding.id, (binding, false));
-        if was_receiving.is_some_and(|(_, receives)| receives) && self.ports.count_receivers(binding) == 0 {
+        if was_receiving.is_some_and(|(_, receives)| receives) {
             if binding.is_tcp {
                 self.sockets.stop_listening(binding.receiver());
             } else {
