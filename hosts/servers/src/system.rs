@@ -183,9 +183,8 @@ impl HostedSystem for Described {
     }
 
     fn recovery_time(&self, scenario: &Scenario) -> Duration {
-        let is_first_edition = false;
         let wait = workload::Settings::read(scenario).map_or(Duration::ZERO, |settings| settings.wait());
-        let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + wait;
+        let of_clients = CATCH_UP.max(network::catch_up(scenario)) + wait;
         // The tests and a loop of restarts have deadlines of their own.
         let file = &self.variants.given.file;
         let is_supervised = file.processes.iter().any(|process| process.is_supervised);

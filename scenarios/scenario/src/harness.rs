@@ -12,7 +12,7 @@ pub use crate::spec::late::order_path;
 pub use crate::spec::limits::small;
 pub use crate::spec::processes::{HostedProcess, find_processes, register_processes};
 pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, forget_healing, raise_progress_bound};
-pub use crate::spec::scenario::{copy_known_failures, imply_first_editions, set_retry_pause};
+pub use crate::spec::scenario::{copy_known_failures, set_retry_pause};
 pub use crate::spec::source::{Found, RealFile, RealView, ScenarioSource, SeenPath};
 pub use crate::swarm::probe::{Prober, install as install_prober};
 pub use crate::syntax::section::numbered;

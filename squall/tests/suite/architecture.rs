@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 36] = [
+const LAYERS: [(&str, &[&str]); 37] = [
     ("raft-core", &[]),
     ("simulator-trace", &[]),
     ("simulator", &["simulator-trace"]),
@@ -138,8 +138,9 @@ const LAYERS: [(&str, &[&str]); 36] = [
         "squall-tokio-core",
         &["squall-fs", "squall-libc", "squall-net", "simulator"],
     ),
+    ("squall-tokio", &["squall-tokio-core", "squall-tokio-sim"]),
     (
-        "squall-tokio",
+        "squall-tokio-sim",
         &[
             "squall-base",
             "squall-engine",
@@ -269,6 +270,7 @@ fn the_tests_build_no_database_and_no_compiler() {
         "squall-tokio",
         "squall-libc",
         "squall-tokio-core",
+        "squall-tokio-sim",
         "raft-server",
         "kv-server",
         "kv-server-simulated",

@@ -16,7 +16,7 @@ use squall_run::operation::Operation;
 use squall_run::operation::objects::Call;
 use squall_run::setup::Parameters;
 use squall_run::workloads::script::Script;
-use squall_scenario::harness::{RealFile, RealView, ScenarioSource, imply_first_editions};
+use squall_scenario::harness::{RealFile, RealView, ScenarioSource};
 use squall_scenario::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
 
 /// The format that this version reads and writes.
@@ -120,9 +120,6 @@ impl Capsule {
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
         let mut scenario = scenario::parse_stored(&name, &file.scenario, &[], &system::default().known)?;
-        // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
-        // than that setting, and so needs the first version.
-        imply_first_editions(&mut scenario, &file.scenario);
         scenario.set_source(file.source);
         super::system_text::replace_by_hash(&mut scenario);
         scenario.set_real_files(file.real_files);

@@ -152,7 +152,7 @@ pub(super) fn declare_recovery(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
             "firm",
             "the deadlines that are never extended, even if a correct system may then miss them",
         )
-        .default_in_words("for a Tokio service, a program or a system file, those that `--set` gives")
+        .default_in_words("for a Tokio service, a program or a system file, those that its file or `--set` gives")
         .written_if(!firm.is_empty())
         .names(Some(firm), &DEADLINES, "[\"time.settle\"]")?;
     if let Some(listed) = listed {

@@ -234,18 +234,6 @@ impl Scenario {
     }
 }
 
-/// Sets each [edition](Setting::edition) that the `text` of a capsule's scenario does not name to the first,
-/// and each [date](Setting::date) to its old value.
-pub fn imply_first_editions(scenario: &mut Scenario, text: &str) {
-    for setting in scenario.known.settings {
-        if let Some(old) = setting.in_old_capsules
-            && !setting.is_named_in(text)
-        {
-            scenario.set(setting, old);
-        }
-    }
-}
-
 // The keys that are kept in `Extensions`.
 impl Scenario {
     /// Returns `swarm.edition`: which generation of classes and rules a swarm draws by. A released edition never

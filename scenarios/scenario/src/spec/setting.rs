@@ -28,8 +28,6 @@ pub struct Setting {
     is_fixed: bool,
     is_late: bool,
     is_noise: bool,
-    /// The value in a capsule that does not name the setting. If there is one, every new capsule names the setting.
-    pub(crate) in_old_capsules: Option<SettingValue>,
     /// The default under which earlier releases left the setting out of every stored text.
     pub(crate) former_default: Option<SettingValue>,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
@@ -124,7 +122,6 @@ impl Setting {
             is_fixed: false,
             is_late: false,
             is_noise: false,
-            in_old_capsules: None,
             former_default: None,
             option: None,
         }
@@ -177,25 +174,12 @@ impl Setting {
         )
     }
 
-    /// Declares a count from 1 to `newest` that says by which rules a host simulates. A scenario that does not name it
-    /// gets the newest. A capsule always names it, so one that does not is older than the setting, and gets the first.
+    /// Declares a [fixed](Self::fixed) date. A capsule always names it.
     #[doc(hidden)]
-    pub const fn edition(name: &'static str, newest: u32, about: &'static str) -> Self {
-        Self {
-            in_old_capsules: Some(SettingValue::Number(1)),
-            ..Self::count(name, newest, (1, newest), about).fixed().added_later()
-        }
-    }
-
-    /// Declares a [fixed](Self::fixed) date. A capsule always names it, so one that does not is older than the setting,
-    /// and gets the date `old`.
-    #[doc(hidden)]
-    pub const fn date(name: &'static str, default: &'static str, old: &'static str, about: &'static str) -> Self {
-        let setting = Self::of(name, SettingKind::Date, SettingValue::Word(default), about);
-        Self {
-            in_old_capsules: Some(SettingValue::Word(old)),
-            ..setting.fixed().added_later()
-        }
+    pub const fn date(name: &'static str, default: &'static str, about: &'static str) -> Self {
+        Self::of(name, SettingKind::Date, SettingValue::Word(default), about)
+            .fixed()
+            .added_later()
     }
 
     /// Returns the time since 1970 that the value of a [date](Self::date) stands for, or `None` if it is no date.

@@ -20,13 +20,13 @@ impl Scenario {
         text
     }
 
-    /// Like [`to_toml`](Self::to_toml), with every [edition](crate::format::Setting::edition) and date named.
+    /// Like [`to_toml`](Self::to_toml), with every date named.
     #[doc(hidden)]
     pub fn to_capsule_toml(&self) -> String {
         let text = self.to_toml();
         let mut heading = "\n[system]\n".to_owned();
         for (_, setting, value) in self.settings.each(&self.known) {
-            if setting.in_old_capsules.is_some() && !setting.is_named_in(&text) {
+            if matches!(setting.form, crate::spec::setting::SettingKind::Date) && !setting.is_named_in(&text) {
                 heading += &format!("{} = {}\n", setting.name, setting.written(value));
             }
         }
