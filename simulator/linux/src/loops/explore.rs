@@ -139,7 +139,7 @@ fn note_instruction(tracee: &Tracee, seen: &mut BTreeMap<u64, Seen>) -> bool {
     let Some(step) = seen.get(&address).map(|it| it.step).or_else(|| decode(tracee, address)) else {
         return false;
     };
-    let operand = step.reads_memory.then(|| tracee.read_operand(step.next)).flatten();
+    let operand = step.reads_memory.then(|| tracee.read_operand()).flatten();
     let entry = seen.entry(address).or_insert(Seen {
         step,
         stack: 0,

@@ -6,6 +6,7 @@
 //! step of its loop, and any other just goes on.
 
 use crate::tracee::{TRAP_FLAG, Tracee};
+use iced_x86::{Decoder, DecoderOptions, OpKind, Register};
 use libc::{c_int, user_regs_struct};
 use std::io;
 
@@ -18,6 +19,7 @@ pub(crate) const TIMER: [u64; 4] = [0, 1_000, 0, 1_000];
 const STEPS_PER_TICK: usize = 64;
 const STEPS_MAX: usize = 1 << 15;
 
+const INSTRUCTION_BYTES_MAX: usize = 15;
 const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// The instruction that puts the flags on the stack. It may have a prefix for their size.
 const PUSHF: u8 = 0x9c;
@@ -105,28 +107,20 @@ impl Tracee {
 
     /// Returns what lies in the memory that the instructions of a round name.
     fn read_operands(&self, round: &[Registers]) -> Vec<[u8; 8]> {
-        let mut operands = Vec::new();
-        for (step, registers) in round.iter().enumerate() {
-            let mut code = [0; 24];
-            let mut operand = [0; 8];
-            let next = round[(step + 1) % round.len()][INSTRUCTION];
-            if self.memory().read(registers[INSTRUCTION], &mut code).is_ok()
-                && let Some(address) = locate_operand(&code, registers, next, self.registers.fs_base)
-                && self.memory().read(address, &mut operand).is_ok()
-            {
-                operands.push(operand);
-            }
-        }
-        operands
+        let operands = round.iter().filter_map(|registers| self.read_operand_with(registers));
+        operands.map(|(_, value)| value).collect()
     }
 
-    /// Returns the address that the thread's next instruction names, and what lies there. The one after it begins at
-    /// `next`. For an instruction with a vector prefix, the address may be any.
-    pub fn read_operand(&self, next: u64) -> Option<(u64, [u8; 4])> {
-        let mut code = [0; 24];
-        self.memory().read(self.registers.rip, &mut code).ok()?;
-        let address = locate_operand(&code, &select(&self.registers, 0), next, self.registers.fs_base)?;
-        let mut value = [0; 4];
+    /// Returns the address that the thread's next instruction names, and what lies there.
+    pub fn read_operand(&self) -> Option<(u64, [u8; 4])> {
+        self.read_operand_with(&select(&self.registers, 0))
+    }
+
+    fn read_operand_with<const LEN: usize>(&self, registers: &Registers) -> Option<(u64, [u8; LEN])> {
+        let mut code = [0; INSTRUCTION_BYTES_MAX];
+        self.memory().read(registers[INSTRUCTION], &mut code).ok()?;
+        let address = locate_operand(&code, registers, self.registers.fs_base)?;
+        let mut value = [0; LEN];
         self.memory().read(address, &mut value).ok()?;
         Some((address, value))
     }
@@ -221,51 +215,15 @@ fn rank(registers: &Registers) -> Registers {
     .map(|place| registers[place])
 }
 
-/// Returns the address in memory that an instruction names. `next` is where the following one begins.
-///
-/// It is right for the instructions that change memory in place. For others it may give any address, which does no
-/// harm: no other thread runs, so whatever changes there is the loop's doing.
-fn locate_operand(code: &[u8], registers: &Registers, next: u64, thread_base: u64) -> Option<u64> {
-    const THREAD_SEGMENT: u8 = 0x64;
-    let is_prefix = |byte: &&u8| matches!(**byte, 0x26 | 0x2e | 0x36 | 0x3e | 0x64..=0x67 | 0xf0 | 0xf2 | 0xf3);
-    let (prefixes, code) = code.split_at(code.iter().take_while(is_prefix).count());
-    let (extension, code) = match code {
-        [rex @ 0x40..=0x4f, rest @ ..] => (usize::from(*rex), rest),
-        _ => (0, code),
-    };
-    let ([0x0f, _, operands, rest @ ..] | [_, operands, rest @ ..]) = code else {
-        return None;
-    };
-    let mode = operands >> 6;
-    let mut base = usize::from(operands & 7);
-    let mut rest = rest;
-    let mut address = if prefixes.contains(&THREAD_SEGMENT) {
-        thread_base
-    } else {
-        0
-    };
-    // In place of the fifth register, a further byte gives the base and a scaled index.
-    let has_index = base == 4;
-    if has_index {
-        let scaled = *rest.split_off_first()?;
-        let index = usize::from(scaled >> 3 & 7) | (extension & 2) << 2;
-        if index != 4 {
-            address = address.wrapping_add(registers[index] << (scaled >> 6));
-        }
-        base = usize::from(scaled & 7);
-    }
-    let long = i64::from(i32::from_le_bytes(*rest.first_chunk()?));
-    let register = registers[base | (extension & 1) << 3];
-    let (start, displacement) = match (mode, base) {
-        // The operand is a register. In mode 0, the base 5 means none, or the address of the next instruction.
-        (3, _) => return None,
-        (0, 5) if has_index => (0, long),
-        (0, 5) => (next, long),
-        (0, _) => (register, 0),
-        (1, _) => (register, i64::from(rest[0] as i8)),
-        _ => (register, long),
-    };
-    Some(address.wrapping_add(start).wrapping_add_signed(displacement))
+/// Returns the address in memory that the instruction at the start of `code` names.
+fn locate_operand(code: &[u8], registers: &Registers, thread_base: u64) -> Option<u64> {
+    let instruction = Decoder::with_ip(64, code, registers[INSTRUCTION], DecoderOptions::NONE).decode();
+    let operand = instruction.op_kinds().position(|kind| kind == OpKind::Memory)?;
+    instruction.virtual_address(operand as u32, 0, |register, _, _| match register {
+        Register::FS => Some(thread_base),
+        _ if register.is_segment_register() => Some(0),
+        _ => register.is_gpr().then(|| registers[register.full_register().number()]),
+    })
 }
 
 fn select(it: &user_regs_struct, vectors: u64) -> Registers {

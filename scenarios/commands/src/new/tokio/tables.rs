@@ -12,6 +12,9 @@ use std::path::Path;
 /// The profile leaves these unoptimised because only `proptest` and the reports use them. A service may use them too.
 const KEPT_OPTIMISED: [&str; 5] = ["indexmap", "rand", "regex-syntax", "uuid", "zerocopy"];
 
+/// Only a simulation on Tokio compiles these, so the template cannot name them. Its runs hardly ever execute them.
+const NOT_OPTIMISED: [&str; 2] = ["gimli", "iced-x86"];
+
 /// What Cargo has made of a first version of the manifest.
 pub(super) struct Resolved {
     pub(super) metadata: Value,
@@ -137,6 +140,9 @@ fn derive_profile(project: &Project, lock: &Lock) -> Value {
         if name == "*" || (lock.has(name) && !KEPT_OPTIMISED.contains(&name.as_str())) {
             packages[name] = settings.clone();
         }
+    }
+    for name in NOT_OPTIMISED.into_iter().filter(|name| lock.has(name)) {
+        packages[name] = json!({ "opt-level": 0 });
     }
     // The user's crates are no members here, so "*" would treat them as code that nobody edits or debugs.
     for member in &project.members {
