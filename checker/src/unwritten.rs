@@ -35,14 +35,7 @@ pub fn find(history: &History, model: &str, initial: Option<&OwnedValue>) -> Opt
     for operation in history.operations().chain(history.import().failed.iter().copied()) {
         match operation.op {
             Op::Append { key, .. } if !is_collection => _ = composed.insert(key),
-            Op::Write { key, value }
-            | Op::Cas { key, to: value, .. }
-            | Op::Append { key, value }
-            | Op::Add { key, value }
-            | Op::Enqueue { key, value }
-            | Op::Push { key, value }
-            | Op::Insert { key, value } => _ = written.insert((key, value)),
-            _ => {}
+            op => written.extend(op.written().map(|value| (op.key(), value))),
         }
     }
     for (id, operation) in history.ids().zip(history.operations()) {

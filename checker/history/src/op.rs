@@ -280,6 +280,22 @@ operations! {
     Generate generate "generate" () Value;
 }
 
+impl<V: Copy> Op<V> {
+    /// Returns the value that the operation stores under its key if it takes effect. A transaction has none of its own.
+    pub fn written(&self) -> Option<V> {
+        match *self {
+            Op::Write { value, .. }
+            | Op::Cas { to: value, .. }
+            | Op::Append { value, .. }
+            | Op::Add { value, .. }
+            | Op::Enqueue { value, .. }
+            | Op::Push { value, .. }
+            | Op::Insert { value, .. } => Some(value),
+            _ => None,
+        }
+    }
+}
+
 impl OpInfo {
     /// Returns the index of the operation called `name`.
     #[doc(hidden)]

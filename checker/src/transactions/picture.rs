@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::report::{Anomaly, Link};
-use crate::text::{escaped, wrapped};
+use crate::text::escaped;
 
 /// The maximum number of transactions drawn per cycle, and of lines per label.
 const LINKS_MAX: usize = 40;
@@ -44,12 +44,9 @@ pub fn picture(anomalies: &[Anomaly]) -> String {
 }
 
 fn lines(text: &str) -> Vec<String> {
-    let characters: Vec<Vec<char>> = wrapped(text, COLUMNS, "")
-        .lines()
-        .map(|line| line.chars().collect())
-        .collect();
-    let cut = characters.iter().flat_map(|line| line.chunks(COLUMNS));
-    let mut lines: Vec<String> = cut.map(String::from_iter).collect();
+    // Nothing may run over the edge of the picture, so a word that is too long is split.
+    let options = textwrap::Options::new(COLUMNS).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let mut lines: Vec<String> = textwrap::wrap(text, options).into_iter().map(String::from).collect();
     if lines.len() > LINES_MAX {
         lines.splice(LINES_MAX - 2..lines.len() - 1, ["…".to_owned()]);
     }

@@ -175,26 +175,14 @@ impl Flows {
 
 /// Shows `visit` each key or register that `op` writes to, with the value.
 pub(super) fn visit_writes(history: &History, op: Op<Atom>, visit: &mut dyn FnMut(Atom, Atom)) {
-    match op {
-        Op::Write { key, value }
-        | Op::Cas { key, to: value, .. }
-        | Op::Append { key, value }
-        | Op::Add { key, value }
-        | Op::Enqueue { key, value }
-        | Op::Push { key, value }
-        | Op::Insert { key, value }
-            if value != Atom::Null =>
-        {
-            visit(key, value);
-        }
-        Op::Txn { value, .. } => {
-            for &access in history.items(value) {
-                if let [_, register, value, ..] = *history.items(access) {
-                    visit(register, value);
-                }
+    if let Op::Txn { value, .. } = op {
+        for &access in history.items(value) {
+            if let [_, register, value, ..] = *history.items(access) {
+                visit(register, value);
             }
         }
-        _ => {}
+    } else if let Some(value) = op.written().filter(|&value| value != Atom::Null) {
+        visit(op.key(), value);
     }
 }
 

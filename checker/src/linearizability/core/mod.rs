@@ -23,8 +23,9 @@
 pub(super) mod excerpt;
 pub(super) mod relevance;
 
-use super::methods::set::set_sweep::{SetOutcome, sweep};
+use super::methods::set::set_sweep::sweep;
 use super::methods::set::sets::Sets;
+use super::methods::sweep_outcome::SweepOutcome;
 use crate::history::{Atom, History, OperationId, Output};
 use crate::models::{Action, Kind, ModelMismatch};
 use crate::sort;
@@ -550,9 +551,9 @@ impl<'a> CoreShrinker<'a> {
         let swept = sweep(&sets, &mut budget);
         self.pay(most - budget.steps);
         match swept {
-            SetOutcome::GaveUp => None,
-            SetOutcome::Stuck(..) => Some(Feasibility::Impossible),
-            SetOutcome::Order(order) => {
+            SweepOutcome::GaveUp => None,
+            SweepOutcome::Stuck(..) => Some(Feasibility::Impossible),
+            SweepOutcome::Order(order) => {
                 let place = |op: u32| Some(present[sets.ops[op as usize].at as usize]);
                 let order = self.replay(order.into_iter().map(place).collect(), kept);
                 Some(order.map_or(Feasibility::Unknown, Feasibility::Possible))

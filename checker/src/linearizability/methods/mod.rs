@@ -9,3 +9,4 @@ mod dependencies;
 pub(super) mod ledger;
 pub(super) mod portfolio;
 pub(super) mod set;
+pub(super) mod sweep_outcome;

@@ -9,12 +9,12 @@ use std::rc::Rc;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::ledger_sweep::{LedgerOutcome, sweep};
+use super::ledger_sweep::sweep;
 use crate::history::{Atom, History, Operation, OperationId};
 use crate::models::{self, Accounts};
 use checker_core::budget::Budget;
 use checker_core::internal::DataType;
-use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::decision::Decision;
 use checker_core::linearizability::methods::lowering::{Lowered, Moment, NONE, Timed, by_call, by_return, known_at};
 
 /// No account.
@@ -301,17 +301,6 @@ impl Ledger {
     }
 
     pub(crate) fn decide(&self, budget: &mut Budget<'_>) -> Decision {
-        let in_partition = |order: Vec<u32>| order.into_iter().map(|op| self.ops[op as usize].at).collect();
-        match sweep(self, budget) {
-            LedgerOutcome::Order(order) => Decision::Order(in_partition(order)),
-            LedgerOutcome::GaveUp => Decision::Undecided,
-            LedgerOutcome::Stuck(due, before) => {
-                let due = &self.ops[due as usize];
-                let mut contradiction = Contradiction::everything();
-                contradiction.add(due.at, due.returned);
-                contradiction.before = before.map(in_partition);
-                Decision::Impossible(contradiction)
-            }
-        }
+        sweep(self, budget).into_decision(&self.ops)
     }
 }

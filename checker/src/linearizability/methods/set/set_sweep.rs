@@ -21,6 +21,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::sets::{SetOp, Sets};
+use crate::linearizability::methods::sweep_outcome::SweepOutcome;
 use checker_core::budget::Budget;
 use checker_core::linearizability::methods::lowering::{NEVER, NONE, by_return};
 use checker_core::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
@@ -36,21 +37,13 @@ const CLOSELY_MAX: usize = 64;
 /// The maximum number of paths followed to one full read.
 const WAYS_MAX: usize = 32;
 
-/// The result of a sweep.
-pub(crate) enum SetOutcome {
-    Order(Vec<u32>),
-    /// The operation that cannot return and, if available, an order of all operations that returned before it.
-    Stuck(u32, Option<Vec<u32>>),
-    GaveUp,
-}
-
 /// Sweeps over `sets`. If the sweep gets stuck with inexact supply counts, it runs again with unlimited supplies.
-pub(crate) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> SetOutcome {
+pub(crate) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> SweepOutcome {
     match SetSweep::new(sets, true).run(budget) {
         Ok(swept) => swept,
         Err(Inexact) => match SetSweep::new(sets, false).run(budget) {
-            Ok(stuck @ SetOutcome::Stuck(..)) => stuck,
-            Ok(_) | Err(Inexact) => SetOutcome::GaveUp,
+            Ok(stuck @ SweepOutcome::Stuck(..)) => stuck,
+            Ok(_) | Err(Inexact) => SweepOutcome::GaveUp,
         },
     }
 }
@@ -189,7 +182,7 @@ impl<'a> SetSweep<'a> {
         }
     }
 
-    fn run(mut self, budget: &mut Budget<'_>) -> Result<SetOutcome, Inexact> {
+    fn run(mut self, budget: &mut Budget<'_>) -> Result<SweepOutcome, Inexact> {
         let ops = &self.sets.ops;
         let by_return = by_return(ops);
         let mut called = 0;
@@ -197,14 +190,14 @@ impl<'a> SetSweep<'a> {
             let end = ops[due as usize].returned;
             while ops.get(called).is_some_and(|op| op.call <= end) {
                 if !self.call(called as u32) {
-                    return Ok(SetOutcome::GaveUp);
+                    return Ok(SweepOutcome::GaveUp);
                 }
                 called += 1;
             }
             match self.settle(due, event, budget) {
-                None => return Ok(SetOutcome::GaveUp),
+                None => return Ok(SweepOutcome::GaveUp),
                 Some(false) if self.is_exact => {
-                    return Ok(SetOutcome::Stuck(due, self.order(&by_return[..event as usize])));
+                    return Ok(SweepOutcome::Stuck(due, self.order(&by_return[..event as usize])));
                 }
                 Some(false) => return Err(Inexact),
                 Some(true) => {}
@@ -213,7 +206,7 @@ impl<'a> SetSweep<'a> {
             self.paths
                 .collect(configurations.map(|configuration| &mut configuration.path));
         }
-        Ok(self.order(&by_return).map_or(SetOutcome::GaveUp, SetOutcome::Order))
+        Ok(self.order(&by_return).map_or(SweepOutcome::GaveUp, SweepOutcome::Order))
     }
 
     /// Returns the order of a configuration that survives the returns `by_return`.

@@ -9,13 +9,13 @@
 //!
 //! This module lowers the operations and chooses between the two approaches.
 
-use super::set_sweep::{SetOutcome, sweep};
+use super::set_sweep::sweep;
 use crate::history::{History, Operation, OperationId};
 use crate::models::Action;
 use crate::sort;
 use checker_core::budget::Budget;
 use checker_core::internal::DataType;
-use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::decision::Decision;
 use checker_core::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, ValueIds, by_call, known_at};
 use checker_core::linearizability::methods::register::cells::{Cells, RegisterOp};
 use checker_core::linearizability::methods::register::{just_in_time, zones};
@@ -118,18 +118,7 @@ impl Sets {
         {
             return decision;
         }
-        let in_partition = |order: Vec<u32>| order.into_iter().map(|op| self.ops[op as usize].at).collect();
-        match sweep(self, budget) {
-            SetOutcome::Order(order) => Decision::Order(in_partition(order)),
-            SetOutcome::GaveUp => Decision::Undecided,
-            SetOutcome::Stuck(due, before) => {
-                let due = &self.ops[due as usize];
-                let mut contradiction = Contradiction::everything();
-                contradiction.add(due.at, due.returned);
-                contradiction.before = before.map(in_partition);
-                Decision::Impossible(contradiction)
-            }
-        }
+        sweep(self, budget).into_decision(&self.ops)
     }
 
     /// Decides each element separately. Returns `None` if the register methods cannot decide.

@@ -548,13 +548,6 @@ fn stored(history: &History, operation: &Operation) -> Vec<StoredValue> {
 /// Returns the values that `operation` would store if it succeeded.
 fn stored_if_done(history: &History, operation: &Operation) -> Vec<StoredValue> {
     match operation.op {
-        Op::Write { value, .. }
-        | Op::Cas { to: value, .. }
-        | Op::Append { value, .. }
-        | Op::Add { value, .. }
-        | Op::Enqueue { value, .. }
-        | Op::Push { value, .. }
-        | Op::Insert { value, .. } => vec![(None, value)],
         Op::Txn { value, .. } => {
             let accesses = accesses(history, value).unwrap_or_default().into_iter();
             let stored = accesses.map(|access| match access {
@@ -564,7 +557,7 @@ fn stored_if_done(history: &History, operation: &Operation) -> Vec<StoredValue> 
             });
             stored.flatten().collect()
         }
-        _ => Vec::new(),
+        op => Vec::from_iter(op.written().map(|value| (None, value))),
     }
 }
 

@@ -24,6 +24,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
+use crate::linearizability::methods::sweep_outcome::SweepOutcome;
 use crate::sort;
 use checker_core::budget::Budget;
 use checker_core::linearizability::methods::lowering::{NEVER, NONE};
@@ -57,27 +58,19 @@ const UNPAID_POSTINGS_MAX: usize = 4;
 /// The fraction of the budget available for proving that no order exists after none was found.
 const SHOWING_SHARE: u64 = 16;
 
-/// The result of a sweep.
-pub(crate) enum LedgerOutcome {
-    Order(Vec<u32>),
-    /// The operation that cannot return, and an order of all operations that returned before it.
-    Stuck(u32, Option<Vec<u32>>),
-    GaveUp,
-}
-
 /// Sweeps over `ledger`.
-pub(crate) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> LedgerOutcome {
+pub(crate) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> SweepOutcome {
     let (thrifty, is_exact) = LedgerSweep::new(ledger, true).run(budget);
     match thrifty {
-        LedgerOutcome::Stuck(..) if !is_exact => {}
+        SweepOutcome::Stuck(..) if !is_exact => {}
         swept => return swept,
     }
     let most = budget.steps / SHOWING_SHARE;
     let shown = budget.part(most, |part| LedgerSweep::new(ledger, false).run(part));
     match shown {
         // An order from this pass may overdraw accounts.
-        (LedgerOutcome::Stuck(due, _), true) => LedgerOutcome::Stuck(due, None),
-        _ => LedgerOutcome::GaveUp,
+        (SweepOutcome::Stuck(due, _), true) => SweepOutcome::Stuck(due, None),
+        _ => SweepOutcome::GaveUp,
     }
 }
 
@@ -85,7 +78,7 @@ pub(crate) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> LedgerOutcome {
 pub(crate) fn is_impossible(ledger: &Ledger, budget: &mut Budget<'_>) -> bool {
     matches!(
         LedgerSweep::new(ledger, false).run(budget),
-        (LedgerOutcome::Stuck(..), true)
+        (SweepOutcome::Stuck(..), true)
     )
 }
 
@@ -170,7 +163,7 @@ impl<'a> LedgerSweep<'a> {
     }
 
     /// Returns the result and whether the search was exhaustive.
-    fn run(mut self, budget: &mut Budget<'_>) -> (LedgerOutcome, bool) {
+    fn run(mut self, budget: &mut Budget<'_>) -> (SweepOutcome, bool) {
         let ops = &self.ledger.ops;
         let by_return = self.ledger.by_return();
         // The return at which the sweep last got stuck, and how far it backtracked.
@@ -187,12 +180,12 @@ impl<'a> LedgerSweep<'a> {
             let end = ops[due as usize].returned;
             while ops.get(self.now.called).is_some_and(|op| op.call <= end) {
                 if !self.call(self.now.called as u32) {
-                    return (LedgerOutcome::GaveUp, false);
+                    return (SweepOutcome::GaveUp, false);
                 }
                 self.now.called += 1;
             }
             match self.settle(due, event, budget) {
-                None => return (LedgerOutcome::GaveUp, false),
+                None => return (SweepOutcome::GaveUp, false),
                 Some(true) => {}
                 Some(false) if self.is_proof(due) => return self.stuck(due, &by_return, true),
                 Some(false) => {
@@ -221,8 +214,8 @@ impl<'a> LedgerSweep<'a> {
             self.paths.collect(configurations.map(|one| &mut one.path));
         }
         match self.order(&by_return) {
-            Some(order) => (LedgerOutcome::Order(order), self.now.is_exact),
-            None => (LedgerOutcome::GaveUp, false),
+            Some(order) => (SweepOutcome::Order(order), self.now.is_exact),
+            None => (SweepOutcome::GaveUp, false),
         }
     }
 
@@ -237,9 +230,9 @@ impl<'a> LedgerSweep<'a> {
         }
     }
 
-    fn stuck(self, due: u32, by_return: &[u32], is_exact: bool) -> (LedgerOutcome, bool) {
+    fn stuck(self, due: u32, by_return: &[u32], is_exact: bool) -> (SweepOutcome, bool) {
         let before = self.order(&by_return[..self.now.event as usize]);
-        (LedgerOutcome::Stuck(due, before), is_exact)
+        (SweepOutcome::Stuck(due, before), is_exact)
     }
 
     /// Backtracks to the last checkpoint at or before `event`. Returns `false` if no such checkpoint remains.
