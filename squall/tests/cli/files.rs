@@ -15,7 +15,8 @@ fn stored(name: &str) -> String {
 }
 
 fn utf16(text: &str) -> Vec<u8> {
-    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+    let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
+    marked.encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
 /// Returns a zstd frame of `mebibytes` MiB of one byte, in blocks of four bytes.

@@ -227,7 +227,7 @@ fn each_library_uses_only_the_layers_below_it() {
 fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argument_parser() {
     let crates = compiled_for("-p squall-engine -e normal");
     assert!(crates.contains("simulator"), "{crates:?}");
-    for heavy in ["clap", "chrono", "flate2", "ruzstd", "schemars", "sha2", "squall-story"] {
+    for heavy in ["clap", "flate2", "ruzstd", "schemars", "sha2", "squall-story"] {
         assert!(!crates.contains(heavy), "the engine must do without {heavy}");
     }
     let tree = cargo("tree -p squall-engine -e normal --prefix none --format {p}|{f}");

@@ -3,28 +3,21 @@
 use crate::syntax::document::{TomlNode, TomlValue};
 use crate::syntax::error::{ReadError, Result, shown};
 use crate::syntax::value;
+use chrono::{Datelike as _, NaiveDate, NaiveDateTime};
 use std::ops::RangeInclusive;
 
 /// A signed count of nanoseconds since 1970 ends in 2262, and a run may last for years.
-const YEARS: RangeInclusive<u64> = 1970..=2200;
+const YEARS: RangeInclusive<i32> = 1970..=2200;
 
 /// Returns the seconds since 1970 of `2027-03-01` or `2027-03-01T12:00:00Z`, and `None` for any other form.
 pub(crate) fn parse(text: &str) -> Option<u64> {
-    let (date, time) = text.split_once('T').unwrap_or((text, "00:00:00Z"));
-    let [year, month, day] = split_numbers(date, '-')?;
-    let [hour, minute, second] = split_numbers(time.strip_suffix('Z')?, ':')?;
-    let is_day = YEARS.contains(&year) && (1..=12).contains(&month) && (1..=count_days(year, month)).contains(&day);
-    if !is_day || hour > 23 || minute > 59 || second > 59 {
-        return None;
-    }
-    let mut days = day - 1;
-    for earlier in *YEARS.start()..year {
-        days += if is_leap(earlier) { 366 } else { 365 };
-    }
-    for earlier in 1..month {
-        days += count_days(year, earlier);
-    }
-    Some(((days * 24 + hour) * 60 + minute) * 60 + second)
+    let moment = match text.strip_suffix('Z') {
+        Some(in_utc) => NaiveDateTime::parse_from_str(in_utc, "%FT%T").ok()?,
+        None => NaiveDate::parse_from_str(text, "%F").ok()?.into(),
+    };
+    YEARS
+        .contains(&moment.year())
+        .then(|| moment.and_utc().timestamp().unsigned_abs())
 }
 
 /// Reads a date, which may be in quotes or a date of TOML. Returns it as it was written.
@@ -44,24 +37,6 @@ pub(crate) fn read<'d>(node: &'d TomlNode, path: &str) -> Result<&'d str> {
         return Err(ReadError::unfit(node.mark, what, remedy));
     }
     Ok(text)
-}
-
-fn split_numbers(text: &str, separator: char) -> Option<[u64; 3]> {
-    let numbers: Option<Vec<u64>> = text.split(separator).map(|part| part.parse().ok()).collect();
-    numbers?.try_into().ok()
-}
-
-fn is_leap(year: u64) -> bool {
-    year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-}
-
-fn count_days(year: u64, month: u64) -> u64 {
-    match month {
-        2 if is_leap(year) => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
 }
 
 #[cfg(test)]

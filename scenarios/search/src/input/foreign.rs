@@ -86,6 +86,11 @@ fn match_pattern(head: &[u8]) -> Option<(&'static str, &'static str)> {
             "UTF-32 text",
             "save it as UTF-8, for example with `iconv -f UTF-32 -t UTF-8`",
         ),
+        // Two characters of ASCII, in either byte order.
+        [b'\t'..0x7f, 0, b'\t'..0x7f, 0, ..] | [0, b'\t'..0x7f, 0, b'\t'..0x7f, ..] => (
+            "UTF-16 text without a byte order mark",
+            "save it as UTF-8, for example with `iconv -f UTF-16LE -t UTF-8`, or UTF-16BE if its first byte is zero",
+        ),
         // Fressian has no magic number. A test is a map (0xc0) of a list, or a tagged structure (0xef) whose tag is a
         // string. Neither can begin UTF-8 text.
         [0xc0, 0xe4..=0xee, ..] | [0xef, 0xda..=0xe3, ..] => ("Jepsen's binary format, Fressian", JEPSEN_TEXT),

@@ -1,7 +1,6 @@
 //! Tells from the beginning of a text what it holds. The answer only chooses a reader or an error message: the reader
 //! still checks everything.
 
-use super::unpack::MARK;
 use serde::de::{Deserializer as _, IgnoredAny, MapAccess, Visitor};
 use serde_json::Value;
 use std::fmt;
@@ -105,7 +104,7 @@ fn starts_in_any_case(text: &[u8], prefix: &[u8]) -> bool {
 pub(super) fn skip_filler(mut text: &[u8]) -> &[u8] {
     loop {
         text = text.trim_ascii_start();
-        if let Some(rest) = text.strip_prefix(MARK) {
+        if let Some(rest) = text.strip_prefix("\u{feff}".as_bytes()) {
             text = rest;
         } else if text.starts_with(b"#") {
             text = &text[text.iter().position(|byte| *byte == b'\n').unwrap_or(text.len())..];

@@ -6,7 +6,6 @@
 mod foreign;
 mod kind;
 mod unpack;
-mod utf16;
 
 pub use kind::Kind;
 pub(crate) use unpack::is_packed;

@@ -37,14 +37,14 @@ fn utf16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 fn every_encoding_in_every_packing_gives_the_same_text() {
     const SKIPPABLE: &[u8] = &[0x5e, 0x2a, 0x4d, 0x18, 1, 0, 0, 0, 7];
     for text in [String::new(), "#".to_owned(), "#日本 🦀 é\r\n".repeat(60)] {
-        for marked in [text.clone(), format!("\u{feff}{text}")] {
-            let (little, big) = (utf16(&marked, u16::to_le_bytes), utf16(&marked, u16::to_be_bytes));
-            for bytes in [marked.into_bytes(), little, big] {
-                let (start, rest) = bytes.split_at(bytes.len().min(1));
-                let frames = [SKIPPABLE, &compress(start), SKIPPABLE, &compress(rest)].concat();
-                for packed in [&bytes, &compress(&bytes), &frames, &[gzip(start), gzip(rest)].concat()] {
-                    assert_eq!(read(packed).as_ref(), Ok(&text), "{packed:x?}");
-                }
+        let marked = format!("\u{feff}{text}");
+        let little = utf16(&marked, u16::to_le_bytes);
+        let big = utf16(&marked, u16::to_be_bytes);
+        for bytes in [text.clone().into_bytes(), marked.into_bytes(), little, big] {
+            let (start, rest) = bytes.split_at(bytes.len().min(1));
+            let frames = [SKIPPABLE, &compress(start), SKIPPABLE, &compress(rest)].concat();
+            for packed in [&bytes, &compress(&bytes), &frames, &[gzip(start), gzip(rest)].concat()] {
+                assert_eq!(read(packed).as_ref(), Ok(&text), "{packed:x?}");
             }
         }
     }
@@ -52,16 +52,18 @@ fn every_encoding_in_every_packing_gives_the_same_text() {
 
 #[test]
 fn damage_is_reported_after_what_precedes_it() {
-    let intact = utf16("ab", u16::to_le_bytes);
-    for (end, kind) in [
-        (&[0x3d, 0xd8, b'c', 0][..], io::ErrorKind::InvalidData),
-        (&[0x3d, 0xd8], io::ErrorKind::UnexpectedEof),
-        (b"c", io::ErrorKind::UnexpectedEof),
-    ] {
-        let (mut reader, mut text) = (open(&[&intact, end].concat()).unwrap().into_text(), Vec::new());
-        assert_eq!(reader.read_to_end(&mut text).unwrap_err().kind(), kind);
-        assert_eq!(text, b"ab");
-    }
+    let packed = [gzip(b"intact"), vec![0x1f]].concat();
+    let mut text = Vec::new();
+    let error = open(&packed).unwrap().into_text().read_to_end(&mut text).unwrap_err();
+    assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
+    assert_eq!(text, b"intact");
+}
+
+#[test]
+fn half_a_character_of_utf16_is_shown_as_damaged() {
+    let intact = utf16("\u{feff}ab", u16::to_le_bytes);
+    assert_eq!(read(&[&intact[..], b"\x3d\xd8c\0"].concat()).unwrap(), "ab\u{fffd}c");
+    assert_eq!(read(&[&intact[..], b"c"].concat()).unwrap(), "ab\u{fffd}");
 }
 
 #[test]
@@ -80,6 +82,8 @@ fn what_no_command_reads_is_named() {
         (b"\xc0\xed\xca", "Fressian"),
         (b"\xff\xfe\0\0{\0\0\0", "UTF-32"),
         (b"\0\0\0{\0\0\0\"", "UTF-32"),
+        (b"{\0}\0", "UTF-16 text without a byte order mark"),
+        (b"\0{\0}", "UTF-16 text without a byte order mark"),
         (
             &gzip(&compress(b"{}")),
             "compressed twice; undo that once, with `gzip -d`",

@@ -1,7 +1,7 @@
 //! Turns a file's bytes into plain UTF-8: undoes gzip and zstd, decodes UTF-16, and drops a leading byte order mark.
 
 use super::foreign;
-use super::utf16::{ByteOrder, Utf16Reader};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 use squall_base::file_error::FileError;
 use squall_base::zstd;
@@ -13,11 +13,8 @@ type Source = Box<dyn Read + Send>;
 /// How many bytes are enough to recognize any format. Tar needs the most: its mark lies within its first block.
 const MAGIC_BYTES: usize = 512;
 
-/// The byte order mark in UTF-8.
-pub(super) const MARK: &[u8] = "\u{feff}".as_bytes();
-
-/// Returns the text in `source` as UTF-8, without a leading byte order mark. Errors cite `path`. Text that is in
-/// neither UTF-8 nor UTF-16 is passed on as it is, so that its reader can name the line.
+/// Returns the text in `source` as UTF-8, without a leading byte order mark. Errors cite `path`. Text without the mark
+/// of UTF-16 is passed on as it is, so that its reader can name the line of a byte that is not UTF-8.
 ///
 /// # Errors
 /// Fails if `source` cannot be read, or is of a format that no command reads. Damage is reported by the reader that
@@ -47,21 +44,17 @@ pub fn unpack(mut source: Source, path: &Path) -> Result<Box<dyn BufRead + Send>
     if let Some(what) = foreign::describe(&head) {
         return Err(FileError::bad(path, what));
     }
-    if let Some(order) = ByteOrder::detect(&head) {
-        (head, source) = peek(Utf16Reader::new(source, order), MAGIC_BYTES);
-    }
-    let mut text = BufReader::new(source);
-    if head.starts_with(MARK) {
-        let skipped = text.read_exact(&mut [0; MARK.len()]);
-        skipped.map_err(|error| FileError::unreadable(path, error))?;
-    }
-    Ok(Box::new(text))
+    let text = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(source);
+    Ok(Box::new(BufReader::new(text)))
 }
 
 /// Returns whether a file is compressed or in UTF-16, so that plain text cannot be appended to it.
 pub(crate) fn is_packed(source: impl Read + Send + 'static) -> bool {
     let (head, _) = peek(source, MAGIC_BYTES);
-    Compression::detect(&head).is_some() || ByteOrder::detect(&head).is_some()
+    Compression::detect(&head).is_some() || matches!(head[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..])
 }
 
 /// Returns the first `length` bytes of `source`, or all if it has fewer, and a reader that starts over. A read error is
