@@ -7,12 +7,7 @@ pub(crate) const CHARS_SHOWN: usize = 200;
 
 /// Makes a guest's text fit for one line of a report.
 pub(crate) fn quote(text: &str) -> String {
-    let (start, rest) = text.split_at(text.floor_char_boundary(CHARS_SHOWN));
-    format!(
-        "{}{}",
-        plain::line(&start.replace('\t', "    ")),
-        if rest.is_empty() { "" } else { "…" }
-    )
+    plain::shorten(&text.replace('\t', "    "), CHARS_SHOWN)
 }
 
 /// Writes parts per million as a percentage.

@@ -4,7 +4,7 @@
 
 use crate::loose_json;
 use serde_json::Value;
-use squall_base::plain;
+use squall_base::plain::{self, shorten};
 
 /// An ID becomes a signature, and so the name of a folder.
 const ID_BYTES_MAX: usize = 100;
@@ -70,7 +70,7 @@ pub(crate) fn read(text: &str) -> Line {
     match name.as_str() {
         "antithesis_setup" => Line::SetupComplete,
         "antithesis_guidance" | "antithesis_sdk" => Line::Ignored,
-        _ => Line::Event(shorten(&name, ID_BYTES_MAX), value),
+        _ => Line::Event(to_id(&name), value),
     }
 }
 
@@ -93,7 +93,7 @@ fn salvage(text: &str) -> Line {
         }
         _ => {
             let id = fields["id"].as_str().or(fields["message"].as_str());
-            let owner = id.map_or_else(String::new, |id| format!(" of \"{}\"", shorten(id, ID_BYTES_MAX)));
+            let owner = id.map_or_else(String::new, |id| format!(" of \"{}\"", to_id(id)));
             Line::Unreadable(format!(
                 "a line{owner} that cannot be read: {}",
                 shorten(text, SHOWN_BYTES_MAX)
@@ -134,14 +134,15 @@ fn read_assertion(fields: &Value) -> Option<Assertion> {
         details.push(shorten(&format!("details: {}", fields["details"]), DETAILS_BYTES_MAX));
     }
     Some(Assertion {
-        id: shorten(if id.trim().is_empty() { "unnamed" } else { id }, ID_BYTES_MAX),
+        id: to_id(if id.trim().is_empty() { "unnamed" } else { id }),
         is_wanted,
         outcome,
         details: details.join("\n"),
     })
 }
 
-fn shorten(text: &str, most: usize) -> String {
+/// Returns the name of an assertion or an event. It is part of stored signatures, so a cut is not marked.
+fn to_id(text: &str) -> String {
     let text = plain::line(text);
-    text[..text.floor_char_boundary(most)].to_owned()
+    text[..text.floor_char_boundary(ID_BYTES_MAX)].to_owned()
 }

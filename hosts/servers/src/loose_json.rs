@@ -1,6 +1,9 @@
 //! Reads what SDKs take for JSON. They print whatever a detail holds: a NaN, a lone surrogate, a control character.
 //!
 //! A text is repaired token by token and then parsed strictly, so a mistake in its structure is still an error.
+//!
+//! The crate `json5` cannot replace the repair. It refuses Python's `"\udce9"` and C++'s `-nan` and `inf`, which would
+//! make runs inconclusive, and deep nesting overflows its stack.
 
 use serde_json::Value;
 

@@ -37,6 +37,13 @@ pub fn line(text: &str) -> Cow<'_, str> {
     escaped(text, is_harmful)
 }
 
+/// Sanitizes a single line, and puts `…` in place of all that follows its first `bytes_max` bytes.
+pub fn shorten(text: &str, bytes_max: usize) -> String {
+    let line = line(text);
+    let (start, rest) = line.split_at(line.floor_char_boundary(bytes_max));
+    format!("{start}{}", if rest.is_empty() { "" } else { "…" })
+}
+
 /// Returns the words of a paragraph on one line, with one space between them.
 pub fn fold(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();
@@ -99,6 +106,12 @@ mod tests {
         assert_eq!(line("größe\n\u{1b}[2J\u{202e}x"), "größe\\n\\u{1b}[2J\\u{202e}x");
         assert_eq!(block("a\n\tb\r"), "a\n\tb\\r");
         assert!(matches!(line("plain: text"), Cow::Borrowed(_)));
+    }
+
+    #[test]
+    fn a_long_line_is_cut_between_characters() {
+        assert_eq!([shorten("größe", 7), shorten("größe", 3)], ["größe", "gr…"]);
+        assert_eq!(shorten("a\nbc", 4), "a\\nb…");
     }
 
     #[test]

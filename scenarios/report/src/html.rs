@@ -4,7 +4,6 @@ use squall_base::plain;
 use squall_base::text::grouped;
 use squall_engine::features::exclusion;
 use squall_engine::pairs::{Kind, Pairs};
-use squall_story::view::escaped;
 use std::fmt::Write as _;
 
 /// The stylesheet of the report pages.
@@ -64,7 +63,7 @@ fn pair_cell(pairs: &Pairs, feature: &str, kind: Kind, other: &str) -> String {
 
 /// Escapes untrusted text for HTML or SVG.
 pub(crate) fn escape(text: &str) -> String {
-    escaped(&spell_out_forbidden(&plain::block(text)))
+    html_escape::encode_quoted_attribute(&spell_out_forbidden(&plain::block(text))).into_owned()
 }
 
 /// Writes each character that XML 1.0 forbids as in `\u{fffe}`. Not even a character reference may stand for one.

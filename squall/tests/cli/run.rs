@@ -6,7 +6,7 @@ fn the_seed_is_printed_before_anything_else_and_again_in_the_replay_line() {
     assert_eq!(run.code, Some(0), "{run:?}");
     assert_eq!(run.err, "seed 0x00000000000003f7  calm\n");
     assert!(run.out.starts_with("PASS 0x00000000000003f7  calm\n"), "{}", run.out);
-    let replay = "squall run calm --seed 0x00000000000003f7 --set 'cluster.nodes=[3, 5]'\n";
+    let replay = "squall run calm --seed 0x00000000000003f7 --set cluster.nodes='[3, 5]'\n";
     assert!(run.out.ends_with(replay), "{}", run.out);
     assert!(!run.out.contains('\x1b'), "no colours where there is no terminal");
     assert!(
@@ -69,7 +69,11 @@ fn a_trace_is_run_again_from_its_header_alone() {
         let again = squall(&["replay", trace]);
         assert_eq!(again.code, Some(0), "{again:?}");
         assert!(again.out.contains("comparison  same digest"), "{}", again.out);
-        assert!(again.out.contains("--set network.loss=5% --bug D7\n"), "{}", again.out);
+        assert!(
+            again.out.contains("--set network.loss='5%' --bug D7\n"),
+            "{}",
+            again.out
+        );
     }
 }
 

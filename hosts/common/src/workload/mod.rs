@@ -247,6 +247,6 @@ fn list_items(list: &Value) -> &[Value] {
 /// Says that `name` is none of the `known` names of `what`.
 pub fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
     let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
-    let name: String = plain::line(name).chars().take(64).collect();
+    let name = plain::shorten(name, 64);
     format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
 }

@@ -200,7 +200,7 @@ fn describe_output_tail(stderr: &str) -> String {
     let Some(line) = error.or_else(|| stderr.lines().rfind(|line| !line.trim().is_empty())) else {
         return String::new();
     };
-    let start: String = plain::line(line).chars().take(200).collect();
+    let start = plain::shorten(line, 200);
     format!(" Its last words: {start}")
 }
 

@@ -3,6 +3,7 @@
 //! The command is the user's own, so a file that it names counts as declared. Anything else is declared by a link
 //! beside the program, as it is beside a system file.
 
+use squall_base::shell;
 use squall_engine::real_files;
 use squall_hosting::programs::{self, SEARCH_PATHS, list_entries};
 use std::path::{Path, PathBuf};
@@ -56,22 +57,21 @@ pub(super) fn list_declared(words: &[String]) -> Vec<PathBuf> {
     declared
 }
 
-/// Returns the words, each followed by those of a command that it holds, as in `sh -c 'exec python3 node.py'`.
+/// Returns the words of a command, and then those of the commands within it.
 fn expand_nested(words: &[String]) -> Vec<String> {
+    let exists = |word: &str| Path::new(word).exists();
     let mut all = Vec::new();
-    for word in words {
-        all.push(word.clone());
-        if Path::new(word).exists() {
-            continue;
+    for word in shell::list_commands(words, &exists).concat() {
+        if exists(&word) || word.split_once('=').is_some_and(|(_, value)| exists(value)) {
+            all.push(word);
+        } else {
+            // A shell needs no space around these.
+            all.extend(
+                word.split([';', '&', '|'])
+                    .filter(|part| !part.is_empty())
+                    .map(str::to_owned),
+            );
         }
-        let inner = shlex::split(word).unwrap_or_default();
-        // A shell needs no space around these. Each level is shorter than the last, so this ends.
-        let parts = inner.iter().flat_map(|it| match Path::new(it).exists() {
-            true => vec![it.as_str()],
-            false => it.split([';', '&', '|']).collect(),
-        });
-        let parts = parts.filter(|part| !part.is_empty() && part.len() < word.len());
-        all.extend(expand_nested(&Vec::from_iter(parts.map(str::to_owned))));
     }
     all
 }

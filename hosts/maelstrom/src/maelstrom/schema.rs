@@ -29,7 +29,7 @@ pub(crate) fn find_objection(service: Service, kind: &str, body: &str) -> Option
             "msg_id" if value.get().parse::<i128>().is_ok() => {}
             "msg_id" => return Some("has a `msg_id` that is no integer".to_owned()),
             other if Some(other) != result_field => {
-                let name: String = plain::line(other).chars().take(40).collect();
+                let name = plain::shorten(other, 40);
                 return Some(format!("has the spare field `{name}`"));
             }
             // Null passes for an empty list, but not for an empty object.

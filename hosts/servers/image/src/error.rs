@@ -92,8 +92,5 @@ impl ImageError {
 
 /// Cuts a text of an image to what a message can show.
 pub(crate) fn shorten(text: &str) -> String {
-    match text.floor_char_boundary(120) {
-        end if end < text.len() => format!("{}…", &text[..end]),
-        _ => text.to_owned(),
-    }
+    plain::shorten(text, 120)
 }

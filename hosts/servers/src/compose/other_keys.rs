@@ -72,7 +72,6 @@ pub(super) fn write(section: &mut Section, service: &Service) {
 }
 
 fn leave_out(section: &mut Section, key: &str, value: &Value, advice: &str) {
-    let value = value.to_string();
-    let shown = &value[..value.floor_char_boundary(200)];
+    let shown = squall_base::plain::shorten(&value.to_string(), 200);
     section.todo(&format!("`{key}: {shown}` is left out. {advice}"));
 }

@@ -33,11 +33,7 @@ pub(super) type Result<T> = std::result::Result<T, Mistake>;
 
 /// Returns the user's text as it can stand in a message.
 pub(super) fn shown(text: &str) -> String {
-    let mut shown: String = plain::line(text).chars().take(SHOWN_MAX).collect();
-    if text.chars().count() > SHOWN_MAX {
-        shown.push('…');
-    }
-    shown
+    plain::shorten(text, SHOWN_MAX)
 }
 
 /// Returns the absolute form of a path on a node's disk.

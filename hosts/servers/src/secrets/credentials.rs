@@ -11,12 +11,16 @@ use std::sync::LazyLock;
 pub(super) const MASK: &str = "<credential>";
 
 /// The ends of the names under which a password stands.
-const PASSWORD: &str = r"(?:password|passwd|passphrase|requirepass|masterauth|primaryauth|secret|[_.-]pwd)";
+pub(super) const PASSWORD: &str = r"(?:password|passwd|passphrase|requirepass|masterauth|primaryauth|secret|[_.-]pwd)";
 const PASSWORD_CLUES: &[&str] = &["pass", "rauth", "yauth", "secret", "pwd"];
-/// The same for names that may also hold a count, or the token of a lock.
-const TOKEN: &str = "(?:(?:api|access|secret|private)[_-]?key|\\b(?:pass|token)|\
-                     (?:access|auth|refresh|id|api|session|vault|consul|security|private)[_-]?token)";
-const TOKEN_CLUES: &[&str] = &["pass", "token", "_key", "-key", "ikey", "skey", "tkey", "ekey"];
+/// The names of keys that are credentials.
+pub(super) const KEY: &str = "(?:api|access|secret|private)[_.-]?key";
+/// Names that may also hold a count, or the token of a lock.
+const TOKEN: &str = r"\b(?:pass|token)|(?:access|auth|refresh|id|api|session|vault|consul|security|private)[_-]?token";
+/// Those of [`KEY`] and [`TOKEN`].
+const TOKEN_CLUES: &[&str] = &["pass", "token", "_key", "-key", ".key", "ikey", "skey", "tkey", "ekey"];
+/// Its group is the password in `scheme://user:password@host`.
+pub(super) const PASSWORD_OF_URL: &str = r"://[^\s/:@]*:([^\s/@]+)@";
 
 /// Where a text comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,6 +54,7 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
     // A text may end before the closing quote, and JSON within JSON has a backslash before each quote.
     let quoted = r#"\\?["']?\s*(?:=>|[:=])\s*b?(?:"((?:[^"\\]|\\.)+)|\\"([^"\\]+)|'([^']+))"#;
     let scheme = r#"\\?["']?\s*[:=]\s*\\?["']?(?:basic|bearer|token|apikey|negotiate) +"#;
+    let token = format!("(?:{KEY}|{TOKEN})");
     let option = format!(r#"--[\w-]*{PASSWORD} +([^\s"'-][^\s"']*)"#);
     // As in SQL's `CREATE ROLE` and `ALTER USER`.
     let in_sql = r"(?:password|identified by)\s+e?'((?:[^']|'')+)";
@@ -64,11 +69,11 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
             &format!("(?:requirepass|masterauth) +{word}"),
             Demand::NoProse,
         ),
-        Rule::new(TOKEN_CLUES, &format!("{TOKEN}{quoted}"), Demand::NoNumber),
-        Rule::new(TOKEN_CLUES, &format!("{TOKEN}={word}"), Demand::NoNumber),
-        Rule::new(TOKEN_CLUES, &format!("{TOKEN}: +{word}"), Demand::NoProse),
+        Rule::new(TOKEN_CLUES, &format!("{token}{quoted}"), Demand::NoNumber),
+        Rule::new(TOKEN_CLUES, &format!("{token}={word}"), Demand::NoNumber),
+        Rule::new(TOKEN_CLUES, &format!("{token}: +{word}"), Demand::NoProse),
         Rule::new(&["authoriz"], &format!("authorization{scheme}{word}"), Demand::Nothing),
-        Rule::new(&["@"], r"://[^\s/:@]*:([^\s/@]+)@", Demand::Nothing),
+        Rule::new(&["@"], PASSWORD_OF_URL, Demand::Nothing),
         Rule::new(&["password", "identified"], in_sql, Demand::Nothing),
     ]
 });

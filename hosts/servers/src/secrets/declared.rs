@@ -10,14 +10,14 @@
 //!   and digits, such as a line of a PEM file.
 
 use super::compile;
+use super::credentials::{KEY, PASSWORD, PASSWORD_OF_URL};
 use super::known::{KnownSecrets, PART_BYTES};
 use regex_lite::Regex;
+use squall_base::shell;
 use std::sync::LazyLock;
 
 /// The fewest bytes of a secret if no name says that it is one.
 const UNNAMED_BYTES_MIN: usize = 10;
-/// How deep commands within commands, as in `sh -c '…'`, are followed.
-const DEPTH_MAX: usize = 3;
 
 /// The short options that take a password, each with the beginnings of the names of the programs that have it.
 const SHORT_OPTIONS: [(&str, &[&str]); 3] = [
@@ -26,15 +26,19 @@ const SHORT_OPTIONS: [(&str, &[&str]); 3] = [
     ("-P", &["mosquitto_", "sqlcmd"]),
 ];
 
-/// The ends of the names of secrets. A bare `key` is not among them, because it means something else in most scripts.
-const SECRET_NAME: &str = "(?i:pass|password|passwd|passphrase|pwd?|secret|token|credentials?|auth|salt|cookie|\
-                           (?:api|access|private|secret|encryption|signing|master|license)[_.-]?key(?:_base)?)";
+/// The ends of the names of secrets: those that mark a credential in any text, and some that in a log may be prose. A
+/// bare `key` is not among them, because it means something else in most scripts.
+static SECRET_NAME: LazyLock<String> = LazyLock::new(|| {
+    let words = "pass|pwd?|token|credentials?|auth|salt|cookie";
+    format!("(?i:{PASSWORD}|{words}|(?:{KEY}|(?:encryption|signing|master|license)[_.-]?key)(?:_base)?)")
+});
 
 /// Matches the name of a variable or a file that holds a secret.
-static IS_SECRET_NAME: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"(?:{SECRET_NAME}|(?i:key))(?:\.\w+)?$")));
+static IS_SECRET_NAME: LazyLock<Regex> =
+    LazyLock::new(|| compile(&format!(r"(?:{}|(?i:key))(?:\.\w+)?$", *SECRET_NAME)));
 
 /// Matches the name of a long option that takes a secret.
-static IS_SECRET_OPTION: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"^-[\w.-]*{SECRET_NAME}$")));
+static IS_SECRET_OPTION: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"^-[\w.-]*{}$", *SECRET_NAME)));
 
 /// Matches a value that is never a secret as a whole: a path, a switch, a round number, or a number with a unit.
 static IS_NEVER_SECRET: LazyLock<Regex> = LazyLock::new(|| {
@@ -63,14 +67,15 @@ static IS_ORDINARY: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Each finds a secret within a line, as its first group.
 static WITHIN_LINE: LazyLock<[Regex; 7]> = LazyLock::new(|| {
+    let name = &*SECRET_NAME;
     // `$`, `(` and `[` would make it code that finds a secret.
     let word = r#"([^\s"'$(\[,;&]+)"#;
     [
         // A line of a configuration, such as `requirepass VALUE` or `password: VALUE`.
-        format!(r"^[\s-]*[\w.-]*{SECRET_NAME}[\s:=]+{word}[,;\s]*(?:#.*)?$"),
-        format!(r#"{SECRET_NAME}["']?\s*[:=\s]\s*["']([^"'$]+)["']"#),
-        format!(r#"{SECRET_NAME}={word}(?:[\s"',;&]|$)"#),
-        r"://[^\s/:@]*:([^\s/@$]+)@".to_owned(),
+        format!(r"^[\s-]*[\w.-]*{name}[\s:=]+{word}[,;\s]*(?:#.*)?$"),
+        format!(r#"{name}["']?\s*[:=\s]\s*["']([^"'$]+)["']"#),
+        format!(r#"{name}={word}(?:[\s"',;&]|$)"#),
+        PASSWORD_OF_URL.to_owned(),
         // A user of Redis.
         r"\buser \S+ on\b.*? >([^\s'\x22]+)".to_owned(),
         // The address of a database, as Go's driver for MySQL takes it.
@@ -106,7 +111,7 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
                 }
                 // A script holds commands.
                 for line in value.lines().filter(|_| value.starts_with("#!")) {
-                    for secret in list_in_command(line, 1) {
+                    for secret in list_in_command(line) {
                         add(&secret, &mask, &names, known);
                     }
                 }
@@ -117,7 +122,7 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
     for section in &sections {
         for key in ["command", "upgrade"] {
             let line = section.get(key).and_then(toml::Value::as_str).unwrap_or_default();
-            for secret in list_in_command(line, 0) {
+            for secret in list_in_command(line) {
                 add(&secret, &format!("<{key}.secret>"), &names, known);
             }
         }
@@ -151,13 +156,11 @@ fn list_in_value<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
 }
 
 /// Returns the secrets in a command line.
-fn list_in_command(line: &str, depth: usize) -> Vec<String> {
-    let words = shlex::split(line).unwrap_or_default();
+fn list_in_command(line: &str) -> Vec<String> {
     let mut secrets: Vec<String> = list_within(line).into_iter().map(str::to_owned).collect();
-    for (place, word) in words.iter().enumerate() {
-        secrets.extend(list_in_argument(&words[..place], word).into_iter().map(str::to_owned));
-        if word.contains(char::is_whitespace) && depth < DEPTH_MAX {
-            secrets.extend(list_in_command(word, depth + 1));
+    for words in shell::list_commands(&shlex::split(line).unwrap_or_default(), &|_| false) {
+        for (place, word) in words.iter().enumerate() {
+            secrets.extend(list_in_argument(&words[..place], word).into_iter().map(str::to_owned));
         }
     }
     secrets

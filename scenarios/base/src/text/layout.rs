@@ -1,8 +1,9 @@
 //! Text that depends on the width of its destination.
 
-use crate::text::count_columns;
-use crate::text::style::strip_str;
-use std::fmt::Write as _;
+use crate::text::keep_words_whole;
+use textwrap::WordSeparator;
+use textwrap::core::Word;
+use textwrap::wrap_algorithms::wrap_first_fit;
 
 /// The space that text is laid out for.
 #[derive(Clone, Copy, Debug)]
@@ -25,31 +26,22 @@ impl Layout {
         if !self.folds {
             return text.to_owned();
         }
-        text.split_inclusive('\n')
-            .map(|line| fold(line, indent, self.width))
-            .collect()
+        let lines = text.split('\n').map(|line| fold(line, indent, self.width));
+        lines.collect::<Vec<_>>().join("\n")
     }
 
     /// Formats a label followed by items, wrapping with a hanging indent.
     pub fn label(self, label: &str, words: &[String]) -> String {
         const LABEL: usize = 12;
-        let mut text = format!("{label:<LABEL$}");
-        let mut column = LABEL;
-        let most = self.width;
-        for (index, word) in words.iter().enumerate() {
-            let width = count_columns(word);
-            if index > 0 && column + 2 + width > most {
-                let _ = write!(text, "\n{:LABEL$}", "");
-                column = LABEL;
-            } else if index > 0 {
-                text.push_str("  ");
-                column += 2;
-            }
-            text.push_str(word);
-            column += width;
+        let mut items: Vec<Word<'_>> = words.iter().map(|word| Word::from(word)).collect();
+        for item in &mut items {
+            item.whitespace = "  ";
         }
-        text.push('\n');
-        text
+        let mut lines = Vec::new();
+        for line in wrap_first_fit(&items, &[self.width.saturating_sub(LABEL) as f64]) {
+            lines.push(line.iter().map(|item| item.word).collect::<Vec<_>>().join("  "));
+        }
+        format!("{label:<LABEL$}{}\n", lines.join(&format!("\n{:LABEL$}", "")))
     }
 }
 
@@ -61,25 +53,28 @@ fn fold(line: &str, indent: usize, width: usize) -> String {
     {
         return line.to_owned();
     }
-    let visible = |text: &str| count_columns(&strip_str(text).to_string());
-    let mut text = String::new();
-    let mut column = 0;
-    let mut is_quoted = false;
-    let words = line.split_inclusive(|c| {
-        is_quoted ^= c == '`';
-        c == ' ' && !is_quoted
-    });
-    for word in words {
-        let length = visible(word.trim_end());
-        if length > 0 && column > indent && column + length > width {
-            text.truncate(text.trim_end().len());
-            let _ = write!(text, "\n{:indent$}", "");
-            column = indent;
-        }
-        text += word;
-        column += visible(word);
-    }
-    text
+    let (margin, words) = line.split_at(line.len() - line.trim_start().len());
+    let indent = " ".repeat(indent);
+    let options = keep_words_whole(width)
+        .initial_indent(margin)
+        .subsequent_indent(&indent)
+        .word_separator(WordSeparator::Custom(split_outside_backticks));
+    textwrap::fill(words, options)
+}
+
+/// Returns the words of a line, each with the spaces that follow it.
+fn split_outside_backticks(mut rest: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    Box::new(std::iter::from_fn(move || {
+        let mut is_quoted = false;
+        let space = rest.find(|c| {
+            is_quoted ^= c == '`';
+            c == ' ' && !is_quoted
+        });
+        let after = space.map_or("", |at| rest[at..].trim_start_matches(' '));
+        let word = &rest[..rest.len() - after.len()];
+        rest = after;
+        (!word.is_empty()).then(|| Word::from(word))
+    }))
 }
 
 #[cfg(test)]
@@ -103,7 +98,8 @@ mod tests {
 
     #[test]
     fn long_lines_break_between_words_but_not_in_commands_or_source() {
-        assert_eq!(fold("one  two  three\n", 2, 8), "one  two\n  three\n");
+        assert_eq!(fold("one  two  three", 2, 8), "one  two\n  three");
+        assert_eq!(fold("  --a-long-flag x", 4, 8), "  --a-long-flag\n    x");
         assert_eq!(fold("try `a b c` now", 0, 8), "try\n`a b c`\nnow");
         for whole in ["13 | los = 1 or 2".to_owned(), format!("{BAD}one{BAD:#} two")] {
             assert_eq!(fold(&whole, 2, 8), whole);

@@ -7,6 +7,10 @@ pub mod table;
 
 pub use crate::counts::{counted, grouped, plural};
 
+use crate::plain;
+use textwrap::core::display_width;
+use textwrap::{Options, WordSplitter};
+
 /// Formats a count in at most six columns: `99999`, `1234k`, `1234M`, or a dot for zero.
 pub fn compact(count: u64) -> String {
     match count {
@@ -48,24 +52,23 @@ pub fn indented(text: &str, indent: usize) -> String {
 
 /// Wraps text at spaces into lines of at most `width` columns. Longer words are not split.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split_whitespace() {
-        let line = lines.last_mut().expect("there is always a last line");
-        if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
-            lines.push(word.to_owned());
-        } else {
-            line.push_str(if line.is_empty() { "" } else { " " });
-            line.push_str(word);
-        }
-    }
-    lines
+    let paragraph = plain::fold(text);
+    let lines = textwrap::wrap(&paragraph, keep_words_whole(width));
+    lines.into_iter().map(String::from).collect()
+}
+
+/// Returns the options with which no word is split, not even at a hyphen, so that flags and paths can be copied.
+fn keep_words_whole(width: usize) -> Options<'static> {
+    Options::new(width)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation)
 }
 
 /// Wraps the lines of `text` that are longer than `width`, and indents their continuations. Each line must be a whole
 /// paragraph: a paragraph that was wrapped before would be left with stray words.
 pub fn hanging(text: &str, width: usize) -> String {
     let fit = |line: &str| {
-        if count_columns(line) <= width {
+        if display_width(line) <= width {
             return line.to_owned();
         }
         let indent = &line[..line.len() - line.trim_start().len()];
@@ -73,11 +76,6 @@ pub fn hanging(text: &str, width: usize) -> String {
         format!("{indent}{}", lines.join(&format!("\n{indent}  ")))
     };
     text.lines().map(fit).collect::<Vec<_>>().join("\n")
-}
-
-/// Returns the display width of `text`. Every character printed here is one column wide.
-pub(crate) fn count_columns(text: &str) -> usize {
-    text.chars().count()
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Tables of text, aligned by characters.
 
-use crate::text::count_columns;
 use crate::text::style::DIM;
 use std::fmt::Write as _;
 
@@ -37,7 +36,7 @@ impl Table {
         let column_width = |column: usize| {
             self.rows
                 .iter()
-                .map(|row: &Vec<String>| count_columns(&row[column]))
+                .map(|row: &Vec<String>| row[column].chars().count())
                 .max()
                 .unwrap_or(0)
         };

@@ -4,6 +4,7 @@
 //! No text becomes a formula in a spreadsheet, even in one that splits the lines at semicolons or tabs.
 
 use crate::timeline::place;
+use csv_core::{Terminator, WriterBuilder};
 use serde_json::Value;
 use simulator::TraceEvent;
 use std::io::{self, Write};
@@ -44,8 +45,22 @@ pub fn line(event: &TraceEvent, out: &mut dyn Write) -> io::Result<()> {
         to,
         detail,
     ];
-    let line: Vec<String> = cells.iter().map(|cell| quoted(cell)).collect();
-    write!(out, "{}\r\n", line.join(","))
+    write_row(&cells, out)
+}
+
+fn write_row(cells: &[String], out: &mut dyn Write) -> io::Result<()> {
+    let mut writer = WriterBuilder::new().terminator(Terminator::CRLF).build();
+    // At worst a cell is all quotes, which are doubled. It also gets two around it, and a comma or a line end.
+    let mut row = vec![0; cells.iter().map(|cell| 2 * cell.len() + 4).sum()];
+    let mut len = 0;
+    for (index, cell) in cells.iter().enumerate() {
+        if index > 0 {
+            len += writer.delimiter(&mut row[len..]).1;
+        }
+        len += writer.field(cell.as_bytes(), &mut row[len..]).2;
+    }
+    len += writer.terminator(&mut row[len..]).1;
+    out.write_all(&row[..len])
 }
 
 /// Formats a field that has a column of its own.
@@ -82,12 +97,4 @@ fn format_json(value: &Value) -> String {
         safe += part;
     }
     safe
-}
-
-fn quoted(cell: &str) -> String {
-    if cell.contains(['"', ',', '\n', '\r']) {
-        format!("\"{}\"", cell.replace('"', "\"\""))
-    } else {
-        cell.to_owned()
-    }
 }

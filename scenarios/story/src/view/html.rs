@@ -5,9 +5,11 @@ use crate::chronicle::names::is_of_servers;
 use crate::explain::{Explanation, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use html_escape::encode_quoted_attribute;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use squall_base::plain;
+use squall_base::shell::quote_argument;
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
@@ -134,11 +136,13 @@ impl Frame {
         let mut head = self.head.clone();
         make_harmless(&mut head);
         head["shown"] = shown.into();
+        let title = plain::line(&self.title);
+        let summary = plain::block(&self.summary);
         let parts: [(&str, &str); 7] = [
             ("policy", &policy),
-            ("title", &escaped(&plain::line(&self.title))),
+            ("title", &encode_quoted_attribute(&title)),
             ("style", STYLE),
-            ("summary", &escaped(&plain::block(&self.summary))),
+            ("summary", &encode_quoted_attribute(&summary)),
             ("head", &json_in_html(&head)),
             ("data", data),
             ("script", &script),
@@ -197,23 +201,6 @@ pub fn hash_of(text: &str) -> String {
     STANDARD.encode(Sha256::digest(text))
 }
 
-/// Escapes text for HTML.
-#[doc(hidden)]
-pub fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            c => out.push(c),
-        }
-    }
-    out
-}
-
 /// Leaves out the line of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
 /// secrets.
 fn without_system_text(toml: &str) -> String {
@@ -241,16 +228,6 @@ fn json_in_html(value: &Value) -> String {
         .replace('&', "\\u0026")
 }
 
-/// Quotes a word for a POSIX shell, unless it needs no quotes.
-fn quoted(text: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._/:=-".contains(c);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', r"'\''"))
-    }
-}
-
 impl Contents<'_> {
     /// Returns the failure message: why the history is not linearizable, or else what the run noted last. A trace in
     /// the oldest format gets a warning about what it lacks.
@@ -272,12 +249,12 @@ impl Contents<'_> {
     fn replay(&self) -> Option<String> {
         let header = &self.timeline.header;
         let run = header.run.as_ref()?;
-        let program = quoted(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
+        let program = quote_argument(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
         let mut options = String::new();
         let mut has_file = false;
         for pair in run.get("options").and_then(Value::as_array).into_iter().flatten() {
             let (name, value) = (pair.get(0)?.as_str()?, pair.get(1)?.as_str()?);
-            options += &format!(" {} {}", quoted(&format!("--{name}")), quoted(value));
+            options += &format!(" {} {}", quote_argument(&format!("--{name}")), quote_argument(value));
             has_file |= name == "system";
         }
         // An older trace has only the name of its system file's system, which no command accepts.
@@ -287,19 +264,23 @@ impl Contents<'_> {
         // A capsule is a file that lists a run's faults and random outcomes. No seed reproduces its run.
         if run.get("capsule").is_some() {
             let file = run.get("file")?.as_str()?;
-            return Some(format!("{program} replay {}{options}", quoted(file)));
+            return Some(format!("{program} replay {}{options}", quote_argument(file)));
         }
         let name = run.get("name")?.as_str()?;
-        let mut line = format!("{program} run {} --seed {}", quoted(name), quoted(&header.seed));
+        let mut line = format!(
+            "{program} run {} --seed {}",
+            quote_argument(name),
+            quote_argument(&header.seed)
+        );
         for pair in run.get("set").and_then(Value::as_array).into_iter().flatten() {
             let (key, value) = (pair.get(0)?.as_str()?, pair.get(1)?.as_str()?);
-            line.push_str(&format!(" --set {}", quoted(&format!("{key}={value}"))));
+            line.push_str(&format!(" --set {}", quote_argument(&format!("{key}={value}"))));
         }
         if let Some(bug) = run.get("bug").and_then(Value::as_str) {
-            line.push_str(&format!(" --bug {}", quoted(bug)));
+            line.push_str(&format!(" --bug {}", quote_argument(bug)));
         }
         if let Some(system) = run.get("system").and_then(Value::as_str).filter(|_| !has_file) {
-            line.push_str(&format!(" --system {}", quoted(system)));
+            line.push_str(&format!(" --system {}", quote_argument(system)));
         }
         Some(line + &options)
     }

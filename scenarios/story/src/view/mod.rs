@@ -23,7 +23,7 @@ mod remarks;
 mod side;
 mod streamed;
 
-pub use html::{escaped, hash_of};
+pub use html::hash_of;
 
 use crate::chronicle::Chronicle;
 use contents::Contents;

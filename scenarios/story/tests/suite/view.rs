@@ -328,13 +328,13 @@ fn a_page_has_the_line_that_does_it_again_for_a_seed_and_for_a_capsule() {
         Some(run)
     };
     trace.header.run = run(serde_json::json!({}));
-    assert_eq!(replay(&trace), "squall run storm --seed 0x1 --set 'a.b=c d' --bug L2");
+    assert_eq!(replay(&trace), "squall run storm --seed 0x1 --set a.b='c d' --bug L2");
     trace.header.run = run(serde_json::json!({"capsule": "{}", "file": "my small.capsule.json"}));
     assert_eq!(replay(&trace), "squall replay 'my small.capsule.json'");
     trace.header.run = run(serde_json::json!({"program": "mine", "system": "other"}));
     assert_eq!(
         replay(&trace),
-        "mine run storm --seed 0x1 --set 'a.b=c d' --bug L2 --system other"
+        "mine run storm --seed 0x1 --set a.b='c d' --bug L2 --system other"
     );
     // The capsule's path is unknown, and omitting the command is better than showing a wrong one.
     trace.header.run = run(serde_json::json!({"capsule": "{}"}));

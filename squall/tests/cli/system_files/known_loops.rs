@@ -46,7 +46,7 @@ fn find_line<'a>(called: &'a Called, start: &str) -> &'a str {
 /// Returns the value that the line `replay` gives `system.loops`.
 fn find_loops<'a>(called: &'a Called, replay: &str) -> &'a str {
     let (_, rest) = find_line(called, replay).split_once("system.loops=").unwrap();
-    rest.split([' ', '\'']).next().unwrap()
+    rest.split(' ').next().unwrap().trim_matches('\'')
 }
 
 #[track_caller]

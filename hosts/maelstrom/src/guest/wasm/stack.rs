@@ -4,7 +4,7 @@ use squall_base::plain;
 use wasmtime::WasmBacktrace;
 
 const FUNCTIONS_SHOWN: usize = 4;
-const NAME_CHARS_MAX: usize = 100;
+const NAME_BYTES_MAX: usize = 100;
 
 /// The first parts of the paths of Go's standard packages. `go` is left out, since it also begins `go.etcd.io`.
 const GO_LIBRARY: &str = "archive bufio bytes cmp compress container context crypto database encoding errors expvar \
@@ -82,8 +82,5 @@ fn is_own(name: &str) -> bool {
 }
 
 fn quote(name: &str) -> String {
-    format!(
-        "`{}`",
-        plain::line(name).chars().take(NAME_CHARS_MAX).collect::<String>()
-    )
+    format!("`{}`", plain::shorten(name, NAME_BYTES_MAX))
 }
