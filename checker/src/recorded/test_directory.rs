@@ -49,11 +49,6 @@ pub struct FoundHistory {
     pub levels: Vec<String>,
 }
 
-/// Looks for a test in `folder` and in its latest subdirectories. Of several side by side, it returns the last.
-pub fn find_history(folder: &Path) -> Option<FoundHistory> {
-    find_histories(folder).pop()
-}
-
 /// Looks for tests in `folder` and its subdirectories. Of those that a link or their dates tell apart, only the latest
 /// counts. It does so even if it has no files with a history, since a verdict on an older one would be taken for its
 /// own.

@@ -1,7 +1,7 @@
 //! Zstandard streams on top of `ruzstd`, which handles one frame at a time and needs no C compiler.
 //!
-//! The crate `zstd` has streams of its own, but takes 13 CPU-seconds to build without optimisation, where `ruzstd` takes
-//! one. That would add about 6 % to the first build of a user's crate.
+//! The crate `zstd` has streams of its own, but takes 13 CPU-seconds to build without optimisation, where `ruzstd`
+//! takes one. That would add about 6 % to the first build of a user's crate.
 //!
 //! The compressor of `ruzstd` is generic, so it is compiled with this module, which is why this crate is optimised.
 
