@@ -565,7 +565,7 @@ mod tests {
         let subject = loader.load("calm").unwrap();
         assert_eq!(
             subject.replay_line(1015),
-            "squall run calm --seed 0x00000000000003f7 --set 'cluster.nodes=[3, 5]' --bug Q1"
+            "squall run calm --seed 0x00000000000003f7 --set cluster.nodes='[3, 5]' --bug Q1"
         );
     }
 

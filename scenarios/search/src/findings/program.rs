@@ -2,6 +2,7 @@
 //! of another, so it must close no finding and mend no capsule of the corpus. Where no file tells which code a command
 //! runs, any other command is another program.
 
+use squall_base::shell;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
@@ -36,18 +37,15 @@ pub(crate) fn list_program_files(options: &[(String, String)]) -> Vec<String> {
 
 /// Adds each path that a word of `command` may stand for.
 fn add_paths(command: &str, paths: &mut Vec<PathBuf>) {
-    let words = split(command);
-    for (index, word) in words.iter().enumerate() {
-        paths.push(word.into());
-        // As in `--script=node.py`.
-        paths.extend(word.split_once('=').map(|(_, value)| value.into()));
-        // As in `python3 -m nodes.echo`.
-        if index > 0 && words[index - 1] == "-m" {
-            paths.extend(list_module_paths(word));
-        }
-        // As in `sh -c 'exec python3 node.py'`. Each level is shorter than the last, so this ends.
-        if word.len() < command.len() && word.contains(char::is_whitespace) {
-            add_paths(word, paths);
+    for words in shell::list_commands(&split(command), &is_file) {
+        for (index, word) in words.iter().enumerate() {
+            paths.push(word.into());
+            // As in `--script=node.py`.
+            paths.extend(word.split_once('=').map(|(_, value)| value.into()));
+            // As in `python3 -m nodes.echo`.
+            if index > 0 && words[index - 1] == "-m" {
+                paths.extend(list_module_paths(word));
+            }
         }
     }
 }
