@@ -3,7 +3,7 @@
 //! Such a node has a [`Supervisor`], which stops, pauses and restarts its processes while its kernel goes on. The world
 //! only chooses the node, gives the supervisor an [`Order`], and fires the node's timer so that it is carried out.
 
-use crate::fault::{FaultAction, Target};
+use crate::fault::Target;
 use crate::id::NodeId;
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
@@ -89,10 +89,6 @@ pub struct Restart {
 }
 
 /// The fault `stop`.
-///
-/// [`FaultAction`] is released and cannot get a variant. So a plan holds a stop as a [`FaultAction::CrashAtDisk`] with
-/// a `part` that no release has accepted. Its target and its length are in the usual fields, where the shrinker edits
-/// them. In JSON it has the kind `stop`, and the fields below.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Stop {
@@ -112,37 +108,7 @@ pub struct Stop {
     pub restart_after: Option<Duration>,
 }
 
-/// The `part` of a stop, without its flags. A real part is at most a million.
-const STOP_MARK: u32 = 0x5700_0000;
-const KILL_FLAG: u32 = 1;
-const CHILD_FLAG: u32 = 2;
-/// The `skip` of a stop of all processes. Otherwise that is the position of the process.
-const ALL_PROCESSES: u32 = u32::MAX;
-
 impl Stop {
-    /// Returns the stop that an action holds, if it holds one.
-    pub const fn of(action: &FaultAction) -> Option<Self> {
-        match *action {
-            FaultAction::CrashAtDisk {
-                target,
-                skip,
-                part,
-                restart_after,
-            } if part & !(KILL_FLAG | CHILD_FLAG) == STOP_MARK => Some(Self {
-                target,
-                process: if skip == ALL_PROCESSES { None } else { Some(skip as u16) },
-                is_of_child: part & CHILD_FLAG != 0,
-                signal: if part & KILL_FLAG == 0 {
-                    StopSignal::Term
-                } else {
-                    StopSignal::Kill
-                },
-                restart_after,
-            }),
-            _ => None,
-        }
-    }
-
     /// Returns a stop of all processes of a node.
     pub const fn of_all(target: Target, signal: StopSignal, restart_after: Option<Duration>) -> Self {
         Self {
@@ -153,21 +119,9 @@ impl Stop {
             restart_after,
         }
     }
-
-    /// Returns the action that holds this stop.
-    pub fn to_action(self) -> FaultAction {
-        let kill = if self.signal == StopSignal::Kill { KILL_FLAG } else { 0 };
-        let child = if self.is_of_child { CHILD_FLAG } else { 0 };
-        FaultAction::CrashAtDisk {
-            target: self.target,
-            skip: self.process.map_or(ALL_PROCESSES, u32::from),
-            part: STOP_MARK | kill | child,
-            restart_after: self.restart_after,
-        }
-    }
 }
 
-/// The fault `hold-thread`. A plan holds it as it does a [`Stop`], with another `part`.
+/// The fault `hold-thread`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ThreadHold {
@@ -176,43 +130,4 @@ pub struct ThreadHold {
     /// The length of the hold. With `None`, it lasts until the faults end.
     #[serde(default)]
     pub resume_after: Option<Duration>,
-}
-
-/// The `part` of a hold of a thread.
-const HOLD_MARK: u32 = 0x4800_0000;
-
-impl ThreadHold {
-    /// Returns the hold that an action stands for, if it is one.
-    pub const fn of(action: &FaultAction) -> Option<Self> {
-        match *action {
-            FaultAction::CrashAtDisk {
-                target,
-                part: HOLD_MARK,
-                restart_after,
-                ..
-            } => Some(Self {
-                target,
-                resume_after: restart_after,
-            }),
-            _ => None,
-        }
-    }
-
-    /// Returns the action that stands for this hold.
-    pub fn to_action(self) -> FaultAction {
-        FaultAction::CrashAtDisk {
-            target: self.target,
-            skip: 0,
-            part: HOLD_MARK,
-            restart_after: self.resume_after,
-        }
-    }
-}
-
-impl Order {
-    /// Returns the order that an action stands for, if it only has the form of a [`FaultAction::CrashAtDisk`].
-    pub fn of(action: &FaultAction) -> Option<Self> {
-        let stop = Stop::of(action).map(Self::Stop);
-        stop.or_else(|| ThreadHold::of(action).map(Self::HoldThread))
-    }
 }

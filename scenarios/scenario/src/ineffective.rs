@@ -4,10 +4,9 @@
 //! names the missing prerequisite, so the fix is to add it.
 
 use crate::spec::disk_defaults::DiskDefaults;
-use crate::spec::disk_fault::DiskKind;
-use crate::spec::fault::{Fault, FaultKind, Fires, Split, Thaw, When};
+use crate::spec::fault::{Fault, FaultKind, Fires, Split, When};
 use crate::spec::flips::Flip;
-use crate::spec::impair::{Impaired, Impairment};
+use crate::spec::impair::Impaired;
 use crate::spec::links::Shape;
 use crate::spec::log;
 use crate::spec::scenario::Scenario;
@@ -15,7 +14,8 @@ use crate::spec::sections::{Damage, PermanentLoss};
 use crate::spec::setting::{Setting, SettingValue};
 use crate::syntax::document;
 use crate::syntax::error::{ReadError, ScenarioError};
-use simulator::DiskEffect;
+use simulator::exposure::Domain;
+use simulator::{DiskEffect, FaultClass};
 use squall_base::program;
 use std::fmt;
 
@@ -116,7 +116,7 @@ impl Prerequisites {
             lease: may_be(&log::LEASE, |lease| lease != SettingValue::Off),
             follower_reads: may_be(&log::FOLLOWER_READS, is_on),
             pre_vote: may_be(&log::PRE_VOTE, is_on) || flips_pre_vote,
-            pauses: any(|kind| matches!(kind, FaultKind::Pause { .. })),
+            pauses: any(|kind| kind.may_cause(FaultClass::Pause)),
             cuts: any(cuts_links),
             ends,
             ends_beside_lies: has_crashed || ends_beside_lies(scenario),
@@ -138,7 +138,7 @@ fn cuts_links(kind: &FaultKind) -> bool {
 
 /// Returns whether the fault terminates a process, directly or through its disk.
 fn ends_processes(kind: &FaultKind) -> bool {
-    kind.restarts_nodes() || matches!(kind, FaultKind::Disk(_))
+    kind.restarts_nodes() || kind.describe().domain == Domain::Disk
 }
 
 fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {
@@ -166,8 +166,7 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
     }
     let model = scenario.disk_model();
     let mut kinds = scenario.faults.iter().map(|fault| fault.kind);
-    let has_errors =
-        scenario.disk.error_ppm > 0 || kinds.any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Error { .. })));
+    let has_errors = scenario.disk.error_ppm > 0 || kinds.any(|kind| kind.may_cause(FaultClass::SyncError));
     if !model.kill.is_zero() && !prerequisites.unsynced {
         all.push(Ineffective {
             subject: DiskEffect::RestartedFromCache.name().to_owned(),
@@ -228,7 +227,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
         );
     }
     let alone = prerequisites.nodes == 1;
-    if fault.kind.destroys_data() && !prerequisites.damage {
+    if fault.kind.victims().is_some() && !prerequisites.damage {
         let why = "with fewer than three voters there is no minority whose disks may be damaged";
         return idle("", why, &scenario.advise_more_voters());
     }
@@ -283,7 +282,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
             let why = format!("no message of kind `{message}` is ever sent: {why}");
             idle(".message", &why, "add what is missing, or hold another kind")
         }
-        FaultKind::Disk(DiskKind::Lie { .. }) if !prerequisites.ends_beside_lies => {
+        FaultKind::DiskLie { .. } if !prerequisites.ends_beside_lies => {
             let why = "falsely synced data is only lost in a crash, and nothing crashes a node";
             idle("", why, "add a fault that crashes nodes (kind = \"crash\")")
         }
@@ -292,7 +291,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
 }
 
 fn ends_beside_lies(scenario: &Scenario) -> bool {
-    let is_lie = |kind: &FaultKind| matches!(kind, FaultKind::Disk(DiskKind::Lie { .. } | DiskKind::Stall { .. }));
+    let is_lie = |kind: &FaultKind| matches!(kind, FaultKind::DiskLie { .. } | FaultKind::DiskStall { .. });
     let mut kinds = scenario.faults.iter().map(|fault| &fault.kind);
     scenario.disk.error_ppm > 0 || kinds.any(|kind| ends_processes(kind) && !is_lie(kind))
 }
@@ -446,95 +445,34 @@ fn can_fire(class: &str, scenario: &Scenario, prerequisites: &Prerequisites) -> 
         ..
     } = scenario;
     let links = &network.links;
-    let any = |is: fn(&FaultKind) -> bool| faults.iter().any(|fault| is(&fault.kind));
-    let impaired = |is: fn(&Impairment) -> bool| {
-        faults.iter().any(|fault| match &fault.kind {
-            FaultKind::Impair { by, .. } => is(by),
-            _ => false,
-        })
+    let Some(class) = FaultClass::from_name(class) else {
+        return true;
     };
-    match class {
-        "loss" => network.loss_ppm > 0 || impaired(|by| by.loss_ppm > 0),
-        "duplicate" => network.duplicate_ppm > 0,
+    let loses_nodes = recovery.lasting != PermanentLoss::None;
+    let is_of_sections = match class {
+        FaultClass::Loss => network.loss_ppm > 0,
+        FaultClass::Duplicate => network.duplicate_ppm > 0,
         // Anything that delays a message more than its successors causes reordering.
-        "reorder" => {
-            network.reorder_ppm > 0
-                || links.huge_ppm > 0
-                || any(|kind| {
-                    matches!(
-                        kind,
-                        FaultKind::Clog { .. }
-                            | FaultKind::ClogLink { .. }
-                            | FaultKind::SwizzleClog { .. }
-                            | FaultKind::Hold { .. }
-                    )
-                })
-        }
-        "delay-tail" => network.tail_ppm > 0,
-        "partition" => {
-            recovery.lasting != PermanentLoss::None
-                || any(|kind| {
-                    matches!(
-                        kind,
-                        FaultKind::Partition { .. }
-                            | FaultKind::Isolate { .. }
-                            | FaultKind::CutClients { .. }
-                            | FaultKind::CutLinks { .. }
-                    )
-                })
-        }
-        "one-way-partition" => any(|kind| matches!(kind, FaultKind::OneWay { .. } | FaultKind::CutLinks { .. })),
-        "isolate-primary" => {
-            recovery.lasting != PermanentLoss::None
-                || any(|kind| matches!(kind, FaultKind::Isolate { .. } | FaultKind::OneWay { .. }))
-        }
-        "far-latency" => links.shape != Shape::Uniform,
-        "slow-link" => links.slow_ppm > 0,
-        "huge-delay" => links.huge_ppm > 0,
-        "bandwidth" | "overflow" => links.bandwidth.is_some() || impaired(|by| by.bandwidth.is_some()),
-        "impaired-link" => impaired(|_| true),
-        "clog" => any(|kind| {
-            matches!(
-                kind,
-                FaultKind::Clog { .. } | FaultKind::ClogLink { .. } | FaultKind::SwizzleClog { .. }
-            )
-        }),
-        "hold" => any(|kind| matches!(kind, FaultKind::Hold { .. })),
-        "replay" => any(|kind| matches!(kind, FaultKind::ReplayOld { .. })),
-        "corrupt" => links.corrupt_ppm > 0,
-        "crash" => recovery.lasting != PermanentLoss::None || any(ends_processes),
-        "restart" => prerequisites.ends || recovery.lasting != PermanentLoss::None,
-        "pause" => prerequisites.pauses,
-        "lost-write" => disk.lost_ppm > 0 && prerequisites.unsynced,
-        "kept-write" => disk.lost_ppm + disk.torn_ppm < 1_000_000 && prerequisites.unsynced,
-        "torn-write" => disk.torn_ppm > 0 && prerequisites.unsynced,
-        "reordered-write" => disk.reorder_ppm > 0 && prerequisites.unsynced,
-        "slow-sync" => disk.slow_ppm > 0,
-        "disk-stall" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Stall { .. }))),
-        "sync-error" => disk.error_ppm > 0 || any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Error { .. }))),
-        "disk-full" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Full { .. }))),
-        "lying-sync" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Lie { .. }))),
-        "bit-rot" | "unreadable-sector" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Rot { .. }))),
-        "misdirected-write" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Misdirect))),
-        "clock-offset" => clock.offset_max_ns > 0,
-        "clock-drift" => clock.drift_max_ppm > 0 || any(|kind| matches!(kind, FaultKind::ClockDrift { .. })),
-        "clock-step" => any(|kind| matches!(kind, FaultKind::ClockStep { .. })),
-        "clock-freeze" => any(|kind| matches!(kind, FaultKind::ClockFreeze { .. })),
-        "clock-leap" => any(|kind| {
-            matches!(
-                kind,
-                FaultKind::ClockFreeze {
-                    then: Thaw::Any | Thaw::Leap,
-                    ..
-                }
-            )
-        }),
-        "disk-crash" | "cut-write" => any(|kind| matches!(kind, FaultKind::CrashAtDisk { .. })),
-        "crash-loop" => any(|kind| matches!(kind, FaultKind::CrashLoop { .. })),
-        "wipe" => any(|kind| matches!(kind, FaultKind::Wipe { .. })),
-        "upgrade" => any(|kind| matches!(kind, FaultKind::Upgrade { .. })),
-        "slow-apply" => cluster.apply.max_ns > 0,
-        // Assume that a class not listed here can fire.
-        _ => true,
-    }
+        FaultClass::Reorder => network.reorder_ppm > 0 || links.huge_ppm > 0,
+        FaultClass::DelayTail => network.tail_ppm > 0,
+        FaultClass::Partition | FaultClass::IsolatePrimary => loses_nodes,
+        FaultClass::FarLatency => links.shape != Shape::Uniform,
+        FaultClass::SlowLink => links.slow_ppm > 0,
+        FaultClass::HugeDelay => links.huge_ppm > 0,
+        FaultClass::Bandwidth | FaultClass::Overflow => links.bandwidth.is_some(),
+        FaultClass::Corrupt => links.corrupt_ppm > 0,
+        FaultClass::Crash => loses_nodes || faults.iter().any(|fault| ends_processes(&fault.kind)),
+        FaultClass::Restart => loses_nodes || prerequisites.ends,
+        FaultClass::LostWrite => disk.lost_ppm > 0 && prerequisites.unsynced,
+        FaultClass::KeptWrite => disk.lost_ppm + disk.torn_ppm < 1_000_000 && prerequisites.unsynced,
+        FaultClass::TornWrite => disk.torn_ppm > 0 && prerequisites.unsynced,
+        FaultClass::ReorderedWrite => disk.reorder_ppm > 0 && prerequisites.unsynced,
+        FaultClass::SlowSync => disk.slow_ppm > 0,
+        FaultClass::SyncError => disk.error_ppm > 0,
+        FaultClass::ClockOffset => clock.offset_max_ns > 0,
+        FaultClass::ClockDrift => clock.drift_max_ppm > 0,
+        FaultClass::SlowApply => cluster.apply.max_ns > 0,
+        _ => false,
+    };
+    is_of_sections || faults.iter().any(|fault| fault.kind.may_cause(class))
 }

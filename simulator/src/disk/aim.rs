@@ -9,7 +9,7 @@ use crate::time::Time;
 use std::fmt;
 use std::ops::Range;
 
-/// Narrows a fault down. The default leaves everything to chance. See [`crate::World::apply_aimed`].
+/// Narrows a fault down. The default leaves everything to chance. See [`crate::FaultAction::with_aim`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FaultAim {

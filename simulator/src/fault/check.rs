@@ -1,9 +1,8 @@
 //! Validates actions against the size of a world.
 
-use super::{FaultAction, Target};
+use super::FaultAction;
 use crate::clock::DRIFT_LIMIT_PPM;
 use crate::id::Endpoint;
-use crate::supervisor::Order;
 
 /// Why an action cannot be applied to a world of a given size.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -53,7 +52,7 @@ impl FaultAction {
                 clients,
             }),
         };
-        if let Some(Target::Node(node)) = self.target() {
+        if let Some(node) = self.node() {
             known(node.into())?;
         }
         match self {
@@ -63,15 +62,10 @@ impl FaultAction {
             Self::Cut { from, to, .. } | Self::Hold { from, to, .. } | Self::Impair { from, to, .. } => {
                 from.iter().chain(to).try_for_each(|endpoint| known(*endpoint))
             }
-            Self::Restart { node } | Self::Resume { node } | Self::ClockThaw { node, .. } | Self::MendDisk { node } => {
-                known((*node).into())
-            }
             Self::ClockDrift { ppm, .. } if ppm.unsigned_abs() > DRIFT_LIMIT_PPM => {
                 Err(FaultError::Drift { ppm: *ppm })
             }
-            Self::CrashAtDisk { part, .. } if *part > 1_000_000 && Order::of(self).is_none() => {
-                Err(FaultError::Part { part: *part })
-            }
+            Self::CrashAtDisk { part, .. } if *part > 1_000_000 => Err(FaultError::Part { part: *part }),
             Self::Network { config } if !(config.latency.is_valid() && config.client_latency.is_valid()) => {
                 Err(FaultError::Latency)
             }

@@ -183,7 +183,9 @@ fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
     use crate::supervisor::{Stop, StopSignal};
     let json = r#"{"kind":"stop","target":"n1","process":2,"child":true,"signal":"KILL","restart_after":5}"#;
     let action: FaultAction = serde_json::from_str(json).unwrap();
-    let stop = Stop::of(&action).unwrap();
+    let FaultAction::Stop(stop) = action else {
+        panic!("{action:?}")
+    };
     assert_eq!(
         (stop.process, stop.is_of_child, stop.signal),
         (Some(2), true, StopSignal::Kill)
@@ -193,8 +195,8 @@ fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
 
     let of_all: FaultAction = serde_json::from_str(r#"{"target":"n0","kind":"stop"}"#).unwrap();
     assert_eq!(
-        Stop::of(&of_all),
-        Some(Stop::of_all(Target::Node(NodeId(0)), StopSignal::Term, None))
+        of_all,
+        FaultAction::Stop(Stop::of_all(Target::Node(NodeId(0)), StopSignal::Term, None))
     );
     for wrong in [r#""skip":1"#, r#""signal":"HUP""#, r#""target":"n1""#] {
         let json = format!(r#"{{"kind":"stop","target":"n0",{wrong}}}"#);
@@ -204,11 +206,9 @@ fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
 
 #[test]
 fn a_hold_of_a_thread_has_a_kind_of_its_own_in_json() {
-    use crate::supervisor::{Stop, ThreadHold};
     let json = r#"{"kind":"hold-thread","target":"n1","resume_after":5}"#;
     let action: FaultAction = serde_json::from_str(json).unwrap();
-    assert_eq!(ThreadHold::of(&action).unwrap().resume_after, Some(Duration(5)));
-    assert_eq!(Stop::of(&action), None);
+    assert!(matches!(action, FaultAction::HoldThread(hold) if hold.resume_after == Some(Duration(5))));
     assert_eq!((action.kind(), action.check(2, 0)), ("hold-thread", Ok(())));
     assert_eq!(serde_json::to_string(&action).unwrap(), json);
     assert!(serde_json::from_str::<FaultAction>(&json.replace("resume", "restart")).is_err());

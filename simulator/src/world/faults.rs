@@ -1,6 +1,7 @@
 //! Fault injection. Planned faults, faults applied by the harness, and the actions that end them all take this path.
 //!
-//! This module resolves targets, decides whether to skip a fault, and dispatches it to the submodule for its domain.
+//! This module resolves targets and records faults. The submodule for a fault's domain says whether to skip it, and
+//! applies it.
 
 mod clock;
 mod disk;
@@ -15,11 +16,10 @@ use crate::decision::Topic;
 use crate::digest::Entry;
 use crate::disk::FaultAim;
 use crate::event::{Event, NO_ENDPOINT};
-use crate::fault::{Applied, FaultAction, OneWay, PlannedFault, Target};
+use crate::exposure::Domain;
+use crate::fault::{AimedAction, Applied, FaultAction, PlannedFault, Target};
 use crate::id::{Endpoint, NodeId};
-use crate::kernel::Ending;
 use crate::latency::Latency;
-use crate::network::{CutId, CutKind};
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
 use crate::supervisor::Order;
@@ -44,11 +44,20 @@ pub(super) struct Shift {
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Applies a fault immediately, in the same way as a planned one, and returns the resulting step.
     ///
+    /// The fault is an action, perhaps [with an aim](FaultAction::with_aim). If decisions are supplied, the aim among
+    /// them replaces that one.
+    ///
     /// # Panics
     ///
     /// Panics if [`FaultAction::check`] rejects the action for this world.
-    pub fn apply(&mut self, action: FaultAction) -> Step {
-        self.apply_aimed(action, FaultAim::default())
+    pub fn apply(&mut self, fault: impl Into<AimedAction>) -> Step {
+        let AimedAction { action, aim } = fault.into();
+        let Shift { skipped, planned, .. } = *self.shift();
+        let events = self.in_this_instant - skipped;
+        let step = self.apply_action(&action, aim, if events == 0 { 0 } else { events + planned });
+        self.shift.planned += u64::from(events == 0 && !matches!(step.kind, StepKind::Skipped { .. }));
+        self.kernel.current = 0;
+        step
     }
 
     /// Like [`apply`](Self::apply), for a fault that the code under test has asked for. It is left out of
@@ -61,27 +70,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         step
     }
 
-    /// Aims the fault at `index` in the plan, as [`apply_aimed`](Self::apply_aimed) would.
+    /// Aims the fault at `index` in the plan, as [`FaultAction::with_aim`] would.
     pub fn aim_planned(&mut self, index: usize, aim: FaultAim) {
         self.aims.insert(index, aim);
-    }
-
-    /// Like [`apply`](Self::apply), with an aim. If decisions are supplied, the aim among them replaces this one.
-    ///
-    /// # Panics
-    ///
-    /// Panics if [`FaultAction::check`] rejects the action for this world.
-    #[expect(
-        clippy::needless_pass_by_value,
-        reason = "an action is spent on the world that it is applied to"
-    )]
-    pub fn apply_aimed(&mut self, action: FaultAction, aim: FaultAim) -> Step {
-        let Shift { skipped, planned, .. } = *self.shift();
-        let events = self.in_this_instant - skipped;
-        let step = self.apply_action(&action, aim, if events == 0 { 0 } else { events + planned });
-        self.shift.planned += u64::from(events == 0 && !matches!(step.kind, StepKind::Skipped { .. }));
-        self.kernel.current = 0;
-        step
     }
 
     /// Ends all faults.
@@ -131,15 +122,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         if let Err(error) = action.check(self.kernel.nodes.len() as u16, self.kernel.client_count()) {
             panic!("world: {error}");
         }
-        let own_order = Order::of(action);
+        let order = supervised::to_order(action);
+        // Without a supervisor, an upgrade restarts the whole node. The other orders have no meaning then.
+        let own_order = order.filter(|order| !matches!(order, Order::Upgrade { .. }));
         let node = match action.target().map(|target| self.resolve(target, own_order)) {
             Some(None) => return self.skip(action, None, SkipReason::NoTarget),
             Some(Some(node)) => Some(node),
             None => None,
         };
-        // Without a supervisor, an upgrade restarts the whole node.
         let is_supervised = own_order.is_some() || node.is_some_and(|node| self.supervisor(node).is_some());
-        let order = node.zip(supervised::to_order(action)).filter(|_| is_supervised);
+        let order = node.zip(order).filter(|_| is_supervised);
         let reason_to_skip = match order {
             Some((node, order)) => self.find_reason_to_skip(node, &order, aim),
             None => self.skip_reason(action, node, aim),
@@ -154,159 +146,13 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         let to = node.map_or(NO_ENDPOINT, |node| node.0);
         action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NO_ENDPOINT));
-        match order {
-            Some((node, Order::HoldThread(hold))) => return self.hold_thread(node, hold),
-            Some((node, order)) => return self.stop_processes(node, order),
-            None => {}
-        }
-        match (action, node) {
-            (FaultAction::Cut { id, from, to, one_way }, _) => {
-                let kind = CutKind {
-                    one_way: *one_way,
-                    around_primary: false,
-                };
-                self.cut(*id, from, to, kind, None, action)
-            }
-            (
-                FaultAction::Isolate {
-                    id,
-                    one_way,
-                    with_clients,
-                    keeps,
-                    ..
-                },
-                Some(node),
-            ) => {
-                let others = self.cut_off(node, *with_clients, *keeps);
-                if *keeps > 0 {
-                    self.log(drawn_cut(*id, node, &others, *one_way), after);
-                }
-                self.isolate(*id, node, &others, *one_way, action)
-            }
-            (FaultAction::Mend { id }, _) => {
-                self.kernel.network.mend(*id);
-                self.record(None, "mend", StepKind::Mended { id: *id }, || object(&[("id", &id)]))
-            }
-            (
-                FaultAction::Hold {
-                    id,
-                    from,
-                    to,
-                    one_way,
-                    chosen,
-                },
-                _,
-            ) => {
-                self.kernel.hold(*id, from, to, *one_way, chosen);
-                self.record(None, "hold-links", StepKind::Held { id: *id }, || describe(action))
-            }
-            (
-                FaultAction::HoldAround {
-                    id,
-                    one_way,
-                    with_clients,
-                    chosen,
-                    ..
-                },
-                Some(node),
-            ) => self.hold_around(*id, node, (*one_way, *with_clients), chosen, action),
-            (FaultAction::Release { id }, _) => {
-                self.kernel.release(*id);
-                self.record(None, "release", StepKind::Released { id: *id }, || {
-                    object(&[("id", &id)])
-                })
-            }
-            (
-                FaultAction::Impair {
-                    id,
-                    from,
-                    to,
-                    one_way,
-                    by,
-                },
-                _,
-            ) => {
-                self.kernel.impair(*id, (from, to, *one_way), *by);
-                self.record(None, "impair-links", StepKind::Impaired { id: *id }, || {
-                    describe(action)
-                })
-            }
-            (
-                FaultAction::ImpairAround {
-                    id,
-                    one_way,
-                    with_clients,
-                    by,
-                    ..
-                },
-                Some(node),
-            ) => self.impair_around(*id, node, (*one_way, *with_clients), *by, action),
-            (FaultAction::Restore { id }, _) => {
-                self.kernel.restore(Some(*id));
-                self.record(None, "restore", StepKind::Restored { id: *id }, || {
-                    object(&[("id", &id)])
-                })
-            }
-            (FaultAction::Replay { count }, _) => {
-                let step = self.record(None, "replay-old", StepKind::NetworkChanged, || describe(action));
-                self.kernel.replay(*count);
-                step
-            }
-            (FaultAction::Crash { .. }, Some(node)) if !self.is_up(node) => self.cut_power_while_down(node),
-            (FaultAction::Crash { restart_after, .. }, Some(node)) => {
-                let ending = if aim.cuts_power {
-                    Ending::PowerCut
-                } else {
-                    Ending::Crash
-                };
-                if is_supervised {
-                    self.crash_machine(node, ending, *restart_after, action)
-                } else {
-                    self.crash(node, ending, *restart_after, action)
-                }
-            }
-            (
-                FaultAction::CrashAtDisk {
-                    skip,
-                    part,
-                    restart_after,
-                    ..
-                },
-                Some(node),
-            ) => self.crash_at_disk(node, (*skip, *part), *restart_after, action),
-            (FaultAction::CrashLoop { times, up, down, .. }, Some(node)) => {
-                self.crash_loop(node, *times, (*up, *down), action)
-            }
-            (FaultAction::Wipe { after, retires, .. }, Some(node)) => {
-                self.wipe(node, (!*retires).then_some(*after), action)
-            }
-            (
-                FaultAction::Upgrade {
-                    version, restart_after, ..
-                },
-                Some(node),
-            ) => self.upgrade(node, *version, *restart_after, action),
-            (FaultAction::Restart { node }, _) if self.is_up(*node) => self.restart_processes(*node),
-            (FaultAction::Restart { node }, _) => self.restart(*node),
-            (FaultAction::Pause { resume_after, .. }, Some(node)) => self.pause(node, *resume_after, action),
-            (FaultAction::Resume { node }, _) => self.resume(*node),
-            (FaultAction::ClockStep { by, .. }, Some(node)) => self.step_clock(node, *by, action),
-            (FaultAction::ClockFreeze { lasts, leap, .. }, Some(node)) => {
-                self.freeze_clock(node, *lasts, *leap, action)
-            }
-            (FaultAction::ClockDrift { ppm, lasts, .. }, Some(node)) => self.drift_clock(node, *ppm, *lasts, action),
-            (FaultAction::Network { config }, _) => {
-                self.kernel.network.configure(*config);
-                self.record(None, "network", StepKind::NetworkChanged, || describe(action))
-            }
-            (FaultAction::ClockThaw { node, leap }, _) => self.thaw_clock(*node, *leap),
-            (FaultAction::MendDisk { node }, _) => {
-                self.mend_disk(*node);
-                self.record(Some(*node), "disk-mended", StepKind::DiskMended, || Value::Null)
-            }
-            (FaultAction::Disk { fault, .. }, Some(node)) => self.inject_disk_fault(node, *fault, aim, action),
-            (FaultAction::Heal, _) => self.end_faults(),
-            (_, None) => unreachable!("world: an aimed fault was applied without its target"),
+        match (order, action.describe().domain) {
+            (Some((node, Order::HoldThread(hold))), _) => self.hold_thread(node, hold),
+            (Some((node, order)), _) => self.stop_processes(node, order),
+            (None, Domain::Network) => self.apply_to_network(action, node, after),
+            (None, Domain::Process) => self.apply_to_process(action, node, aim),
+            (None, Domain::Disk) => self.apply_to_disk(action, node, aim),
+            (None, Domain::Clock) => self.apply_to_clock(action, node),
         }
     }
 
@@ -344,43 +190,13 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Returns the reason to skip an action, if any.
     fn skip_reason(&self, action: &FaultAction, node: Option<NodeId>, aim: FaultAim) -> Option<SkipReason> {
-        // Of the crashes of a node that is down, only power cuts are recorded, so a replay takes each for one.
-        let cuts_power = aim.cuts_power || self.kernel.is_replay;
-        let pointless = match (action, node) {
-            (FaultAction::Crash { .. }, Some(node)) if cuts_power && !self.is_up(node) => {
-                !self.kernel.nodes[node.index()].has_cache()
-            }
-            (FaultAction::Crash { .. } | FaultAction::CrashLoop { .. }, Some(node)) if !self.is_up(node) => true,
-            (FaultAction::Wipe { .. }, Some(node)) if self.is_retired(node) => true,
-            (FaultAction::Wipe { .. } | FaultAction::Upgrade { .. }, Some(node)) if !self.is_up(node) => false,
-            (
-                FaultAction::Crash { .. }
-                | FaultAction::CrashAtDisk { .. }
-                | FaultAction::CrashLoop { .. }
-                | FaultAction::Wipe { .. }
-                | FaultAction::Upgrade { .. },
-                _,
-            ) if self.count_down(node) + self.count_victims(aim) > usize::from(self.max_down) => {
-                return Some(SkipReason::TooManyDown);
-            }
-            (FaultAction::ClockFreeze { .. }, Some(node)) => self.clock(node).is_frozen(),
-            (FaultAction::Pause { .. }, Some(node)) => !self.is_up(node) || self.is_paused(node),
-            (FaultAction::Restart { node }, _) => {
-                self.is_up(*node) && !self.has_stopped_process(*node) || self.is_retired(*node)
-            }
-            (FaultAction::Resume { node }, _) => !self.is_paused(*node),
-            (FaultAction::ClockThaw { node, .. }, _) => !self.clock(*node).is_frozen(),
-            (FaultAction::MendDisk { node }, _) => {
-                let (state, now) = (&self.kernel.nodes[node.index()], self.kernel.now);
-                !state.disk.faults.last(now) && state.aimed_lies.iter().all(|lie| lie.until <= now)
-            }
-            (FaultAction::Mend { id }, _) => !self.kernel.network.has_cut(*id),
-            (FaultAction::Release { id }, _) => !self.kernel.has_hold(*id),
-            (FaultAction::Restore { id }, _) => !self.kernel.network.has_impairment(*id),
-            (FaultAction::Replay { .. }, _) => !self.kernel.remembers(),
-            _ => false,
+        let is_pointless = match action.describe().domain {
+            Domain::Network => self.is_pointless_for_network(action),
+            Domain::Process => return self.find_reason_to_spare_process(action, node, aim),
+            Domain::Disk => self.is_pointless_for_disk(action),
+            Domain::Clock => self.is_pointless_for_clock(action, node),
         };
-        pointless.then_some(SkipReason::AlreadySo)
+        is_pointless.then_some(SkipReason::AlreadySo)
     }
 
     /// Returns the number of nodes that are down but not retired. A stopped process counts too, unless it is on the
@@ -463,17 +279,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let seq = self.begin(node.map(Endpoint::from), kind, None, fields);
         self.step_at(seq, node, step)
     }
-}
-
-/// Returns the explicit cut that isolates `node` from the randomly chosen `others`.
-fn drawn_cut(id: CutId, node: NodeId, others: &[Endpoint], one_way: OneWay) -> FaultAction {
-    let (node, others) = (vec![Endpoint::Node(node)], others.to_vec());
-    let (from, to) = match one_way {
-        OneWay::In => (others, node),
-        OneWay::None | OneWay::Out => (node, others),
-    };
-    let one_way = one_way != OneWay::None;
-    FaultAction::Cut { id, from, to, one_way }
 }
 
 /// Returns the trace fields of an action that was skipped.

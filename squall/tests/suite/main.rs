@@ -16,6 +16,7 @@ mod editions;
 #[path = "../support/environment.rs"]
 mod environment;
 mod fault_keys;
+mod fault_kinds;
 mod faults;
 mod groups;
 mod known_verdicts;

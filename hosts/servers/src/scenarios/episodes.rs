@@ -7,10 +7,9 @@ use super::{MILLISECOND, SECOND, millis, round};
 use crate::file::File;
 use simulator::Stream;
 use simulator::supervisor::StopSignal;
-use squall_engine::scenario::{DiskKind, DurationRange, Fault, FaultKind, Fires, Side, Target, Trigger, When};
+use squall_engine::scenario::{DurationRange, Fault, FaultKind, Side, Signalling, Target, Trigger, When};
 use squall_engine::scenario::{Impaired, Impairment, Scenario};
 use squall_hosting::workload::Durability;
-use squall_scenario::harness::StopExtras;
 use squall_scenario::mixing::{Group, add_fault};
 
 /// A long fault phase gets no more, and is left to its timers afterwards.
@@ -84,18 +83,15 @@ impl Episodes<'_> {
             (first, Target::Leader, Group::Plain),
             (after_election, Target::Observed, Group::Chain),
         ] {
-            let fault = Fault {
-                when,
-                kind: if pauses {
-                    FaultKind::Pause { target, lasts }
-                } else {
-                    isolate(target, lasts)
-                },
-                fires: Fires::Off,
-                until: Some(NEW_LEADER),
+            let kind = if pauses {
+                FaultKind::Pause { target, lasts }
+            } else {
+                isolate(target, lasts)
             };
+            let mut fault = Fault::optional(when, kind);
+            fault.until = Some(NEW_LEADER);
             if reign.min_ns < self.scenario.time.chaos_ns {
-                add_fault(self.scenario, group, fault, None);
+                add_fault(self.scenario, group, fault);
             }
         }
     }
@@ -156,7 +152,7 @@ impl Episodes<'_> {
         let lasts = exactly(length);
         let kind = match self.stream.below(4) {
             0 => FaultKind::Pause { target, lasts },
-            _ => FaultKind::Disk(DiskKind::Stall { target, lasts }),
+            _ => FaultKind::DiskStall { target, lasts },
         };
         self.add(Group::LongStall, at, kind);
         length
@@ -245,18 +241,14 @@ impl Episodes<'_> {
                 .stream
                 .pick(&[OPERATIONS_FEW, OPERATIONS_MAX])
                 .expect("there are two");
-            let fault = Fault {
-                when: When::Reached(Trigger {
-                    situation,
-                    probability_ppm: HALF,
-                    after: exactly(0),
-                    limit: 3,
-                }),
-                kind: crash_at_disk(Target::Observed, OUTAGE_SHORT, within),
-                fires: Fires::Off,
-                until: None,
-            };
-            add_fault(self.scenario, Group::Plain, fault, None);
+            let when = When::Reached(Trigger {
+                situation,
+                probability_ppm: HALF,
+                after: exactly(0),
+                limit: 3,
+            });
+            let fault = Fault::optional(when, crash_at_disk(Target::Observed, OUTAGE_SHORT, within));
+            add_fault(self.scenario, Group::Plain, fault);
         }
         // The scenario's own faults may restart no node.
         let at = round(self.stream.below(self.scenario.time.chaos_ns * 3 / 4 + 1));
@@ -277,13 +269,16 @@ impl Episodes<'_> {
 
     /// Puts one stop of each process in the place of the scenario's own faults.
     pub(super) fn stop_each_process(&mut self) {
-        self.scenario.retain_faults(|_, _| false);
+        self.scenario.faults.clear();
         let interval = self.scenario.time.chaos_ns / (self.file.processes.len() as u64 + 1);
         for (number, process) in (1..).zip(&self.file.processes) {
-            let mut stop = stop_with(StopSignal::Term);
-            stop.process = Some(&process.name);
-            let kind = crash(Target::Any, OUTAGE_SHORT, Some(1));
-            self.add_timed(Group::Plain, round(number * interval), kind, Some(stop));
+            let mut target = Signalling::new(Target::Any, StopSignal::Term);
+            target.process = Some(&process.name);
+            self.add(
+                Group::Plain,
+                round(number * interval),
+                stop(target, OUTAGE_SHORT, Some(1)),
+            );
         }
     }
 
@@ -296,7 +291,7 @@ impl Episodes<'_> {
         } else {
             StopSignal::Kill
         };
-        self.add_timed(group, at, crash(target, lasts, max_down), Some(stop_with(signal)));
+        self.add(group, at, stop(Signalling::new(target, signal), lasts, max_down));
     }
 
     fn add(&mut self, group: Group, at: u64, kind: FaultKind) {
@@ -304,20 +299,11 @@ impl Episodes<'_> {
             FaultKind::CrashAtDisk { target, lasts, .. } if self.durability == Durability::Stop => {
                 self.add_stop(group, at, target, lasts);
             }
-            _ => self.add_timed(group, at, kind, None),
-        }
-    }
-
-    fn add_timed(&mut self, group: Group, at: u64, kind: FaultKind, stop: Option<StopExtras>) {
-        let fault = Fault {
-            when: When::At { ns: at },
-            kind,
-            // Another fault may have left it nothing to do.
-            fires: Fires::Off,
-            until: None,
-        };
-        if at < self.scenario.time.chaos_ns {
-            add_fault(self.scenario, group, fault, stop);
+            _ if at < self.scenario.time.chaos_ns => {
+                // Another fault may have left it nothing to do.
+                add_fault(self.scenario, group, Fault::optional(When::At { ns: at }, kind));
+            }
+            _ => {}
         }
     }
 
@@ -367,18 +353,12 @@ fn isolate(target: Target, lasts: DurationRange) -> FaultKind {
     }
 }
 
-fn crash(target: Target, lasts: DurationRange, max_down: Option<u32>) -> FaultKind {
-    FaultKind::Crash {
+fn stop(target: Signalling, lasts: DurationRange, max_down: Option<u32>) -> FaultKind {
+    FaultKind::Stop {
         target,
         lasts,
         max_down,
     }
-}
-
-fn stop_with(signal: StopSignal) -> StopExtras {
-    let mut stop = StopExtras::default();
-    stop.signal = signal;
-    stop
 }
 
 fn crash_at_disk(target: Target, lasts: DurationRange, within: u32) -> FaultKind {
@@ -387,5 +367,6 @@ fn crash_at_disk(target: Target, lasts: DurationRange, within: u32) -> FaultKind
         lasts,
         within,
         middle_ppm: HALF,
+        max_down: None,
     }
 }

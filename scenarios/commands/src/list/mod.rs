@@ -81,7 +81,7 @@ struct Item {
     conformance: bool,
     /// For a fault, the scenario settings that enable it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    knobs: Option<&'static str>,
+    knobs: Option<String>,
     /// The models that support an operation, or that a system serves.
     #[serde(skip_serializing_if = "Option::is_none")]
     models: Option<Vec<&'static str>>,
@@ -104,6 +104,15 @@ impl Item {
     }
 }
 
+fn list_faults(global: &Global) -> Vec<Item> {
+    let schema = scenario::keys(&global.system().known);
+    let describe = |class: FaultClass| Item {
+        knobs: Some(knobs(class, &schema)),
+        ..Item::new(class.name(), class.about())
+    };
+    FaultClass::ALL.map(describe).into()
+}
+
 /// Runs `squall list`.
 pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
     if args.pairs.from.is_some() && !matches!(args.what, ListTopic::Pairs) {
@@ -117,13 +126,7 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
         ListTopic::Tags => list_tags(global)?,
         ListTopic::Models => MODELS.iter().map(|model| Item::new(model.name, model.about)).collect(),
         ListTopic::Properties => list_properties(global),
-        ListTopic::Faults => FaultClass::ALL
-            .iter()
-            .map(|class| Item {
-                knobs: Some(knobs(*class)),
-                ..Item::new(class.name(), class.about())
-            })
-            .collect(),
+        ListTopic::Faults => list_faults(global),
         ListTopic::Settings if global.format == OutputFormat::Human => {
             put_own_settings_first(list_settings(global, true), global.system().known.settings)
         }
@@ -294,7 +297,7 @@ fn text(items: &[Item]) -> String {
             .or(mark)
             .map_or_else(String::new, |source| format!(" ({source})"));
         let mut lines = wrapped(&format!("{}{source}", item.about), width);
-        if let Some(knobs) = item.knobs {
+        if let Some(knobs) = &item.knobs {
             lines.extend(wrapped(&format!("settings: {knobs}"), width));
         }
         // Examples are not wrapped, so that they can be copied.

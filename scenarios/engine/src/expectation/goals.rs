@@ -121,15 +121,7 @@ fn list_fault_goals(scenario: &Scenario) -> impl Iterator<Item = RatedGoal> {
 /// length of the fault phase.
 fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
     let is_brief = fault.kind.lasts().is_some_and(|lasts| lasts.max_ns < BRIEF_NS);
-    // These kinds only take effect when some other event occurs.
-    let waits = matches!(
-        fault.kind,
-        FaultKind::Disk(_)
-            | FaultKind::Wipe { .. }
-            | FaultKind::Hold { .. }
-            | FaultKind::CrashAtDisk { .. }
-            | FaultKind::ReplayOld { .. }
-    );
+    let waits = fault.kind.describe().waits;
     // A timed fault is dependable only if it comes round several times, and lasts long enough to meet a message.
     let usual = match fault.when {
         When::Every(pause) if pause.max_ns.saturating_mul(4) <= chaos_ns && !is_brief && !waits => BY_CLOCK,

@@ -1,73 +1,9 @@
 //! Tags for selecting scenarios by topic.
 
 use super::goals::{Goal, list_goals};
-use squall_scenario::harness::name_fault;
+use simulator::exposure::Domain;
 use squall_scenario::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
-
-/// The broad tags, each with the fault kinds and classes that imply it.
-const DOMAINS: [(&str, &[&str]); 4] = [
-    (
-        "net",
-        &[
-            "loss",
-            "duplicate",
-            "reorder",
-            "delay-tail",
-            "far-latency",
-            "slow-link",
-            "huge-delay",
-            "bandwidth",
-            "corrupt",
-            "partition",
-            "cut-clients",
-            "cut-links",
-            "isolate",
-            "one-way",
-            "impair",
-            "clog",
-            "clog-link",
-            "swizzle-clog",
-            "hold",
-            "replay-old",
-        ],
-    ),
-    (
-        "process",
-        &[
-            "crash",
-            "stop",
-            "pause",
-            "hold-thread",
-            "rolling-restart",
-            "power-loss",
-            "crash-at-disk",
-            "crash-loop",
-            "wipe",
-            "upgrade",
-            "slow-apply",
-        ],
-    ),
-    (
-        "disk",
-        &[
-            "lost-write",
-            "torn-write",
-            "reordered-write",
-            "slow-sync",
-            "sync-error",
-            "disk-error",
-            "disk-full",
-            "disk-stall",
-            "disk-lie",
-            "disk-rot",
-            "disk-misdirect",
-            "crash-at-disk",
-            "wipe",
-        ],
-    ),
-    ("clock", &["clock-offset", "clock-drift", "clock-step", "clock-freeze"]),
-];
 
 /// Returns the tags of a scenario: its fault kinds, the fault classes and situations that a sweep must cover, and its
 /// workload model. Adds `membership`, `transfer` and `campaign` if an operator issues such commands, and `swarm` if
@@ -77,26 +13,36 @@ const DOMAINS: [(&str, &[&str]); 4] = [
 pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
     // Include the fault classes that sections such as `[network]` switch on.
     let has_switched_on = true;
-    let goals = list_goals(scenario, has_switched_on);
-    let goal_names = goals.into_iter().filter_map(|goal| match goal.what {
-        Goal::Class(class) => Some(class.name()),
-        Goal::Situation(situation) => Some(situation.name()),
-        // Faults are tagged by their kind, below.
-        Goal::Fault(_) => None,
-    });
-    let mut tags: BTreeSet<&'static str> = goal_names.collect();
-    tags.extend((0..scenario.faults.len()).map(|index| name_fault(scenario, index)));
-    tags.insert(scenario.workload.model.name());
-    tags.extend(orders(scenario));
-    for (domain, faults) in DOMAINS {
-        if faults.iter().any(|fault| tags.contains(fault)) {
-            tags.insert(domain);
+    let mut tags = BTreeSet::new();
+    for goal in list_goals(scenario, has_switched_on) {
+        match goal.what {
+            Goal::Class(class) => tags.extend([class.name(), name_domain(class.domain())]),
+            Goal::Situation(situation) => tags.extend([situation.name()]),
+            // Faults are tagged by their kind, below.
+            Goal::Fault(_) => {}
         }
     }
+    for fault in &scenario.faults {
+        let description = fault.kind.describe();
+        tags.extend([description.name, name_domain(description.domain)]);
+        // A fault of processes may show on the disk, as a wipe does.
+        tags.extend(description.classes.iter().map(|class| name_domain(class.domain())));
+    }
+    tags.insert(scenario.workload.model.name());
+    tags.extend(orders(scenario));
     if scenario.swarm.is_some() {
         tags.insert("swarm");
     }
     tags
+}
+
+fn name_domain(domain: Domain) -> &'static str {
+    match domain {
+        Domain::Network => "net",
+        Domain::Process => "process",
+        Domain::Disk => "disk",
+        Domain::Clock => "clock",
+    }
 }
 
 /// Returns the tags for the scenario's operator commands: those that it may draw at random, and those at fixed times.

@@ -2,7 +2,8 @@
 
 use super::{Planner, translate_target};
 use simulator::{FaultAction, NodeId, Target, Time};
-use squall_scenario::scenario::{FaultKind, OffsetRange, Thaw};
+use squall_scenario::harness::Thaw;
+use squall_scenario::scenario::{FaultKind, OffsetRange};
 
 impl Planner<'_> {
     /// Draws a baseline drift for every clock.

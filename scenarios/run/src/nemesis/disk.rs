@@ -2,9 +2,9 @@
 //! the run, whose data the cluster can afford to lose.
 
 use super::{FaultOrigin, Planner, translate_target};
-use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, Time};
-use squall_scenario::harness::{find_aim, small};
-use squall_scenario::scenario::{DiskKind, RotForm, Scenario};
+use simulator::{DiskFault, FaultAction, FaultAim, PlannedFault, Target, Time};
+use squall_scenario::harness::find_aim;
+use squall_scenario::scenario::{self, FaultKind, RotForm, Scenario};
 
 /// Returns the aims of the actions in `plan`, each with the action's index. Actions that need none are left out.
 ///
@@ -61,27 +61,28 @@ fn crash_together(first: &PlannedFault, second: &PlannedFault) -> bool {
 
 impl Planner<'_> {
     /// Plans one injection of a disk fault.
-    pub(super) fn disk(&mut self, at: Time, kind: DiskKind) {
-        let fault = match kind {
-            DiskKind::Error { lasts, .. } => DiskFault::Error {
+    pub(super) fn disk(&mut self, at: Time, kind: &FaultKind) {
+        let fault = match *kind {
+            FaultKind::DiskError { lasts, .. } => DiskFault::Error {
                 lasts: self.draw_duration(lasts),
             },
-            DiskKind::Full { lasts, .. } => DiskFault::Full {
+            FaultKind::DiskFull { lasts, .. } => DiskFault::Full {
                 lasts: self.draw_duration(lasts),
             },
-            DiskKind::Stall { lasts, .. } => DiskFault::Stall {
+            FaultKind::DiskStall { lasts, .. } => DiskFault::Stall {
                 lasts: self.draw_duration(lasts),
             },
-            DiskKind::Lie { lasts } => DiskFault::Lie {
+            FaultKind::DiskLie { lasts, .. } => DiskFault::Lie {
                 lasts: self.draw_duration(lasts),
             },
-            DiskKind::Rot { form } => self.rot(form),
-            DiskKind::Misdirect => DiskFault::Misdirect,
+            FaultKind::DiskRot { form, .. } => self.rot(form),
+            FaultKind::DiskMisdirect { .. } => DiskFault::Misdirect,
+            _ => unreachable!("nemesis: {} is not a disk fault", kind.name()),
         };
-        let target = match kind.target() {
-            Some(target) => Some(translate_target(target)),
-            // A kind without a target destroys data. It is left out if the budget allows no victim.
-            None => self.choose_victim().map(Target::Node),
+        let target = match kind.victims() {
+            // The fault is left out if the budget allows no victim.
+            Some(victims) => self.choose_victim(victims),
+            None => kind.target().map(translate_target),
         };
         if let Some(target) = target {
             self.add(at, FaultAction::Disk { target, fault });
@@ -101,11 +102,11 @@ impl Planner<'_> {
 
     /// Returns the node that the fault names, or else picks one whose data may be destroyed. Returns `None` if the
     /// cluster cannot tolerate any data loss.
-    pub(super) fn choose_victim(&mut self) -> Option<NodeId> {
-        if let Some(named) = self.origin.and_then(|index| self.extras.get(index)?.victim) {
-            return Some(NodeId(small(named)));
+    pub(super) fn choose_victim(&mut self, victims: scenario::Target) -> Option<Target> {
+        if victims != scenario::Target::Any {
+            return Some(translate_target(victims));
         }
         let damageable: Vec<_> = self.draw.damageable.iter().collect();
-        self.stream.pick(&damageable).copied()
+        self.stream.pick(&damageable).copied().map(Target::Node)
     }
 }

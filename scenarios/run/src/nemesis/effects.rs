@@ -5,8 +5,7 @@
 //! which injections were applicable and whether the run counted any effect of their class.
 
 use litemap::LiteMap;
-use simulator::supervisor::Order;
-use simulator::{ClientOf, CutId, DiskFault, Exposure, FaultAction, FaultClass, Process, SkipReason, World};
+use simulator::{ClientOf, CutId, FaultAction, FaultClass, Process, SkipReason, World};
 use std::collections::BTreeSet;
 
 /// The `[[fault]]` that an action belongs to, and how to detect its effect.
@@ -26,40 +25,16 @@ pub enum EffectEvidence {
     /// The cut, hold or impairment with this ID hit a message.
     Link(CutId),
     /// The run counted a fault of one of these classes.
-    Class([FaultClass; 2]),
+    Class(&'static [FaultClass]),
 }
 
 impl EffectEvidence {
     /// Returns the evidence required for `action`.
     pub fn of(action: &FaultAction) -> Self {
-        // `Class` has room for two, which only a crash at a disk operation needs. The others repeat their one class.
-        let class = |class| Self::Class([class, class]);
-        match action {
-            FaultAction::Cut { id, .. }
-            | FaultAction::Isolate { id, .. }
-            | FaultAction::Hold { id, .. }
-            | FaultAction::HoldAround { id, .. }
-            | FaultAction::Impair { id, .. }
-            | FaultAction::ImpairAround { id, .. } => Self::Link(*id),
-            FaultAction::Replay { .. } => class(FaultClass::Replay),
-            _ if Order::of(action).is_some() => Self::AtOnce,
-            FaultAction::CrashAtDisk { .. } => Self::Class([FaultClass::DiskCrash, FaultClass::CutWrite]),
-            FaultAction::Pause { .. } => class(FaultClass::Pause),
-            FaultAction::Wipe { .. } => class(FaultClass::Wipe),
-            FaultAction::Upgrade { .. } => class(FaultClass::Upgrade),
-            FaultAction::ClockStep { .. } => class(FaultClass::ClockStep),
-            FaultAction::ClockDrift { .. } => class(FaultClass::ClockDrift),
-            FaultAction::ClockFreeze { .. } => class(FaultClass::ClockFreeze),
-            FaultAction::Disk { fault, .. } => match fault {
-                DiskFault::Error { .. } => class(FaultClass::SyncError),
-                DiskFault::Full { .. } => class(FaultClass::DiskFull),
-                DiskFault::Stall { .. } => class(FaultClass::DiskStall),
-                DiskFault::Lie { .. } => class(FaultClass::LyingSync),
-                DiskFault::Misdirect => class(FaultClass::MisdirectedWrite),
-                // These damage stored data, and so need no later operation to hit.
-                DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => Self::AtOnce,
-            },
-            _ => Self::AtOnce,
+        match (action.link_id(), action.describe().evidence) {
+            (Some(id), _) => Self::Link(id),
+            (None, []) => Self::AtOnce,
+            (None, classes) => Self::Class(classes),
         }
     }
 }
@@ -96,13 +71,9 @@ impl FaultEffects {
             had[*fault] |= match shows_as {
                 EffectEvidence::AtOnce => true,
                 EffectEvidence::Link(id) => world.is_effective(*id),
-                EffectEvidence::Class(classes) => classes.iter().any(|class| was_counted(world.exposure(), *class)),
+                EffectEvidence::Class(classes) => classes.iter().any(|class| world.exposure().count(*class) > 0),
             };
         }
         had
     }
-}
-
-fn was_counted(exposure: &Exposure, class: FaultClass) -> bool {
-    exposure.count(class) > 0
 }

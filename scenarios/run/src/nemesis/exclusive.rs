@@ -3,7 +3,6 @@
 //! Two partitions at once seldom leave a majority, and a cluster without one does nothing that could be wrong. So the
 //! start of an exclusive fault ends the one before. This module knows which is in force; `trigger` moves the actions.
 
-use super::until::end_of;
 use simulator::{FaultAction, Time};
 
 /// The exclusive faults of one run.
@@ -53,7 +52,8 @@ impl Exclusive {
 
     /// Records that an action of an exclusive fault was applied. Returns the actions that end the fault it displaces.
     pub(super) fn note_applied(&mut self, now: Time, fault: usize, action: &FaultAction) -> Vec<FaultAction> {
-        let Some(end) = find_end(action) else {
+        // Only faults of links can be exclusive, and their ends depend on no node.
+        let Some(end) = action.end(None) else {
             self.ends.retain(|end| end != action);
             return Vec::new();
         };
@@ -65,10 +65,4 @@ impl Exclusive {
         self.ends.push(end);
         displaced
     }
-}
-
-/// Returns the action that ends `action`, or `None` if that is itself an end.
-pub(super) fn find_end(action: &FaultAction) -> Option<FaultAction> {
-    // Only faults of links can be exclusive, and their ends depend on neither a node nor a time.
-    end_of(action, None, Time(0)).map(|(end, _)| end)
 }

@@ -2,8 +2,7 @@
 //!
 //! Which nodes are healed is decided during the run, in `run/healing`, which ends their faults with actions of its own.
 
-use simulator::supervisor::ThreadHold;
-use simulator::{DiskFault, Duration, FaultAction, Time};
+use simulator::{Duration, FaultAction, Time};
 use squall_scenario::scenario::Scenario;
 
 /// The last part of the fault phase, in which faults stay as they are.
@@ -27,30 +26,18 @@ impl Lasting {
         if at >= self.from {
             return false;
         }
-        // No action ends a hold, and its node may be among the healed. So it has to be over by then.
-        if let Some(mut hold) = ThreadHold::of(action) {
-            hold.resume_after = hold.resume_after.map(|lasts| lasts.min(self.from.since(at)));
-            *action = hold.to_action();
+        if action.describe().may_outlast_healing
+            && let Some(lasts) = action.length_mut()
+            && at + *lasts >= self.from
+        {
+            *lasts = self.until.since(at);
         }
         match action {
-            FaultAction::Crash {
-                restart_after: Some(lasts),
-                ..
+            // No action ends a hold, and its node may be among the healed. So it has to be over by then.
+            FaultAction::HoldThread(hold) => {
+                hold.resume_after = hold.resume_after.map(|lasts| lasts.min(self.from.since(at)));
             }
-            | FaultAction::Pause {
-                resume_after: Some(lasts),
-                ..
-            }
-            | FaultAction::ClockFreeze { lasts: Some(lasts), .. }
-            | FaultAction::Disk {
-                fault:
-                    DiskFault::Error { lasts }
-                    | DiskFault::Full { lasts }
-                    | DiskFault::Stall { lasts }
-                    | DiskFault::Lie { lasts },
-                ..
-            } if at + *lasts >= self.from => *lasts = self.until.since(at),
-            // No action stops a crash loop, and its node may be among the healed. So it has to be over by then.
+            // The same holds for a crash loop.
             FaultAction::CrashLoop { times, up, down, .. } => {
                 let cycle = (*up + *down).max(Duration(1));
                 let fitting = self.from.since(at).0.div_ceil(cycle.0);

@@ -28,8 +28,9 @@ pub use trigger::{PendingAction, Triggers};
 
 use checker::sort;
 use lasting::Lasting;
+use simulator::exposure::Domain;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::{FaultExtras, HostedProcess, find_processes};
+use squall_scenario::harness::{HostedProcess, find_processes};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 
@@ -45,7 +46,7 @@ pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFau
 pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(PlannedFault, Option<FaultOrigin>)> {
     let mut planner = Planner::new(scenario, draw, seed);
     for (number, fault) in scenario.faults.iter().enumerate() {
-        if !depends_on_run(scenario, number) {
+        if !depends_on_run(fault) {
             planner.plan_fault_number(number, fault, seed, Time(scenario.time.chaos_ns));
         }
     }
@@ -59,8 +60,13 @@ pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(Pla
 }
 
 /// Returns whether the end of a scenario's fault is known only during the run, so that `trigger` must schedule it.
-fn depends_on_run(scenario: &Scenario, fault: usize) -> bool {
-    scenario.faults[fault].until.is_some() || scenario.extras(fault).is_exclusive
+fn depends_on_run(fault: &Fault) -> bool {
+    fault.until.is_some() || fault.is_exclusive
+}
+
+/// Returns the number of the random stream of the fault at `index`: the one that it names, or else its index.
+fn find_stream(fault: &Fault, index: usize) -> u64 {
+    fault.stream.map_or(index as u64, u64::from)
 }
 
 /// Expands faults into timed actions, and collects them in `plan`.
@@ -73,8 +79,6 @@ struct Planner<'a> {
     origin: Option<usize>,
     /// The node on which the situation was observed, while the fault that it has triggered is planned.
     observed: Option<u32>,
-    /// The keys of the scenario's faults that `Fault` does not hold.
-    extras: Vec<FaultExtras>,
     next_cut: u32,
     /// The baseline drift of each node's clock, in parts per million.
     rates: Vec<i32>,
@@ -95,7 +99,6 @@ impl<'a> Planner<'a> {
             plan: Vec::new(),
             origin: None,
             observed: None,
-            extras: (0..scenario.faults.len()).map(|index| scenario.extras(index)).collect(),
             next_cut: 0,
             rates: Vec::new(),
             version: 0,
@@ -129,16 +132,9 @@ impl Planner<'_> {
         Duration(self.stream.range(range.min_ns, range.max_ns))
     }
 
-    /// Returns the number of the random stream of the fault at `index`: the one that it names, or else its index.
-    /// Faults that are added during a run are numbered after the scenario's, and name none.
-    fn find_stream(&self, index: usize) -> u64 {
-        let stream = self.extras.get(index).and_then(|extras| extras.stream);
-        stream.map_or(index as u64, u64::from)
-    }
-
     /// Plans the fault at index `number`, using that fault's own stream.
     fn plan_fault_number(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
-        self.stream = Stream::new(seed, "nemesis", self.find_stream(number));
+        self.stream = Stream::new(seed, "nemesis", find_stream(fault, number));
         self.origin = Some(number);
         self.first_victim = Some(seed);
         self.fault(fault, end);
@@ -165,47 +161,21 @@ impl Planner<'_> {
     /// Plans the actions of one injection at the time `at`. The fault phase lasts until `end`.
     fn plan_injection(&mut self, at: Time, kind: &FaultKind, end: Time) {
         let first = self.plan.len();
-        self.plan_for_target(at, kind, end);
-        let extras = self.origin.and_then(|fault| self.extras.get(fault));
-        let Some(group) = extras.map(|extras| extras.group).filter(|group| !group.is_empty()) else {
+        match kind.describe().domain {
+            Domain::Network => self.network(at, kind, end),
+            Domain::Process => self.process(at, kind, end),
+            Domain::Disk => self.disk(at, kind),
+            Domain::Clock => self.clock(at, kind),
+        }
+        let group = kind.group();
+        if group.is_empty() {
             return;
-        };
+        }
         // Each node of a group gets a copy of what was drawn for one, so that they begin and end together.
         for (planned, origin) in self.plan.split_off(first) {
             for node in group.nodes() {
                 let action = planned.action.clone().aimed(node);
                 self.plan.push((PlannedFault { action, ..planned }, origin));
-            }
-        }
-    }
-
-    /// Like [`plan_injection`](Self::plan_injection), for the fault's own target, which is one node at most.
-    fn plan_for_target(&mut self, at: Time, kind: &FaultKind, end: Time) {
-        match kind {
-            FaultKind::Partition { .. }
-            | FaultKind::CutClients { .. }
-            | FaultKind::CutLinks { .. }
-            | FaultKind::Isolate { .. }
-            | FaultKind::OneWay { .. }
-            | FaultKind::Impair { .. }
-            | FaultKind::Clog { .. }
-            | FaultKind::ClogLink { .. }
-            | FaultKind::SwizzleClog { .. }
-            | FaultKind::Hold { .. }
-            | FaultKind::ReplayOld { .. } => {
-                self.network(at, kind, end);
-            }
-            FaultKind::Crash { .. }
-            | FaultKind::Pause { .. }
-            | FaultKind::RollingRestart { .. }
-            | FaultKind::CrashAtDisk { .. }
-            | FaultKind::CrashLoop { .. }
-            | FaultKind::Wipe { .. }
-            | FaultKind::Upgrade { .. }
-            | FaultKind::PowerLoss { .. } => self.process(at, kind, end),
-            FaultKind::Disk(kind) => self.disk(at, *kind),
-            FaultKind::ClockStep { .. } | FaultKind::ClockDrift { .. } | FaultKind::ClockFreeze { .. } => {
-                self.clock(at, kind);
             }
         }
     }
@@ -217,7 +187,8 @@ fn translate_target(target: Target) -> simulator::Target {
         Target::Leader => simulator::Target::Primary,
         Target::Backup => simulator::Target::RandomBackup,
         // If the situation was not observed on a particular node, the fault may hit any node.
-        Target::Any | Target::Observed => simulator::Target::Random,
+        // The actions for a group are aimed at each of its nodes afterwards.
+        Target::Any | Target::Observed | Target::Group(_) => simulator::Target::Random,
         Target::Node(node) => {
             simulator::Target::Node(NodeId(u16::try_from(node).expect("bounded by the scenario format")))
         }

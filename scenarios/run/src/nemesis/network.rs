@@ -9,7 +9,15 @@ impl Planner<'_> {
     /// Plans one injection of a network fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn network(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match *kind {
-            FaultKind::Partition { lasts, split, clients } => self.partition(at, lasts, split, clients),
+            FaultKind::Partition {
+                lasts,
+                split,
+                clients,
+                is_around_observed,
+            } => {
+                let around = self.observed.filter(|_| is_around_observed);
+                self.partition(at, lasts, split, clients, around);
+            }
             FaultKind::CutClients { lasts } => self.cut_clients(at, lasts),
             FaultKind::CutLinks { links, lasts } => self.cut_links(at, lasts, &links),
             FaultKind::Isolate {
@@ -67,17 +75,15 @@ impl Planner<'_> {
     }
 
     /// Splits the nodes as `split` says. With `clients`, each client joins a random side and reaches only that.
-    pub(super) fn partition(&mut self, at: Time, lasts: DurationRange, split: Split, clients: bool) {
+    /// The node `around` is in the smaller group.
+    fn partition(&mut self, at: Time, lasts: DurationRange, split: Split, clients: bool, around: Option<u32>) {
         let nodes = self.draw.all_nodes();
         if nodes < 2 {
             return;
         }
         let mut order: Vec<u16> = (0..nodes).collect();
         self.stream.shuffle(&mut order);
-        let extras = self.origin.and_then(|fault| self.extras.get(fault));
-        if extras.is_some_and(|extras| extras.is_around_observed)
-            && let Some(place) = order.iter().position(|node| Some(u32::from(*node)) == self.observed)
-        {
+        if let Some(place) = order.iter().position(|node| Some(u32::from(*node)) == around) {
             // In the splits that allow this key, the first group is never the larger one.
             order.swap(0, place);
         }

@@ -3,16 +3,13 @@
 use super::{Planner, translate_target};
 use simulator::supervisor::{Stop, StopSignal, ThreadHold};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
-use squall_scenario::harness::FaultExtras;
-use squall_scenario::scenario::{DurationRange, FaultKind, Identity};
+use squall_scenario::scenario::{self, DurationRange, FaultKind, Identity};
 
 impl Planner<'_> {
     /// Plans one injection of a process fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn process(&mut self, at: Time, kind: &FaultKind, end: Time) {
-        let extras = self.origin.and_then(|fault| self.extras.get(fault));
-        let FaultExtras { stop, holds_thread, .. } = extras.copied().unwrap_or_default();
         match *kind {
-            FaultKind::Crash { target, lasts, .. } if let Some(stop) = stop => self.stop(at, stop, target, lasts),
+            FaultKind::Stop { target, lasts, .. } => self.stop(at, target, lasts),
             FaultKind::Crash { target, lasts, .. } => {
                 let restart_after = Some(self.draw_duration(lasts));
                 self.add(
@@ -23,12 +20,12 @@ impl Planner<'_> {
                     },
                 );
             }
-            FaultKind::Pause { target, lasts } if holds_thread => {
+            FaultKind::HoldThread { target, lasts } => {
                 let hold = ThreadHold {
                     target: translate_target(target),
                     resume_after: Some(self.draw_duration(lasts)),
                 };
-                self.add(at, hold.to_action());
+                self.add(at, FaultAction::HoldThread(hold));
             }
             FaultKind::Pause { target, lasts } => {
                 let resume_after = Some(self.draw_duration(lasts));
@@ -40,7 +37,7 @@ impl Planner<'_> {
                     },
                 );
             }
-            FaultKind::RollingRestart { lasts, gap } => self.rolling_restart(at, lasts, gap, end),
+            FaultKind::RollingRestart { lasts, gap, .. } => self.rolling_restart(at, lasts, gap, end),
             FaultKind::PowerLoss { lasts } => {
                 for node in 0..self.draw.all_nodes() {
                     let restart_after = Some(self.draw_duration(lasts));
@@ -58,6 +55,7 @@ impl Planner<'_> {
                 lasts,
                 within,
                 middle_ppm,
+                ..
             } => {
                 // The crash lets `skip` disk operations pass. If it comes in the middle of the next, `part` millionths
                 // of that one take effect.
@@ -78,6 +76,7 @@ impl Planner<'_> {
                 lasts,
                 up,
                 times,
+                ..
             } => {
                 let down = self.draw_duration(lasts);
                 let up = self.draw_duration(up);
@@ -92,18 +91,25 @@ impl Planner<'_> {
                     },
                 );
             }
-            FaultKind::Wipe { lasts, identity } => self.wipe(at, lasts, identity),
+            FaultKind::Wipe {
+                lasts,
+                identity,
+                victims,
+                ..
+            } => self.wipe(at, lasts, identity, victims),
             FaultKind::Upgrade { lasts, gap, .. } => self.upgrade(at, lasts, gap, end),
             _ => unreachable!("nemesis: {} is not a process fault", kind.name()),
         }
     }
 
     /// Wipes the disk of a node within the damage budget.
-    fn wipe(&mut self, at: Time, lasts: DurationRange, identity: Identity) {
+    fn wipe(&mut self, at: Time, lasts: DurationRange, identity: Identity, victims: scenario::Target) {
         let after = self.draw_duration(lasts);
-        let Some(victim) = self.choose_victim() else { return };
+        let Some(target) = self.choose_victim(victims) else {
+            return;
+        };
         let wipe = FaultAction::Wipe {
-            target: Target::Node(victim),
+            target,
             after,
             retires: identity == Identity::New,
         };
@@ -143,7 +149,7 @@ impl Planner<'_> {
                 let restart_after = Some(down);
                 // An operator asks a real server to stop, and leaves its machine alone.
                 let action = match self.processes {
-                    Some(_) => Stop::of_all(target, StopSignal::Term, restart_after).to_action(),
+                    Some(_) => FaultAction::Stop(Stop::of_all(target, StopSignal::Term, restart_after)),
                     None => FaultAction::Crash { target, restart_after },
                 };
                 self.add(at, action);

@@ -2,28 +2,28 @@
 
 use super::{Planner, translate_target};
 use simulator::supervisor::Stop;
-use simulator::{NodeId, Time};
-use squall_scenario::harness::{HostedProcess, StopExtras};
-use squall_scenario::scenario::{DurationRange, Target};
+use simulator::{FaultAction, NodeId, Time};
+use squall_scenario::harness::HostedProcess;
+use squall_scenario::scenario::{DurationRange, Signalling, Target};
 
 impl Planner<'_> {
     /// Plans one `stop` at the time `at`.
-    pub(super) fn stop(&mut self, at: Time, extras: StopExtras, target: Target, lasts: DurationRange) {
+    pub(super) fn stop(&mut self, at: Time, target: Signalling, lasts: DurationRange) {
         let processes = self.processes.unwrap_or_default();
-        let process = match extras.process {
+        let process = match target.process {
             Some(name) => processes.iter().position(|process| process.name == name),
             // Which processes have children shows only during the run.
-            None if target == Target::Any && !extras.is_of_child => self.choose_process(processes),
+            None if target.nodes == Target::Any && !target.is_of_child => self.choose_process(processes),
             None => None,
         };
         let stop = Stop {
-            target: translate_target(target),
+            target: translate_target(target.nodes),
             process: process.map(|position| position as u16),
-            is_of_child: extras.is_of_child,
-            signal: extras.signal,
+            is_of_child: target.is_of_child,
+            signal: target.signal,
             restart_after: Some(self.draw_duration(lasts)),
         };
-        self.add(at, stop.to_action());
+        self.add(at, FaultAction::Stop(stop));
     }
 
     /// A sweep of real servers has few seeds, and some of them have a single stop. So the first victim is not drawn:

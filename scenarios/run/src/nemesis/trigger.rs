@@ -6,10 +6,10 @@
 //! A situation is a state of the cluster, such as a split vote. A cue is an event that shows in any system, such as a
 //! restart or a message of some kind.
 
-use super::exclusive::{Exclusive, find_end};
+use super::exclusive::Exclusive;
 use super::lasting::Lasting;
-use super::until::{ActiveFault, Awaited, end_of};
-use super::{FaultOrigin, Planner, Sign, depends_on_run};
+use super::until::{ActiveFault, Awaited, Until, find_expiry};
+use super::{FaultOrigin, Planner, Sign, depends_on_run, find_stream};
 use crate::run_plan;
 use crate::situations::{Situation, Watcher};
 use litemap::LiteMap;
@@ -42,7 +42,7 @@ pub struct Triggers<'a> {
     planner: Planner<'a>,
     armed: Vec<Armed>,
     /// For each `[[fault]]`, the situation that ends it, if any.
-    until: Vec<Option<Awaited>>,
+    until: Vec<Option<Until>>,
     active: Vec<ActiveFault>,
     exclusive: Exclusive,
     /// Decides how long faults outlast their `until`.
@@ -68,10 +68,12 @@ struct Armed {
     /// does not use up the limit.
     fired: LiteMap<Option<&'static str>, u32>,
     stream: Stream,
+    /// The number of that stream.
+    stream_number: u64,
 }
 
 /// Arms those of `faults` that wait for a situation. They are numbered from `first`.
-fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<Armed> {
+fn arm(faults: &[Fault], first: usize, seed: u64) -> Vec<Armed> {
     let mut armed = Vec::new();
     for (number, fault) in (first..).zip(faults) {
         if let When::Reached(trigger) = fault.when
@@ -83,7 +85,8 @@ fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<
                 trigger,
                 kind: fault.kind,
                 fired: LiteMap::new(),
-                stream: Stream::new(seed, "trigger", planner.find_stream(number)),
+                stream: Stream::new(seed, "trigger", find_stream(fault, number)),
+                stream_number: find_stream(fault, number),
             });
         }
     }
@@ -97,13 +100,12 @@ impl<'a> Triggers<'a> {
         // A new planner begins with each clock's baseline drift, which the world's own plan already has.
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
-        let armed = arm(&scenario.faults, 0, seed, &planner);
-        let until = |fault: &Fault| fault.until.and_then(Awaited::from_name);
-        let exclusive = (0..scenario.faults.len()).filter(|fault| scenario.extras(*fault).is_exclusive);
+        let armed = arm(&scenario.faults, 0, seed);
+        let exclusive = (0..scenario.faults.len()).filter(|fault| scenario.faults[*fault].is_exclusive);
         let mut triggers = Self {
             planner,
             armed,
-            until: scenario.faults.iter().map(until).collect(),
+            until: scenario.faults.iter().map(Until::of).collect(),
             active: Vec::new(),
             exclusive: Exclusive::new(exclusive.collect()),
             linger_stream: Stream::new(seed, "linger", 0),
@@ -127,7 +129,7 @@ impl<'a> Triggers<'a> {
         }
         for (number, fault) in scenario.faults.iter().enumerate() {
             // Such a fault is queued here and not in the world even if it is timed, so that its end can be moved.
-            if depends_on_run(scenario, number) {
+            if depends_on_run(fault) {
                 triggers.planner.plan_fault_number(number, fault, seed, triggers.end);
                 triggers.take_planned(number, None);
             }
@@ -138,7 +140,7 @@ impl<'a> Triggers<'a> {
 
     fn list_awaited(&self) -> impl Iterator<Item = Awaited> {
         let starts = self.armed.iter().map(|armed| armed.awaited);
-        starts.chain(self.until.iter().copied().flatten())
+        starts.chain(self.until.iter().flatten().map(|until| until.awaited))
     }
 
     fn subscribe(&self, watcher: &mut Watcher) {
@@ -184,9 +186,9 @@ impl<'a> Triggers<'a> {
         let first = scenario.faults.len();
         self.armed.retain(|armed| armed.fault < first);
         for armed in &mut self.armed {
-            armed.stream = Stream::new(seed, "trigger", self.planner.find_stream(armed.fault));
+            armed.stream = Stream::new(seed, "trigger", armed.stream_number);
         }
-        self.armed.extend(arm(faults, first, seed, &self.planner));
+        self.armed.extend(arm(faults, first, seed));
         self.linger_stream = Stream::new(seed, "linger", 0);
         self.subscribe(watcher);
         for (number, fault) in (first..).zip(faults) {
@@ -327,7 +329,7 @@ impl<'a> Triggers<'a> {
 
     /// Removes the start of an exclusive fault from the queue, together with its end.
     fn cancel(&mut self, key: (Time, u64)) {
-        if let Some(end) = self.queue.remove(&key).and_then(|start| find_end(&start.action)) {
+        if let Some(end) = self.queue.remove(&key).and_then(|start| start.action.end(None)) {
             self.queue.retain(|_, pending| pending.action != end);
         }
     }
@@ -354,14 +356,12 @@ impl<'a> Triggers<'a> {
         let Some(until) = self.until.get(fault).copied().flatten() else {
             return;
         };
-        let end = end_of(action, node, now);
-        self.active.extend(end.map(|(end, over)| ActiveFault {
+        self.active.extend(action.end(node).map(|end| ActiveFault {
             fault,
             until,
-            only_on: node.filter(|_| self.planner.extras[fault].is_until_on_target),
-            group: self.planner.extras[fault].group,
+            only_on: node.filter(|_| until.is_on_target),
             end,
-            over,
+            over: find_expiry(action, now),
         }));
     }
 
@@ -394,17 +394,17 @@ impl<'a> Triggers<'a> {
             fault,
             end,
             over,
-            group,
+            until,
             ..
         } in ended
         {
             let mut at = now;
-            if let Some(linger) = self.planner.extras[fault].linger {
+            if let Some(linger) = until.linger {
                 at = match lingering_groups.get(&fault) {
                     Some(drawn) => *drawn,
                     None => now + simulator::Duration(self.linger_stream.range(linger.min_ns, linger.max_ns)),
                 };
-                if !group.is_empty() {
+                if !until.group.is_empty() {
                     lingering_groups.insert(fault, at);
                 }
                 let planned = self.queue.iter().find(|(_, pending)| pending.action == end);

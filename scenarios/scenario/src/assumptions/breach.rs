@@ -5,17 +5,15 @@ use super::ClockBound;
 use crate::assumptions::{Assumptions, DataLoss};
 use crate::parameters::Parameters;
 use crate::spec::disk_defaults::DiskDefaults;
-use crate::spec::disk_fault::DiskKind;
 use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::pace::Pace;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Damage;
-use crate::spec::target::Target;
 use crate::syntax::quantity::{duration, ratio};
 use crate::syntax::units::WHOLE;
 use crate::syntax::warning::Warning;
-use simulator::supervisor::ThreadHold;
-use simulator::{DiskFault, Exposure, FaultAction, FaultClass};
+use simulator::fault::Hazard;
+use simulator::{Exposure, FaultAction, FaultClass};
 use std::collections::BTreeMap;
 
 /// Something in a scenario that goes beyond an assumption.
@@ -46,73 +44,31 @@ impl Breach {
     }
 }
 
-/// What a fault asks of a system, as far as assumptions are about it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Hazard {
-    Loss(DataLoss),
-    Step,
-    Freeze,
-    Restart,
+/// Returns the assumption that a hazard breaks, and the classes of which one fires if it does.
+fn describe(hazard: Hazard) -> (&'static str, &'static [FaultClass]) {
+    match hazard {
+        Hazard::Lie => ("no disk lies about a sync", &[FaultClass::LyingSync]),
+        Hazard::Rot => (
+            "no durable data rots",
+            &[FaultClass::BitRot, FaultClass::UnreadableSector],
+        ),
+        Hazard::Misdirect => ("no write is misdirected", &[FaultClass::MisdirectedWrite]),
+        // A node may be gone for good although its disk was still empty.
+        Hazard::Wipe => ("no node loses its disk", &[]),
+        Hazard::ClockJump => ("no clock jumps", &[FaultClass::ClockStep]),
+        Hazard::ClockStop => ("no clock stops", &[]),
+        Hazard::Restart => ("no node restarts, since it is volatile", &[FaultClass::Restart]),
+    }
 }
 
-impl Hazard {
-    fn of_fault(kind: &FaultKind) -> Option<Self> {
-        Some(match kind {
-            FaultKind::Disk(DiskKind::Lie { .. }) => Self::Loss(DataLoss::Lie),
-            FaultKind::Disk(DiskKind::Rot { .. }) => Self::Loss(DataLoss::Rot),
-            FaultKind::Disk(DiskKind::Misdirect) => Self::Loss(DataLoss::Misdirect),
-            FaultKind::Wipe { .. } => Self::Loss(DataLoss::Wipe),
-            FaultKind::ClockStep { .. } => Self::Step,
-            FaultKind::ClockFreeze { .. } => Self::Freeze,
-            _ if kind.restarts_nodes() => Self::Restart,
-            _ => return None,
-        })
-    }
-
-    fn of_action(action: &FaultAction) -> Option<Self> {
-        Some(match action {
-            FaultAction::Disk { fault, .. } => Self::Loss(match fault {
-                DiskFault::Lie { .. } => DataLoss::Lie,
-                DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => DataLoss::Rot,
-                DiskFault::Misdirect => DataLoss::Misdirect,
-                DiskFault::Error { .. } | DiskFault::Full { .. } | DiskFault::Stall { .. } => return None,
-            }),
-            FaultAction::Wipe { .. } => Self::Loss(DataLoss::Wipe),
-            FaultAction::ClockStep { .. } => Self::Step,
-            FaultAction::ClockFreeze { .. } => Self::Freeze,
-            _ if ThreadHold::of(action).is_some() => return None,
-            FaultAction::Crash { .. }
-            | FaultAction::CrashAtDisk { .. }
-            | FaultAction::CrashLoop { .. }
-            | FaultAction::Upgrade { .. } => Self::Restart,
-            _ => return None,
-        })
-    }
-
-    /// Returns the fault's kind, what it does, and the classes that count its effects.
-    fn describe(self) -> (&'static str, &'static str, &'static [FaultClass]) {
-        match self {
-            Self::Loss(DataLoss::Lie) => ("disk-lie", "no disk lies about a sync", &[FaultClass::LyingSync]),
-            Self::Loss(DataLoss::Rot) => (
-                "disk-rot",
-                "no durable data rots",
-                &[FaultClass::BitRot, FaultClass::UnreadableSector],
-            ),
-            Self::Loss(DataLoss::Misdirect) => (
-                "disk-misdirect",
-                "no write is misdirected",
-                &[FaultClass::MisdirectedWrite],
-            ),
-            // A node may be gone for good although its disk was still empty.
-            Self::Loss(DataLoss::Wipe) => ("wipe", "no node loses its disk", &[]),
-            Self::Step => ("clock-step", "no clock jumps", &[FaultClass::ClockStep]),
-            Self::Freeze => ("clock-freeze", "no clock stops", &[]),
-            Self::Restart => (
-                "crash",
-                "no node restarts, since it is volatile",
-                &[FaultClass::Restart],
-            ),
-        }
+/// Returns the way in which a hazard loses durable data, if it does.
+fn find_loss(hazard: Hazard) -> Option<DataLoss> {
+    match hazard {
+        Hazard::Lie => Some(DataLoss::Lie),
+        Hazard::Rot => Some(DataLoss::Rot),
+        Hazard::Misdirect => Some(DataLoss::Misdirect),
+        Hazard::Wipe => Some(DataLoss::Wipe),
+        Hazard::ClockJump | Hazard::ClockStop | Hazard::Restart => None,
     }
 }
 
@@ -149,14 +105,16 @@ impl Assumptions {
             None,
         ));
         for (index, fault) in scenario.faults.iter().enumerate().filter(on_time) {
-            breaches.extend(Hazard::of_fault(&fault.kind).and_then(|hazard| check.hazard(hazard, Some(index))));
+            if let Some(hazard) = fault.kind.describe().hazard {
+                breaches.extend(check.hazard(hazard, fault.kind.name(), Some(index)));
+            }
             breaches.extend(check.group(index));
             if let FaultKind::ClockDrift {
                 target, drift_max_ppm, ..
             } = fault.kind
             {
                 let own = u64::from(drift_max_ppm);
-                let hits_one = matches!(fault.when, When::At { .. }) || matches!(target, Target::Node(_));
+                let hits_one = matches!(fault.when, When::At { .. }) || !target.nodes().is_empty();
                 let second = if hits_one { other } else { other.max(own) };
                 let fast = own.min(second);
                 let slow = own.max(second);
@@ -184,8 +142,11 @@ impl Assumptions {
         let mut breaches = BTreeMap::new();
         let mut drift = Drift { fast: 0, slow: 0 };
         for &action in actions {
-            if let Some(hazard) = Hazard::of_action(action) {
-                breaches.entry(hazard).or_insert_with(|| check.hazard(hazard, None));
+            let description = action.describe();
+            if let Some(hazard) = description.hazard {
+                breaches
+                    .entry(hazard)
+                    .or_insert_with(|| check.hazard(hazard, description.sort, None));
             }
             if let FaultAction::ClockDrift { ppm, .. } = action {
                 let side = if *ppm > 0 { &mut drift.fast } else { &mut drift.slow };
@@ -223,18 +184,22 @@ impl<'a> Check<'a> {
         }
     }
 
-    fn hazard(&self, hazard: Hazard, fault: Option<usize>) -> Option<Breach> {
-        let (kind, assumption, evidence) = hazard.describe();
+    /// Checks the hazard of a `kind` of fault.
+    fn hazard(&self, hazard: Hazard, kind: &str, fault: Option<usize>) -> Option<Breach> {
+        let (assumption, evidence) = describe(hazard);
+        let loss = find_loss(hazard);
         let path = fault.map_or_else(|| "fault".to_owned(), |index| format!("fault.{index}.kind"));
         let breach = match hazard {
-            Hazard::Loss(loss) => self.loss(loss, &path)?,
+            Hazard::Lie | Hazard::Rot | Hazard::Misdirect | Hazard::Wipe => {
+                self.loss(loss?, kind, assumption, &path)?
+            }
             Hazard::Restart if self.assumptions.shape.is_volatile() => self.breach(
                 &path,
                 assumption,
                 "remove the fault, or take `volatile` out of the system's `shape`",
             ),
             Hazard::Restart => return None,
-            Hazard::Step | Hazard::Freeze => {
+            Hazard::ClockJump | Hazard::ClockStop => {
                 let ClockBound { key, .. } = self.assumptions.clocks.as_ref()?;
                 let assumption = format!("{assumption} while `{key}` is on, and `{kind}` breaks that");
                 self.breach(
@@ -245,7 +210,7 @@ impl<'a> Check<'a> {
             }
         };
         // Too many nodes that distrust their disks stop a cluster at their next restart, with no damage done.
-        let is_survived = matches!(hazard, Hazard::Loss(loss) if self.assumptions.survives(loss));
+        let is_survived = loss.is_some_and(|loss| self.assumptions.survives(loss));
         let needs_no_damage = is_survived && self.scenario.disk.distrust;
         Some(Breach {
             fault,
@@ -259,7 +224,7 @@ impl<'a> Check<'a> {
         if !self.assumptions.shape.needs_peers() || !self.scenario.faults[index].kind.restarts_nodes() {
             return None;
         }
-        let size = self.scenario.extras(index).group.len();
+        let size = self.scenario.faults[index].kind.group().len();
         let nodes = u32::from(self.parameters.nodes);
         if size == 0 || 2 * size < nodes {
             return None;
@@ -273,8 +238,7 @@ impl<'a> Check<'a> {
         })
     }
 
-    fn loss(&self, loss: DataLoss, path: &str) -> Option<Breach> {
-        let (kind, assumption, _) = Hazard::Loss(loss).describe();
+    fn loss(&self, loss: DataLoss, kind: &str, assumption: &str, path: &str) -> Option<Breach> {
         let damaged = self.parameters.damageable.iter().count();
         if damaged == 0 {
             return None;

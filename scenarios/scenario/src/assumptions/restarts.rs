@@ -2,9 +2,9 @@
 
 use crate::assumptions::shape::SystemShape;
 use crate::spec::fault::FaultKind;
-use crate::spec::group::NodeGroup;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
+use simulator::exposure::Domain;
 
 impl SystemShape {
     /// Takes out or redirects the faults from number `first` on. If one node may restart, it is `victim`.
@@ -17,14 +17,10 @@ impl SystemShape {
             .any(|fault| fault.kind.restarts_nodes());
         let may_restart = !self.is_volatile() && !is_taken;
         scenario.retain_faults(|index, fault| index < first || can_stay(&fault.kind, may_restart));
-        for index in first..scenario.faults.len() {
-            let kind = scenario.faults[index].kind;
+        for fault in scenario.faults.iter_mut().skip(first) {
             // Squall cannot see when a node has its state back, so a second one could always be one too many.
-            if kind.restarts_nodes() {
-                let mut extras = scenario.extras(index);
-                extras.group = NodeGroup::default();
-                scenario.faults[index].kind = kind.aimed(Target::Node(victim));
-                scenario.set_extras(index, extras);
+            if fault.kind.restarts_nodes() {
+                fault.kind = fault.kind.aimed(Target::Node(victim));
             }
         }
     }
@@ -36,5 +32,5 @@ fn can_stay(kind: &FaultKind, may_restart: bool) -> bool {
         return may_restart && kind.target().is_some();
     }
     // A node may well restart by itself when its disk fails.
-    !matches!(kind, FaultKind::Disk(_))
+    kind.describe().domain != Domain::Disk
 }

@@ -1,7 +1,4 @@
 //! Several nodes that one fault hits at once, written `target = "n0 n1"`.
-//!
-//! `Target` is released and cannot get a variant. So a fault's own target is the group's last node, which makes the
-//! fault need a cluster that has them all, and the group is kept in its `FaultExtras`.
 
 use crate::spec::named::{node_names, parse_node};
 use crate::spec::sections::Cluster;
@@ -9,12 +6,16 @@ use crate::syntax::error::{ReadError, Result, SourceMark};
 use simulator::NodeId;
 use std::fmt;
 
-/// The nodes that a fault hits together: at least two, or none if it has an ordinary target.
+/// A set of nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NodeGroup(u64);
 
 impl NodeGroup {
+    pub(crate) fn of_one(node: u32) -> Self {
+        Self(1_u64.unbounded_shl(node))
+    }
+
     /// Returns the nodes, one bit each, with n0 in the lowest.
     #[inline]
     pub fn mask(self) -> u64 {
@@ -27,7 +28,7 @@ impl NodeGroup {
         self.0.count_ones()
     }
 
-    /// Returns whether the fault has an ordinary target.
+    /// Returns whether there is no node.
     #[inline]
     pub fn is_empty(self) -> bool {
         self.0 == 0
@@ -44,7 +45,8 @@ impl NodeGroup {
         (0..end).filter(move |node| self.contains((*node).into())).map(NodeId)
     }
 
-    pub(crate) fn last(self) -> Option<u32> {
+    /// Returns the highest number of a node.
+    pub fn last(self) -> Option<u32> {
         self.0.checked_ilog2()
     }
 }

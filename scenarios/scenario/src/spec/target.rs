@@ -1,5 +1,6 @@
 //! Which node a fault hits, and which of its messages.
 
+use crate::spec::group::NodeGroup;
 use std::fmt::Display;
 
 /// The node that a fault hits, resolved when the fault fires.
@@ -16,6 +17,19 @@ pub enum Target {
     /// `observed`: the node on which the `when` situation was observed, or any node if the situation has no particular
     /// node.
     Observed,
+    /// `n0 n1`: all of these nodes, at least two. The fault begins and ends on them together.
+    Group(NodeGroup),
+}
+
+impl Target {
+    /// Returns the nodes that are named. A role names none.
+    pub(crate) fn nodes(self) -> NodeGroup {
+        match self {
+            Self::Node(node) => NodeGroup::of_one(node),
+            Self::Group(group) => group,
+            Self::Leader | Self::Backup | Self::Any | Self::Observed => NodeGroup::default(),
+        }
+    }
 }
 
 impl Display for Target {
@@ -26,6 +40,7 @@ impl Display for Target {
             Self::Any => f.write_str("any"),
             Self::Node(number) => write!(f, "n{number}"),
             Self::Observed => f.write_str("observed"),
+            Self::Group(group) => group.fmt(f),
         }
     }
 }

@@ -115,8 +115,7 @@ fn find_undrawn_classes(scenario: &Scenario) -> Option<Warning> {
         "disk-rot" | "tail-rot" | "after-rot" => !assumptions.survives(DataLoss::Rot),
         "disk-misdirect" => !assumptions.survives(DataLoss::Misdirect),
         "wipe" | "after-wipe" => !assumptions.survives(DataLoss::Wipe),
-        "clock-step" | "clock-freeze" => assumptions.needs_clocks(),
-        _ => false,
+        name => FaultKind::find(name).is_some_and(FaultKind::breaks_clocks) && assumptions.needs_clocks(),
     };
     let undrawn: Vec<String> = listed
         .iter()

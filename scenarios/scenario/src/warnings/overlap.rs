@@ -3,29 +3,18 @@
 //! This is a forecast from the file alone. Faults that repeat or wait for a situation can be in the way too, which only
 //! a run shows: see `squall::run::Deviation`.
 
-use crate::spec::disk_fault::DiskKind;
-use crate::spec::fault::{FaultKind, When};
-use crate::spec::fault_extras::name_fault;
+use crate::spec::fault::description::NodeState;
+use crate::spec::fault::{Fault, FaultKind, When};
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::quantity::duration;
 use crate::syntax::warning::Warning;
-use simulator::NodeId;
-
-/// The state in which a fault keeps its node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum State {
-    Down,
-    Paused,
-    Frozen,
-    Stalled,
-}
 
 /// The longest time for which one scripted fault keeps one node in a state.
 #[derive(Clone, Copy)]
 struct Span {
     fault: usize,
-    state: State,
+    state: NodeState,
     /// The node, if the file names it.
     node: Option<u32>,
     from_ns: u64,
@@ -33,60 +22,36 @@ struct Span {
 }
 
 fn list_spans(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Span> {
-    let spans = list_spans_of_target(scenario, index, nodes);
-    let group = scenario.extras(index).group;
-    let Some(span) = spans.first().filter(|_| !group.is_empty()) else {
-        return spans;
-    };
-    let of_member = |node: NodeId| Span {
-        node: Some(node.0.into()),
-        ..*span
-    };
-    group.nodes().map(of_member).collect()
-}
-
-/// Like [`list_spans`], but of a group only the last node has one.
-fn list_spans_of_target(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Span> {
-    let fault = &scenario.faults[index];
-    let (When::At { ns }, Some(lasts)) = (fault.when, fault.kind.lasts()) else {
+    let Fault { when, kind, .. } = scenario.faults[index];
+    let (When::At { ns }, Some(lasts), Some(state)) = (when, kind.lasts(), kind.describe().state) else {
         return Vec::new();
     };
-    let node = match fault.kind.target() {
-        Some(Target::Node(node)) => Some(node),
-        _ => scenario.extras(index).victim,
+    let length_ns = match kind {
+        FaultKind::CrashLoop { up, times, .. } => u64::from(times) * (lasts.max_ns + up.max_ns),
+        // One node is down at a time.
+        FaultKind::RollingRestart { gap, .. } | FaultKind::Upgrade { gap, .. } => {
+            u64::from(nodes) * (lasts.max_ns + gap.max_ns) - gap.max_ns
+        }
+        _ => lasts.max_ns,
     };
-    let span = |state| Span {
+    let named = kind
+        .target()
+        .or_else(|| kind.victims())
+        .map(Target::nodes)
+        .unwrap_or_default();
+    let hit: Vec<Option<u32>> = match kind {
+        FaultKind::PowerLoss { .. } => (0..nodes).map(Some).collect(),
+        _ if named.is_empty() => vec![None],
+        _ => named.nodes().map(|node| Some(node.0.into())).collect(),
+    };
+    let span = |node| Span {
         fault: index,
         state,
         node,
         from_ns: ns,
-        until_ns: ns + lasts.max_ns,
+        until_ns: ns + length_ns,
     };
-    let down = span(State::Down);
-    match fault.kind {
-        // The node stays up, and its other processes can still be hit.
-        _ if scenario.extras(index).stop.is_some() => Vec::new(),
-        FaultKind::Crash { .. } | FaultKind::CrashAtDisk { .. } | FaultKind::Wipe { .. } => vec![down],
-        FaultKind::CrashLoop { up, times, .. } => {
-            let until_ns = ns + u64::from(times) * (lasts.max_ns + up.max_ns);
-            vec![Span { until_ns, ..down }]
-        }
-        // One node is down at a time.
-        FaultKind::RollingRestart { gap, .. } | FaultKind::Upgrade { gap, .. } => {
-            let until_ns = ns + u64::from(nodes) * (lasts.max_ns + gap.max_ns) - gap.max_ns;
-            vec![Span { until_ns, ..down }]
-        }
-        FaultKind::PowerLoss { .. } => (0..nodes)
-            .map(|node| Span {
-                node: Some(node),
-                ..down
-            })
-            .collect(),
-        FaultKind::Pause { .. } => vec![span(State::Paused)],
-        FaultKind::ClockFreeze { .. } => vec![span(State::Frozen)],
-        FaultKind::Disk(DiskKind::Stall { .. }) => vec![span(State::Stalled)],
-        _ => Vec::new(),
-    }
+    hit.into_iter().map(span).collect()
 }
 
 /// Returns the warnings for a scenario with one size of the cluster.
@@ -103,11 +68,12 @@ pub(crate) fn find_overlaps(scenario: &Scenario) -> Vec<Warning> {
         let is_active = |other: &&Span| other.fault != span.fault && other.until_ns >= span.from_ns;
         let active: Vec<&Span> = spans[..place].iter().filter(is_active).collect();
         let index = span.fault;
-        let victims = scenario.extras(index).group.len().max(1);
+        let kind = &scenario.faults[index].kind;
+        let victims = kind.group().len().max(1);
         let (why, remedy) =
             find_same_node(span, &active).or_else(|| find_too_many(span, victims, &active, max_down))?;
         let at = duration(span.from_ns);
-        let what = format!("`fault.{index}` ({} at {at}) {why}", name_fault(scenario, index));
+        let what = format!("`fault.{index}` ({} at {at}) {why}", kind.name());
         Some(Warning::new(&format!("fault.{index}.at"), &what, &remedy))
     };
     spans.iter().enumerate().filter_map(check).collect()
@@ -117,7 +83,7 @@ pub(crate) fn find_overlaps(scenario: &Scenario) -> Vec<Warning> {
 fn find_same_node(span: &Span, active: &[&Span]) -> Option<(String, String)> {
     let node = span.node?;
     let is_in_the_way =
-        |other: &&&Span| other.state == span.state || (other.state, span.state) == (State::Down, State::Paused);
+        |other: &&&Span| other.state == span.state || (other.state, span.state) == (NodeState::Down, NodeState::Paused);
     let other = active
         .iter()
         .filter(is_in_the_way)
@@ -126,11 +92,13 @@ fn find_same_node(span: &Span, active: &[&Span]) -> Option<(String, String)> {
     let until = duration(other.until_ns);
     let skipped = |state| format!("is skipped if `fault.{fault}` still keeps n{node} {state}, as it may until {until}");
     let why = match other.state {
-        State::Down => skipped("down"),
-        State::Paused => skipped("paused"),
-        State::Frozen => skipped("with a frozen clock"),
-        State::Stalled if span.until_ns >= other.until_ns => return None,
-        State::Stalled => format!("replaces the stall of `fault.{fault}` on n{node}, which then ends before {until}"),
+        NodeState::Down => skipped("down"),
+        NodeState::Paused => skipped("paused"),
+        NodeState::Frozen => skipped("with a frozen clock"),
+        NodeState::Stalled if span.until_ns >= other.until_ns => return None,
+        NodeState::Stalled => {
+            format!("replaces the stall of `fault.{fault}` on n{node}, which then ends before {until}")
+        }
     };
     Some((
         why,
@@ -140,7 +108,7 @@ fn find_same_node(span: &Span, active: &[&Span]) -> Option<(String, String)> {
 
 /// Returns the problem and its remedy if the `active` faults keep so many nodes down that `victims` more may not be.
 fn find_too_many(span: &Span, victims: u32, active: &[&Span], max_down: u32) -> Option<(String, String)> {
-    let down = active.iter().filter(|other| other.state == State::Down).count() as u32;
+    let down = active.iter().filter(|other| other.state == NodeState::Down).count() as u32;
     let why = if victims == 1 {
         format!("is skipped if earlier faults still keep {max_down} of the nodes down, the limit of `max_down`")
     } else {
@@ -148,5 +116,5 @@ fn find_too_many(span: &Span, victims: u32, active: &[&Span], max_down: u32) -> 
     };
     let needed = down + victims;
     let remedy = format!("write max_down = {needed} in a `crash` fault, or start it later");
-    (span.state == State::Down && needed > max_down).then_some((why, remedy))
+    (span.state == NodeState::Down && needed > max_down).then_some((why, remedy))
 }

@@ -4,6 +4,8 @@
 //! an ordinary, smaller scenario.
 
 use serde::{Serialize, Serializer};
+use simulator::FaultClass;
+use simulator::exposure::Domain;
 use squall_engine::recovery::RECOVERS;
 use squall_engine::run::LINEARIZABLE;
 use squall_engine::scenario::{Choice, DurationRange, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};
@@ -47,7 +49,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "crashes",
         about: "no node crashes, and none stays down",
         apply: |scenario| {
-            remove_faults(scenario, |kind| CRASHES.contains(&kind.name()));
+            remove_faults(scenario, FaultKind::restarts_nodes);
             if matches!(scenario.recovery.lasting, PermanentLoss::Down | PermanentLoss::Any) {
                 scenario.recovery.lasting = PermanentLoss::Cut;
             }
@@ -57,7 +59,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "network",
         about: "no partition, no isolation, no clogged link, no loss and no reordering",
         apply: |scenario| {
-            remove_faults(scenario, |kind| NETWORK.contains(&kind.name()));
+            remove_faults(scenario, disturbs_links);
             scenario.network.loss_ppm = 0;
             scenario.network.reorder_ppm = 0;
             scenario.network.tail_ppm = 0;
@@ -67,7 +69,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "disk faults",
         about: "a crash loses and tears nothing, and no disk fails, fills up, lies or decays",
         apply: |scenario| {
-            remove_faults(scenario, |kind| matches!(kind, FaultKind::Disk(_)));
+            remove_faults(scenario, |kind| kind.describe().domain == Domain::Disk);
             let disk = &mut scenario.disk;
             disk.lost_ppm = 0;
             disk.torn_ppm = 0;
@@ -80,7 +82,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "clock faults",
         about: "all clocks show true time",
         apply: |scenario| {
-            remove_faults(scenario, |kind| kind.name().starts_with("clock"));
+            remove_faults(scenario, |kind| kind.describe().domain == Domain::Clock);
             scenario.clock.offset_max_ns = 0;
             scenario.clock.drift_max_ppm = 0;
         },
@@ -127,30 +129,11 @@ pub const ABLATIONS: &[Ablation] = &[
     },
 ];
 
-/// The fault kinds that end a process.
-const CRASHES: [&str; 7] = [
-    "crash",
-    "crash-at-disk",
-    "crash-loop",
-    "power-loss",
-    "rolling-restart",
-    "upgrade",
-    "wipe",
-];
-
-/// The network fault kinds, except duplicate delivery.
-const NETWORK: [&str; 10] = [
-    "partition",
-    "cut-clients",
-    "cut-links",
-    "impair",
-    "isolate",
-    "one-way",
-    "clog",
-    "clog-link",
-    "swizzle-clog",
-    "hold",
-];
+/// Returns whether this is a fault of the network, other than duplicate delivery.
+fn disturbs_links(kind: &FaultKind) -> bool {
+    let description = kind.describe();
+    description.domain == Domain::Network && description.classes != [FaultClass::Replay]
+}
 
 fn remove_faults(scenario: &mut Scenario, is_out: impl Fn(&FaultKind) -> bool) {
     scenario.retain_faults(|_, fault| !is_out(&fault.kind));

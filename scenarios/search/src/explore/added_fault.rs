@@ -5,7 +5,7 @@
 
 use simulator::{Stream, Time};
 use squall_engine::scenario::{
-    Direction, DurationRange, Fault, FaultKind, Fires, Scenario, Side, Split, Target, Trigger, When,
+    Direction, DurationRange, Fault, FaultKind, Scenario, Side, Split, Target, Trigger, When,
 };
 use squall_engine::situations::Situation;
 use squall_engine::swarm::scales::{Scales, around, within};
@@ -53,13 +53,7 @@ impl AddedFault {
                 limit: FIRINGS_MAX,
             }),
         };
-        Some(Fault {
-            when,
-            kind,
-            // The fault is not required to have an effect.
-            fires: Fires::Off,
-            until: None,
-        })
+        Some(Fault::optional(when, kind))
     }
 }
 
@@ -115,6 +109,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
             // At one of the next three disk operations, and half of the time in the middle of it.
             within: 3,
             middle_ppm: 500_000,
+            max_down: None,
         },
         FaultKind::Pause { target, lasts },
         FaultKind::Isolate {
@@ -128,6 +123,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
             lasts,
             split: Split::Random,
             clients,
+            is_around_observed: false,
         },
         FaultKind::OneWay {
             target,

@@ -169,7 +169,7 @@ impl Lab {
     pub fn cut_power(&mut self) {
         let mut aim = FaultAim::default();
         aim.cuts_power = true;
-        self.world.apply_aimed(CRASH, aim);
+        self.world.apply(CRASH.with_aim(aim));
     }
 
     pub fn inject(&mut self, fault: DiskFault) {

@@ -15,7 +15,28 @@ use crate::trace::object;
 use crate::world::World;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    pub(super) fn step_clock(&mut self, node: NodeId, by: i64, action: &FaultAction) -> Step {
+    /// Applies a clock fault. `node` is its resolved target.
+    pub(super) fn apply_to_clock(&mut self, action: &FaultAction, node: Option<NodeId>) -> Step {
+        match (action, node) {
+            (FaultAction::ClockStep { by, .. }, Some(node)) => self.step_clock(node, *by, action),
+            (FaultAction::ClockFreeze { lasts, leap, .. }, Some(node)) => {
+                self.freeze_clock(node, *lasts, *leap, action)
+            }
+            (FaultAction::ClockDrift { ppm, lasts, .. }, Some(node)) => self.drift_clock(node, *ppm, *lasts, action),
+            (FaultAction::ClockThaw { node, leap }, _) => self.thaw_clock(*node, *leap),
+            _ => unreachable!("world: {action:?} is no clock fault, or lacks its target"),
+        }
+    }
+
+    pub(super) fn is_pointless_for_clock(&self, action: &FaultAction, node: Option<NodeId>) -> bool {
+        match (action, node) {
+            (FaultAction::ClockFreeze { .. }, Some(node)) => self.clock(node).is_frozen(),
+            (FaultAction::ClockThaw { node, .. }, _) => !self.clock(*node).is_frozen(),
+            _ => false,
+        }
+    }
+
+    fn step_clock(&mut self, node: NodeId, by: i64, action: &FaultAction) -> Step {
         let before = self.local_now(node);
         let highest = &mut self.kernel.nodes[node.index()].highest_reading;
         *highest = before.max(*highest);
@@ -34,13 +55,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.record(Some(node), "clock", StepKind::ClockChanged, || describe(action))
     }
 
-    pub(super) fn drift_clock(
-        &mut self,
-        node: NodeId,
-        ppm: i32,
-        lasts: Option<Duration>,
-        action: &FaultAction,
-    ) -> Step {
+    fn drift_clock(&mut self, node: NodeId, ppm: i32, lasts: Option<Duration>, action: &FaultAction) -> Step {
         if lasts == Some(Duration::ZERO) {
             return self.cut_drift_short(node, ppm);
         }
@@ -86,13 +101,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.record(Some(node), "clock", StepKind::ClockChanged, fields)
     }
 
-    pub(super) fn freeze_clock(
-        &mut self,
-        node: NodeId,
-        lasts: Option<Duration>,
-        leap: bool,
-        action: &FaultAction,
-    ) -> Step {
+    fn freeze_clock(&mut self, node: NodeId, lasts: Option<Duration>, leap: bool, action: &FaultAction) -> Step {
         if self.kernel.change_clock(node, Clock::freeze) {
             self.kernel.exposure.add(FaultClass::ClockFreeze);
         }
@@ -116,7 +125,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         Some(self.thaw_clock(node, leap))
     }
 
-    pub(super) fn thaw_clock(&mut self, node: NodeId, leap: bool) -> Step {
+    fn thaw_clock(&mut self, node: NodeId, leap: bool) -> Step {
         let before = self.local_now(node);
         self.kernel.change_clock(node, |clock, now| clock.thaw(now, leap));
         if self.local_now(node) != before {

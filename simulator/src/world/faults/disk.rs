@@ -15,13 +15,28 @@ use crate::world::World;
 use serde_json::{Value, json};
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    pub(super) fn inject_disk_fault(
-        &mut self,
-        node: NodeId,
-        fault: DiskFault,
-        aim: FaultAim,
-        action: &FaultAction,
-    ) -> Step {
+    /// Applies a disk fault. `node` is its resolved target.
+    pub(super) fn apply_to_disk(&mut self, action: &FaultAction, node: Option<NodeId>, aim: FaultAim) -> Step {
+        match (action, node) {
+            (FaultAction::MendDisk { node }, _) => {
+                self.mend_disk(*node);
+                self.record(Some(*node), "disk-mended", StepKind::DiskMended, || Value::Null)
+            }
+            (FaultAction::Disk { fault, .. }, Some(node)) => self.inject_disk_fault(node, *fault, aim, action),
+            _ => unreachable!("world: {action:?} is no disk fault, or lacks its target"),
+        }
+    }
+
+    pub(super) fn is_pointless_for_disk(&self, action: &FaultAction) -> bool {
+        let FaultAction::MendDisk { node } = action else {
+            return false;
+        };
+        let state = &self.kernel.nodes[node.index()];
+        let now = self.kernel.now;
+        !state.disk.faults.last(now) && state.aimed_lies.iter().all(|lie| lie.until <= now)
+    }
+
+    fn inject_disk_fault(&mut self, node: NodeId, fault: DiskFault, aim: FaultAim, action: &FaultAction) -> Step {
         let now = self.kernel.now;
         let can_be_aimed = fault.destroys() && fault != DiskFault::Misdirect;
         let aim = if can_be_aimed {

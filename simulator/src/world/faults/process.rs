@@ -3,6 +3,7 @@
 use super::describe;
 use crate::client::ClientOf;
 use crate::digest::Entry;
+use crate::disk::FaultAim;
 use crate::event::{Event, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::fault::{FaultAction, Target};
@@ -10,13 +11,90 @@ use crate::id::NodeId;
 use crate::kernel::Ending;
 use crate::network::DropReason;
 use crate::process::Process;
-use crate::step::{Step, StepKind};
+use crate::step::{SkipReason, Step, StepKind};
 use crate::supervisor::{Order, Stop, StopSignal};
 use crate::time::Duration;
 use crate::world::World;
 use serde_json::Value;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// Applies a process fault. `node` is its resolved target.
+    pub(super) fn apply_to_process(&mut self, action: &FaultAction, node: Option<NodeId>, aim: FaultAim) -> Step {
+        match (action, node) {
+            (FaultAction::Crash { .. }, Some(node)) if !self.is_up(node) => self.cut_power_while_down(node),
+            (FaultAction::Crash { restart_after, .. }, Some(node)) => {
+                let ending = if aim.cuts_power {
+                    Ending::PowerCut
+                } else {
+                    Ending::Crash
+                };
+                if self.supervisor(node).is_some() {
+                    self.crash_machine(node, ending, *restart_after, action)
+                } else {
+                    self.crash(node, ending, *restart_after, action)
+                }
+            }
+            (
+                FaultAction::CrashAtDisk {
+                    skip,
+                    part,
+                    restart_after,
+                    ..
+                },
+                Some(node),
+            ) => self.crash_at_disk(node, (*skip, *part), *restart_after, action),
+            (FaultAction::CrashLoop { times, up, down, .. }, Some(node)) => {
+                self.crash_loop(node, *times, (*up, *down), action)
+            }
+            (FaultAction::Wipe { after, retires, .. }, Some(node)) => {
+                self.wipe(node, (!*retires).then_some(*after), action)
+            }
+            (
+                FaultAction::Upgrade {
+                    version, restart_after, ..
+                },
+                Some(node),
+            ) => self.upgrade(node, *version, *restart_after, action),
+            (FaultAction::Restart { node }, _) if self.is_up(*node) => self.restart_processes(*node),
+            (FaultAction::Restart { node }, _) => self.restart(*node),
+            (FaultAction::Pause { resume_after, .. }, Some(node)) => self.pause(node, *resume_after, action),
+            (FaultAction::Resume { node }, _) => self.resume(*node),
+            (FaultAction::Heal, _) => self.end_faults(),
+            _ => unreachable!("world: {action:?} is no process fault, or lacks its target"),
+        }
+    }
+
+    /// Returns the reason to skip a process fault, if any.
+    pub(super) fn find_reason_to_spare_process(
+        &self,
+        action: &FaultAction,
+        node: Option<NodeId>,
+        aim: FaultAim,
+    ) -> Option<SkipReason> {
+        // Of the crashes of a node that is down, only power cuts are recorded, so a replay takes each for one.
+        let cuts_power = aim.cuts_power || self.kernel.is_replay;
+        let is_pointless = match (action, node) {
+            (FaultAction::Crash { .. }, Some(node)) if cuts_power && !self.is_up(node) => {
+                !self.kernel.nodes[node.index()].has_cache()
+            }
+            (FaultAction::Crash { .. } | FaultAction::CrashLoop { .. }, Some(node)) if !self.is_up(node) => true,
+            (FaultAction::Wipe { .. }, Some(node)) if self.is_retired(node) => true,
+            (FaultAction::Wipe { .. } | FaultAction::Upgrade { .. }, Some(node)) if !self.is_up(node) => false,
+            _ if action.describe().takes_node_down
+                && self.count_down(node) + self.count_victims(aim) > usize::from(self.max_down) =>
+            {
+                return Some(SkipReason::TooManyDown);
+            }
+            (FaultAction::Pause { .. }, Some(node)) => !self.is_up(node) || self.is_paused(node),
+            (FaultAction::Restart { node }, _) => {
+                self.is_up(*node) && !self.has_stopped_process(*node) || self.is_retired(*node)
+            }
+            (FaultAction::Resume { node }, _) => !self.is_paused(*node),
+            _ => false,
+        };
+        is_pointless.then_some(SkipReason::AlreadySo)
+    }
+
     pub(in crate::world) fn take_revival(&mut self, node: NodeId, incarnation: u32) -> Option<Step> {
         let state = &self.kernel.nodes[node.index()];
         (state.incarnation == incarnation && !state.up && !state.retired).then(|| self.restart(node))
@@ -42,7 +120,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Crashes a node with a supervisor. If the page cache is to survive, so does the machine: only its processes die.
-    pub(super) fn crash_machine(
+    fn crash_machine(
         &mut self,
         node: NodeId,
         ending: Ending,
@@ -59,7 +137,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Cuts the power of a node whose process was killed before. Its restart stays as scheduled.
-    pub(super) fn cut_power_while_down(&mut self, node: NodeId) -> Step {
+    fn cut_power_while_down(&mut self, node: NodeId) -> Step {
         let step = self.record(Some(node), "squall:power-cut", StepKind::DiskFaulted, || Value::Null);
         self.kernel.cut_power(node, step.seq);
         step
@@ -108,7 +186,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.step_at(seq, Some(node), StepKind::Restarted)
     }
 
-    pub(super) fn pause(&mut self, node: NodeId, resume_after: Option<Duration>, action: &FaultAction) -> Step {
+    fn pause(&mut self, node: NodeId, resume_after: Option<Duration>, action: &FaultAction) -> Step {
         let is_of_threads = self.supervisor(node).is_some() && self.kernel.decide_to_suspend(node);
         let state = &mut self.kernel.nodes[node.index()];
         state.paused = !is_of_threads;

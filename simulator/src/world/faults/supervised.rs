@@ -17,7 +17,9 @@ pub(super) fn to_order(action: &FaultAction) -> Option<Order> {
         FaultAction::Upgrade {
             version, restart_after, ..
         } => Some(Order::Upgrade { version, restart_after }),
-        _ => Order::of(action),
+        FaultAction::Stop(stop) => Some(Order::Stop(stop)),
+        FaultAction::HoldThread(hold) => Some(Order::HoldThread(hold)),
+        _ => None,
     }
 }
 
@@ -85,7 +87,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 };
                 (upgrade, true)
             }
-            Order::Stop(stop) => (stop.to_action().aimed(node), !stop.is_of_child),
+            Order::Stop(stop) => (FaultAction::Stop(stop).aimed(node), !stop.is_of_child),
             _ => unreachable!("world: {order:?} stops nothing"),
         };
         self.kernel.exposure.add(FaultClass::Crash);
@@ -106,7 +108,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub(super) fn hold_thread(&mut self, node: NodeId, hold: ThreadHold) -> Step {
         self.kernel.exposure.add(FaultClass::Pause);
         let step = self.record(Some(node), "squall:hold-thread", StepKind::Reconfigured, || {
-            describe(&hold.to_action().aimed(node))
+            describe(&FaultAction::HoldThread(hold).aimed(node))
         });
         self.give_order(node, Order::HoldThread(hold));
         step

@@ -18,7 +18,7 @@ fn strike(
         ..FaultAim::default()
     };
     let target = Target::Node(NODE);
-    world.apply_aimed(FaultAction::Disk { target, fault }, aim)
+    world.apply(FaultAction::Disk { target, fault }.with_aim(aim))
 }
 
 /// Returns a world with two files whose first 2,000 bytes, all zero, have settled.

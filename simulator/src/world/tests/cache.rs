@@ -36,7 +36,7 @@ fn restart(world: &mut Scripted, millis: u64, cuts_power: bool) -> Probe {
         cuts_power,
         ..FaultAim::default()
     };
-    world.apply_aimed(crash(0, Some(ms(1))), aim);
+    world.apply(crash(0, Some(ms(1))).with_aim(aim));
     world.run_until(at(millis + 2));
     world.process(NODE).unwrap().clone()
 }

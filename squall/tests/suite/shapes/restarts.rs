@@ -3,7 +3,6 @@
 use super::systems::Kind;
 use super::{load, register};
 use squall::run::{RunOptions, guarded};
-use squall::scenario::FaultKind;
 use std::collections::BTreeSet;
 
 #[test]
@@ -34,7 +33,13 @@ fn no_swarm_gives_a_volatile_system_a_failing_disk() {
         let swarm = load(kind, "swarm", &[("swarm.turnover", "0%"), ("swarm.share", "50%")]);
         let drawn = (0..10).map(|seed| squall::swarm::resolve(&swarm, seed).unwrap());
         drawn
-            .filter(|it| it.disk.error_ppm > 0 || it.faults.iter().any(|it| matches!(it.kind, FaultKind::Disk(_))))
+            .filter(|it| {
+                it.disk.error_ppm > 0
+                    || it
+                        .faults
+                        .iter()
+                        .any(|it| it.kind.describe().domain == simulator::exposure::Domain::Disk)
+            })
             .count()
     });
     assert!(counts[0] == 0 && counts[1] > 0, "{counts:?}");

@@ -1,21 +1,19 @@
-//! The keys that the variants of [`FaultKind`] have fields for. Those are released, so a new key goes in `extras`.
+//! Reads, writes and documents the keys that the description of a kind lists, each by its syntax.
 
+use crate::keys::fault::hold_thread::declare_thread;
 use crate::keys::fault::impair::{declare_impaired, declare_impairment};
-use crate::keys::fault::shared::{
-    HALF_OF_THE_NODES, declare_clients, declare_for, declare_max_down, declare_side, declare_target, declare_targets,
-};
+use crate::keys::fault::shared::{declare_target, declare_targets, declare_victims};
+use crate::keys::fault::stop::declare_signalling;
 use crate::keys::form::Form;
 use crate::keys::pass::{Keys, Pass};
-use crate::spec::disk_fault::{DiskKind, RotForm};
-use crate::spec::fault::{Direction, FaultKind, Identity, Split, Thaw};
+use crate::spec::fault::description::{DownLimit, Field};
+use crate::spec::fault::{FaultKind, Identity, Split, When};
 use crate::spec::flips::{Flips, parse_flips};
-use crate::spec::group::NodeGroup;
 use crate::spec::limits::MAX_NODES;
-use crate::spec::named::{LINKS_EXAMPLE, parse_groups, parse_links};
-use crate::spec::range::{DurationRange, OffsetRange, millis};
+use crate::spec::named::{LINKS_EXAMPLE, NamedLinks, parse_groups, parse_links};
+use crate::spec::range::OffsetRange;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Cluster;
-use crate::spec::target::Side;
 use crate::syntax::document::TomlNode;
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::section::Section;
@@ -32,237 +30,100 @@ const SPLITS: [(&str, Split); 6] = [
     ("bridge", Split::Bridge),
 ];
 
-const DIRECTIONS: [(&str, Direction); 3] = [("any", Direction::Any), ("in", Direction::In), ("out", Direction::Out)];
+/// Declares the keys of a kind. To be read or described, it must have its defaults.
+pub(super) fn declare_fields(keys: &mut Keys<'_>, kind: &mut FaultKind, when: When, scenario: &Scenario) -> Result<()> {
+    let mut fields = Vec::new();
+    kind.visit_keys(&mut |name, field| fields.push((name, field)));
+    for (name, field) in fields {
+        declare_field(keys, name, field, when, scenario)?;
+    }
+    let Some(section) = keys.reading() else { return Ok(()) };
+    check_room_for_group(&section, *kind)?;
+    match *kind {
+        FaultKind::Wipe { identity, .. } => check_identity(&section, identity, &scenario.cluster),
+        FaultKind::Partition {
+            split,
+            is_around_observed: true,
+            ..
+        } => check_around_observed(&section, &split, when),
+        _ => Ok(()),
+    }
+}
 
-const IDENTITIES: [(&str, Identity); 2] = [("new", Identity::New), ("old", Identity::Old)];
-
-const ROT_FORMS: [(&str, RotForm); 4] = [
-    ("any", RotForm::Any),
-    ("bits", RotForm::Bits),
-    ("sector", RotForm::Sector),
-    ("tail", RotForm::Tail),
-];
-
-const THAWS: [(&str, Thaw); 3] = [("any", Thaw::Any), ("leap", Thaw::Leap), ("on", Thaw::On)];
-
-pub(super) fn declare_fields(
+fn declare_field(
     keys: &mut Keys<'_>,
-    kind: &mut FaultKind,
-    group: &mut NodeGroup,
+    name: &'static str,
+    field: Field<'_>,
+    when: When,
     scenario: &Scenario,
 ) -> Result<()> {
     let cluster = &scenario.cluster;
-    match kind {
-        FaultKind::Partition { lasts, split, clients } => {
-            declare_for(keys, lasts)?;
-            declare_split(keys, split, cluster)?;
-            keys.key("clients", "whether each client is confined to a random group too")
-                .flag(clients, false)?;
+    match field {
+        Field::Flag(flag, about) => keys.key(name, about).flag(flag, *flag),
+        Field::Count(count, bounds, about) => keys.key(name, about).count(count, *count, bounds),
+        Field::Probability(ppm, about) => keys.key(name, about).ratio(ppm, *ppm, 0..=WHOLE),
+        Field::Word(value, about) => {
+            let mut word = value.get();
+            keys.key(name, about).one_of(&mut word, value.get(), &value.list())?;
+            value.set(word);
+            Ok(())
         }
-        FaultKind::CutClients { lasts } | FaultKind::ClogLink { lasts } | FaultKind::Disk(DiskKind::Lie { lasts }) => {
-            declare_for(keys, lasts)?;
+        Field::Length(lasts, about) => keys.key(name, about).lasts(lasts),
+        Field::Durations(range, about) | Field::Gap(range, about) => {
+            keys.key(name, about).durations(range, *range, 0..=HOUR)
         }
-        FaultKind::CutLinks { links, lasts } => {
-            let given = keys
-                .key(
-                    "links",
-                    "the links to cut: \"n0-n1\" both ways, \"n0>n1\" one way (required)",
-                )
-                .required("links = [\"n0-n1\"], the links that are cut")?
-                .texts(Some(&links.names()), LINKS_EXAMPLE)?;
-            if let Some(words) = given {
-                *links = parse_links(&keys.section, &words, cluster)?;
-            }
-            declare_for(keys, lasts)?;
-        }
-        FaultKind::Isolate {
-            target,
-            lasts,
-            clients,
-            keeps,
-        } => {
-            declare_target(keys, target, cluster)?;
-            declare_for(keys, lasts)?;
-            declare_clients(keys, clients)?;
-            keys.key("keeps", "the number of peers that stay connected")
-                .count(keeps, 0, 0..=MAX_NODES - 1)?;
-        }
-        FaultKind::OneWay {
-            target,
-            direction,
-            lasts,
-            clients,
-        } => {
-            declare_target(keys, target, cluster)?;
-            keys.key(
-                "direction",
-                "the direction to cut: with `in`, the node can send but not receive",
+        Field::Node(target) => declare_target(keys, target, cluster),
+        Field::Nodes(target) => declare_targets(keys, target, cluster),
+        Field::Victims(victims) => declare_victims(keys, victims, cluster),
+        Field::Thread(_) => declare_thread(keys, when, scenario),
+        Field::Signalling(signalling) => declare_signalling(keys, signalling, scenario),
+        Field::MaxDown(max_down, default) => keys
+            .key(
+                name,
+                "skips a crash that would leave more nodes down than this; the largest limit of any fault applies",
             )
-            .word(direction, Direction::Any, &DIRECTIONS)?;
-            declare_for(keys, lasts)?;
-            declare_clients(keys, clients)?;
-        }
-        FaultKind::Impair { links, by, lasts } => {
-            declare_impaired(keys, links, cluster)?;
-            declare_impairment(keys, by)?;
-            declare_for(keys, lasts)?;
-        }
-        FaultKind::Clog {
-            target,
-            side,
-            lasts,
-            clients,
-        } => {
-            declare_target(keys, target, cluster)?;
-            declare_side(keys, side, Side::Both)?;
-            declare_for(keys, lasts)?;
-            declare_clients(keys, clients)?;
-        }
-        FaultKind::SwizzleClog { lasts, gap } => {
-            keys.key(
-                "for",
-                "the time from the last clogging to the first unclogging (required)",
+            .default_in_words(match default {
+                DownLimit::One => "1",
+                DownLimit::Half => "half of the nodes, at least 1",
+            })
+            .optional_count(max_down, 1, 1..=MAX_NODES),
+        Field::MaxStopped(max_down) => keys
+            .key(
+                name,
+                "skips a stop while this many nodes are down or have a stopped process other than a dependency",
             )
-            .lasts(lasts)?;
-            keys.key("gap", "the time from one clogging or unclogging to the next")
-                .durations(gap, millis(10, 200), 0..=HOUR)?;
-        }
-        FaultKind::Hold {
-            target,
-            side,
-            message,
-            skip,
-            count,
-            lasts,
-            reversed,
-        } => {
-            declare_target(keys, target, cluster)?;
-            declare_side(keys, side, Side::Out)?;
-            declare_message(keys, message, scenario.known.message_kinds)?;
-            keys.key("skip", "the number of matching messages to let through first")
-                .count(skip, 0, 0..=1_000_000)?;
-            keys.key("count", "the most messages to hold")
-                .count(count, 1, 1..=1_000_000)?;
-            declare_for(keys, lasts)?;
-            keys.key("reversed", "whether the held messages are delivered in reverse order")
-                .flag(reversed, false)?;
-        }
-        FaultKind::ReplayOld { messages } => {
-            keys.key("messages", "the number of messages each time")
-                .count(messages, 5, 1..=1_000)?;
-        }
-        FaultKind::Crash {
-            target,
-            lasts,
-            max_down,
-        } => {
-            declare_targets(keys, target, group, cluster)?;
-            declare_for(keys, lasts)?;
-            declare_max_down(keys, max_down, HALF_OF_THE_NODES)?;
-        }
-        FaultKind::Pause { target, lasts }
-        | FaultKind::Disk(
-            DiskKind::Error { target, lasts } | DiskKind::Full { target, lasts } | DiskKind::Stall { target, lasts },
-        ) => {
-            declare_targets(keys, target, group, cluster)?;
-            declare_for(keys, lasts)?;
-        }
-        FaultKind::RollingRestart { lasts, gap } => {
-            keys.key("for", "how long each node is down (required)").lasts(lasts)?;
-            declare_restart_gap(keys, gap)?;
-        }
-        FaultKind::PowerLoss { lasts } => {
-            keys.key("for", "the time until the restart, drawn for each node (required)")
-                .lasts(lasts)?;
-        }
-        FaultKind::CrashAtDisk {
-            target,
-            lasts,
-            within,
-            middle_ppm,
-        } => {
-            declare_targets(keys, target, group, cluster)?;
-            keys.key("for", "the time until the restart (required)").lasts(lasts)?;
-            keys.key("within", "the crash hits one of this many upcoming disk operations")
-                .count(within, 20, 1..=100_000)?;
-            keys.key(
-                "middle",
-                "the probability of crashing during the operation rather than before it",
-            )
-            .ratio(middle_ppm, WHOLE / 2, 0..=WHOLE)?;
-        }
-        FaultKind::CrashLoop {
-            target,
-            lasts,
-            up,
-            times,
-        } => {
-            declare_targets(keys, target, group, cluster)?;
-            keys.key("for", "how long the node is down each time (required)")
-                .lasts(lasts)?;
-            keys.key("up", "how long the node is up between crashes")
-                .durations(up, millis(0, 100), 0..=HOUR)?;
-            keys.key("times", "the number of crashes in a row")
-                .count(times, 5, 2..=1_000)?;
-        }
-        FaultKind::Wipe { lasts, identity } => {
-            keys.key("for", "the time until the disk is replaced (required)")
-                .lasts(lasts)?;
-            keys.key(
-                "identity",
-                "`new`: the operator replaces the node with a spare; `old`: it returns but never votes again",
-            )
-            .word(identity, Identity::New, &IDENTITIES)?;
-            if let Some(section) = keys.reading() {
-                check_identity(&section, *identity, cluster)?;
-            }
-        }
-        FaultKind::Upgrade { lasts, gap, flips } => {
-            keys.key("for", "how long each node is down (required)").lasts(lasts)?;
-            declare_restart_gap(keys, gap)?;
-            declare_flips(keys, flips)?;
-        }
-        FaultKind::Disk(DiskKind::Rot { form }) => {
-            keys.key(
-                "how",
-                "`bits` flips up to eight bits; `tail` does so near the end of the file; `sector` makes a sector \
-                 unreadable",
-            )
-            .word(form, RotForm::Any, &ROT_FORMS)?;
-        }
-        FaultKind::Disk(DiskKind::Misdirect) => {}
-        FaultKind::ClockStep { target, by } => {
-            declare_step(keys, by)?;
-            declare_targets(keys, target, group, cluster)?;
-        }
-        FaultKind::ClockDrift {
-            target,
-            drift_max_ppm,
-            lasts,
-        } => {
-            if let Some(section) = keys.reading()
-                && !keys.is_given("drift")
-            {
-                return Err(section.missing("drift", "drift = \"500ppm\", how far the clock's rate goes off"));
-            }
-            declare_targets(keys, target, group, cluster)?;
-            keys.key(
-                "drift",
+            .default_in_words("no limit")
+            .optional_count(max_down, 1, 1..=MAX_NODES),
+        Field::Split(split) => declare_split(keys, split, cluster),
+        Field::Links(links) => declare_links(keys, links, cluster),
+        Field::Impaired(links) => declare_impaired(keys, links, cluster),
+        Field::Impairment(by) => declare_impairment(keys, by),
+        Field::Message(message) => declare_message(keys, message, scenario.known.message_kinds),
+        Field::Flips(flips) => declare_flips(keys, flips),
+        Field::Step(by) => declare_step(keys, by),
+        Field::Drift(ppm) => keys
+            .key(
+                name,
                 "the largest error of the clock's rate, in either direction (required)",
             )
+            .required("drift = \"500ppm\", how far the clock's rate goes off")?
             .without_default()
-            .ratio(drift_max_ppm, 1, 1..=100_000)?;
-            declare_for(keys, lasts)?;
-        }
-        FaultKind::ClockFreeze { target, lasts, then } => {
-            declare_targets(keys, target, group, cluster)?;
-            declare_for(keys, lasts)?;
-            keys.key(
-                "then",
-                "how the clock resumes: `leap` catches up, `on` continues from where it stopped",
-            )
-            .word(then, Thaw::Any, &THAWS)?;
-        }
+            .ratio(ppm, 1, 1..=100_000),
+        Field::File(file, about, default) => keys.key(name, about).default_in_words(default).file(file),
+        Field::Region(region, about) => keys.key(name, about).region(region),
+    }
+}
+
+fn declare_links(keys: &mut Keys<'_>, links: &mut NamedLinks, cluster: &Cluster) -> Result<()> {
+    let given = keys
+        .key(
+            "links",
+            "the links to cut: \"n0-n1\" both ways, \"n0>n1\" one way (required)",
+        )
+        .required("links = [\"n0-n1\"], the links that are cut")?
+        .texts(Some(&links.names()), LINKS_EXAMPLE)?;
+    if let Some(words) = given {
+        *links = parse_links(&keys.section, &words, cluster)?;
     }
     Ok(())
 }
@@ -315,11 +176,6 @@ fn declare_message(keys: &mut Keys<'_>, message: &mut Option<&'static str>, kind
     key.written_if(has_value).one_of(&mut kind, "", kinds)?;
     *message = has_value.then_some(kind);
     Ok(())
-}
-
-fn declare_restart_gap(keys: &mut Keys<'_>, gap: &mut DurationRange) -> Result<()> {
-    keys.key("gap", "the time from one node's restart until the next one stops")
-        .durations(gap, millis(200, 1_000), 0..=HOUR)
 }
 
 fn declare_flips(keys: &mut Keys<'_>, flips: &mut Flips) -> Result<()> {
@@ -376,4 +232,37 @@ fn check_identity(section: &Section<'_>, identity: Identity, cluster: &Cluster) 
         ));
     }
     Ok(())
+}
+
+fn check_around_observed(section: &Section<'_>, split: &Split, when: When) -> Result<()> {
+    const KEY: &str = "around_observed";
+    let remedy = match (when, split) {
+        (When::Reached(_), Split::Even | Split::Minority) => return Ok(()),
+        (When::Reached(_), _) => "write split = \"even\" or \"minority\"",
+        _ => "write `when` with a situation in place of `at` or `every`",
+    };
+    let what = format!("`{}` needs an observed node and a smaller group", section.path(KEY));
+    Err(ReadError::unfit(section.mark_of(&[KEY]), what, remedy))
+}
+
+/// Refuses a `max_down` under which the fault's own group could never go down.
+fn check_room_for_group(section: &Section<'_>, mut kind: FaultKind) -> Result<()> {
+    let size = kind.group().len();
+    let mut limit = None;
+    kind.visit_keys(&mut |_, field| {
+        if let Field::MaxDown(max_down, _) | Field::MaxStopped(max_down) = field {
+            limit = *max_down;
+        }
+    });
+    let Some(max_down) = limit.filter(|max_down| *max_down < size) else {
+        return Ok(());
+    };
+    Err(ReadError::unfit(
+        section.mark_of(&["max_down"]),
+        format!(
+            "`{}` is {max_down}, and `target` takes {size} nodes down at once",
+            section.path("max_down")
+        ),
+        format!("write {size} or more, or leave it out"),
+    ))
 }

@@ -1,23 +1,19 @@
-//! The keys of the fault `hold-thread`. `FaultKind` cannot get a variant, so it is a pause with an extra flag.
+//! The `target` of the fault `hold-thread`, which follows from its `when`.
 
 use crate::keys::pass::Keys;
-use crate::spec::fault::{Fault, FaultKind, When};
+use crate::spec::fault::When;
 use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
-use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, shown};
 use crate::syntax::section::Section;
 
 const OBSERVED: &str = "observed";
 
-/// Declares the keys of a hold. Its schedule has been declared before.
-pub(super) fn declare_hold(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Scenario) -> Result<()> {
+/// Declares a `target` that can only be the thread that has reached `when`.
+pub(super) fn declare_thread(keys: &mut Keys<'_>, when: When, scenario: &Scenario) -> Result<()> {
     if let Some(section) = keys.reading() {
-        check_schedule(&section, fault.when, scenario)?;
+        check_schedule(&section, when, scenario)?;
     }
-    let FaultKind::Pause { target, lasts } = &mut fault.kind else {
-        unreachable!("extras are found by the kind of their fault");
-    };
     let key = keys.key("target", "always the node on which `when` was reached");
     let path = key.path();
     let given = key.default_in_words(OBSERVED).text(Some(OBSERVED), "\"observed\"")?;
@@ -31,8 +27,7 @@ pub(super) fn declare_hold(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Sc
             "leave `target` out, or write kind = \"pause\", which suspends any node",
         ));
     }
-    *target = Target::Observed;
-    keys.key("for", "how long the thread is held").lasts(lasts)
+    Ok(())
 }
 
 /// Refuses a hold that does not wait for a situation of the system file. Nothing else says which thread is meant.

@@ -1,8 +1,10 @@
 //! The keys of `kind = "impair"`: which links are degraded, and how.
 
-use crate::keys::fault::shared::{declare_clients, declare_side, declare_target};
+use crate::keys::fault::shared::declare_target;
 use crate::keys::pass::Keys;
 use crate::keys::world::LINK_BYTES;
+use crate::spec::fault::description::Worded;
+use crate::spec::fault::kinds::{CLIENTS, SIDE};
 use crate::spec::impair::{Impaired, Impairment};
 use crate::spec::named::{LINKS_EXAMPLE, parse_groups, parse_links};
 use crate::spec::range::NO_TIME;
@@ -19,8 +21,8 @@ pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, clu
     // The reader starts from `Around`, and goes on to another variant if the file has its key.
     if let Impaired::Around { target, side, clients } = impaired {
         declare_target(keys, target, cluster)?;
-        declare_side(keys, side, Side::Both)?;
-        declare_clients(keys, clients)?;
+        keys.key("side", SIDE).word(side, Side::Both, Side::WORDS)?;
+        keys.key("clients", CLIENTS).flag(clients, false)?;
     }
 
     let groups = match impaired {

@@ -1,35 +1,12 @@
 //! The keys of a `[[fault]]`.
 //!
-//! # Adding a key
-//!
-//! Say that `pause` is to get a key `jitter`.
-//!
-//! 1. Add the field `pub jitter: Option<DurationRange>` to `FaultExtras`, in `spec/extensions.rs`. `Fault` and
-//!    `FaultKind` are released, and cannot get another field.
-//! 2. Declare the key at the end of `declare_extras`, in `extras.rs`:
-//!
-//!    ```text
-//!    if matches!(kind, FaultKind::Pause { .. }) {
-//!        keys.key("jitter", "how much later than planned the pause may begin")
-//!            .optional_durations(&mut extras.jitter, 0..=MINUTE)?;
-//!    }
-//!    ```
-//!
-//!    `keys/key.rs` has the other types. A field that is no `Option` needs `.added_later()`, and 0 or `false` as its
-//!    default. Reading, writing, `--set`, lists of values, errors, the schema and `squall list settings` all follow.
-//!    Add a key that every kind has to `UNLISTED` too, or the errors that list a kind's keys change.
-//! 3. Give the key its effect in `scenarios/run/src/nemesis`, which has each fault's extras from `Scenario::extras`.
-//!    Draw no random number unless the key is given, or the seeds of existing scenarios become other runs. Timed
-//!    faults start in `Planner::fault`, and triggered ones in `Triggers::react`. Faults that a search adds have no
-//!    extras. If the key changes when a fault fires, also look at `check_start` and the callers of `When::is_late`.
-//! 4. Tell the generator of random scenarios which values to try, in `tools/generators/src/alarms/rules.rs`. Then
-//!    describe the key in `docs/reference/settings.md` (a test fails if it is missing), and add to the changelog.
+//! Those that belong to a kind are listed in `spec/fault/kinds.rs`, and `fields` has their syntaxes. Those that any
+//! kind may have are fields of `Fault`, and are declared here or in `schedule`. Add such a key to `UNLISTED` too.
 
-mod extras;
 mod fields;
 mod hold_thread;
 mod impair;
-pub(crate) mod kinds;
+mod region;
 mod schedule;
 mod shared;
 mod stop;
@@ -38,7 +15,6 @@ use crate::keys::form::Form;
 use crate::keys::order::{FAULT_IN_ERRORS, list_names};
 use crate::keys::pass::{Described, Keys, Pass};
 use crate::keys::weights::NameCache;
-use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, Fires, When};
 use crate::spec::processes::find_processes;
 use crate::spec::rate::rate_or_off;
@@ -47,10 +23,8 @@ use crate::spec::target::Target;
 use crate::syntax::error::{Problem, ReadError, Result};
 use crate::syntax::section::Section;
 use crate::syntax::value::{OFF, quoted, unknown_word};
-use extras::declare_extras;
 use fields::declare_fields;
-use kinds::{KINDS, Kind};
-use schedule::{BLANK_AT, BLANK_EVERY, BLANK_WHEN, declare_schedule, declare_until};
+use schedule::{BLANK_AT, BLANK_EVERY, BLANK_WHEN, declare_ending, declare_schedule};
 
 /// The keys that are never called unknown, and that an error leaves out when it lists the keys of a kind.
 const UNLISTED: [&str; 8] = [
@@ -64,21 +38,16 @@ const UNLISTED: [&str; 8] = [
     "stream",
 ];
 
+/// Returns whether a key says which fault fires, or when it fires or ends, rather than what it does.
+pub(crate) fn is_common(key: &str) -> bool {
+    UNLISTED.contains(&key) || ["kind", "at", "every", "exclusive", "until_on_target"].contains(&key)
+}
+
 /// Declares all keys of a fault. It must be able to fire before `end_ns`.
-pub(crate) fn declare_fault(
-    keys: &mut Keys<'_>,
-    fault: &mut Fault,
-    extras: &mut FaultExtras,
-    scenario: &Scenario,
-    end_ns: u64,
-) -> Result<()> {
-    declare_kind(keys, &mut fault.kind, extras, scenario)?;
+pub(crate) fn declare_fault(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Scenario, end_ns: u64) -> Result<()> {
+    declare_kind(keys, &mut fault.kind, scenario)?;
     declare_schedule(keys, &mut fault.when, &scenario.known, end_ns)?;
-    match &mut extras.stop {
-        Some(stop) => stop::declare_stop(keys, &mut fault.kind, stop, &mut extras.group, scenario)?,
-        None if extras.holds_thread => hold_thread::declare_hold(keys, fault, scenario)?,
-        None => declare_fields(keys, &mut fault.kind, &mut extras.group, scenario)?,
-    }
+    declare_fields(keys, &mut fault.kind, fault.when, scenario)?;
     if let Some(section) = keys.reading()
         && fault.kind.target() == Some(Target::Observed)
         && !matches!(fault.when, When::Reached(_))
@@ -93,34 +62,29 @@ pub(crate) fn declare_fault(
         ));
     }
     declare_fires(keys, &mut fault.fires)?;
-    declare_until(keys, fault, extras, &scenario.known)?;
-    declare_extras(keys, &fault.kind, extras, &scenario.cluster)
+    declare_ending(keys, fault, &scenario.known)?;
+    keys.key(
+        "stream",
+        "the number of the fault's random stream; set it to keep a seed's draws when other faults come or go",
+    )
+    .default_in_words("the fault's position, from 0")
+    .optional_count(&mut fault.stream, 1, 0..=9_999)
 }
 
-/// Declares `kind`. Reading it sets `kind` to the blank fault of that name, and rejects the keys that it does not have.
-fn declare_kind(
-    keys: &mut Keys<'_>,
-    kind: &mut FaultKind,
-    extras: &mut FaultExtras,
-    scenario: &Scenario,
-) -> Result<()> {
-    let name = extras.name_kind(kind);
-    let current = find_kind(name).expect("every kind is in `KINDS`");
+/// Declares `kind`. Reading it gives `kind` the defaults of that name, and rejects the keys that it does not have.
+fn declare_kind(keys: &mut Keys<'_>, kind: &mut FaultKind, scenario: &Scenario) -> Result<()> {
     let given = keys
-        .key("kind", KINDS[current].about)
+        .key("kind", kind.describe().summary)
         .required("kind = \"crash\", or another kind of fault")?
-        .text(Some(name), "\"crash\"")?;
+        .text(Some(kind.name()), "\"crash\"")?;
     let Some((word, mark)) = given else { return Ok(()) };
-    let Some(index) = find_kind(word) else {
-        let names: Vec<&str> = KINDS.iter().map(Kind::name).collect();
+    let Some(index) = FaultKind::ALL.iter().position(|kind| kind.name() == word) else {
+        let names: Vec<&str> = FaultKind::ALL.iter().map(FaultKind::name).collect();
         return Err(unknown_word(mark, &keys.section.path("kind"), word, &names));
     };
-    *kind = KINDS[index].blank;
-    *extras = KINDS[index].blank_extras();
-    if extras.stop.is_some() {
-        require_processes(keys, scenario, word, "kind = \"crash\", which stops a whole node")?;
-    } else if extras.holds_thread {
-        require_processes(keys, scenario, word, "kind = \"pause\", which suspends a whole node")?;
+    *kind = FaultKind::ALL[index];
+    if let Some(instead) = kind.describe().without_processes {
+        require_processes(keys, scenario, word, instead)?;
     }
     let checked = keys.section.only_and(key_names(index, scenario), &UNLISTED);
     checked.map_err(|unknown| find_foreign_key(&keys.section, index, scenario).unwrap_or(unknown))
@@ -166,18 +130,17 @@ fn declare_fires(keys: &mut Keys<'_>, fires: &mut Fires) -> Result<()> {
 }
 
 /// Reads one fault. `scenario` has the cluster and the system's names.
-pub(crate) fn read_fault(section: Section<'_>, scenario: &Scenario, end_ns: u64) -> Result<(Fault, FaultExtras)> {
-    let mut fault = blank_fault(&KINDS[0]);
-    let mut extras = FaultExtras::default();
-    declare_fault(&mut Keys::reader(section), &mut fault, &mut extras, scenario, end_ns)?;
-    Ok((fault, extras))
+pub(crate) fn read_fault(section: Section<'_>, scenario: &Scenario, end_ns: u64) -> Result<Fault> {
+    let mut fault = Fault::new(BLANK_AT, FaultKind::ALL[0]);
+    declare_fault(&mut Keys::reader(section), &mut fault, scenario, end_ns)?;
+    Ok(fault)
 }
 
 /// Describes the keys of a kind, with those of all three schedules.
-pub(crate) fn describe_fault(kind: &Kind, scenario: &Scenario) -> Vec<Described> {
-    let mut fault = blank_fault(kind);
+pub(crate) fn describe_fault(kind: &FaultKind, scenario: &Scenario) -> Vec<Described> {
+    let mut fault = Fault::new(BLANK_AT, *kind);
     Keys::describe(&format!("fault.{}.", kind.name()), &mut |keys| {
-        declare_fault(keys, &mut fault, &mut kind.blank_extras(), scenario, u64::MAX)?;
+        declare_fault(keys, &mut fault, scenario, u64::MAX)?;
         for when in &mut [BLANK_EVERY, BLANK_WHEN] {
             declare_schedule(keys, when, &scenario.known, u64::MAX)?;
         }
@@ -185,25 +148,11 @@ pub(crate) fn describe_fault(kind: &Kind, scenario: &Scenario) -> Vec<Described>
     })
 }
 
-fn blank_fault(kind: &Kind) -> Fault {
-    Fault {
-        when: BLANK_AT,
-        kind: kind.blank,
-        fires: Fires::Derived,
-        until: None,
-    }
-}
-
-/// Returns the index of a kind in [`KINDS`].
-fn find_kind(name: &str) -> Option<usize> {
-    KINDS.iter().position(|kind| kind.name() == name)
-}
-
 /// Returns the keys of the kind at `index`, except the [`UNLISTED`] ones. They are the same in every scenario.
 fn key_names(index: usize, scenario: &Scenario) -> &'static [&'static str] {
-    static NAMES: [NameCache; KINDS.len()] = [const { NameCache::new() }; KINDS.len()];
+    static NAMES: [NameCache; FaultKind::ALL.len()] = [const { NameCache::new() }; FaultKind::ALL.len()];
     NAMES[index].get_or_init(|| {
-        let mut names = list_names(describe_fault(&KINDS[index], scenario), FAULT_IN_ERRORS);
+        let mut names = list_names(describe_fault(&FaultKind::ALL[index], scenario), FAULT_IN_ERRORS);
         names.retain(|name| !UNLISTED.contains(name));
         names
     })
@@ -212,15 +161,15 @@ fn key_names(index: usize, scenario: &Scenario) -> &'static [&'static str] {
 /// Returns an error if `section` has a key that belongs only to other kinds than the one at `index`.
 fn find_foreign_key(section: &Section<'_>, index: usize, scenario: &Scenario) -> Option<ReadError> {
     let known = key_names(index, scenario);
-    let mut all_keys = (0..KINDS.len()).flat_map(|other| key_names(other, scenario));
+    let mut all_keys = (0..FaultKind::ALL.len()).flat_map(|other| key_names(other, scenario));
     let key = *all_keys.find(|key| !known.contains(key) && section.get(key).is_some())?;
     let mut kinds = Vec::new();
-    for (other, kind) in KINDS.iter().enumerate() {
+    for (other, kind) in FaultKind::ALL.iter().enumerate() {
         if key_names(other, scenario).contains(&key) {
             kinds.push(kind.name());
         }
     }
-    let kind = KINDS[index].name();
+    let kind = FaultKind::ALL[index].name();
     let problem = Problem::ForeignKey {
         key,
         kind,

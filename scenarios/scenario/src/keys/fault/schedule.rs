@@ -3,7 +3,6 @@
 use crate::keys::pass::{Keys, Pass};
 use crate::keys::time::{in_time, soon};
 use crate::spec::cue::Cue;
-use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, Trigger, When};
 use crate::spec::known::KnownNames;
 use crate::spec::range::NO_TIME;
@@ -140,26 +139,64 @@ fn check_start(keys: &Keys<'_>, when: When, end_ns: u64) -> Result<()> {
     ))
 }
 
-pub(super) fn declare_until(
-    keys: &mut Keys<'_>,
-    fault: &mut Fault,
-    extras: &FaultExtras,
-    known: &KnownNames,
-) -> Result<()> {
+/// Declares the keys that may end a fault before its `for` is over.
+pub(super) fn declare_ending(keys: &mut Keys<'_>, fault: &mut Fault, known: &KnownNames) -> Result<()> {
+    declare_until(keys, fault, known)?;
+    if fault.kind.may_take_turns() {
+        keys.key(
+            "exclusive",
+            "whether it takes turns with the other faults that have this key, so that one is in force at a time",
+        )
+        .flag(&mut fault.is_exclusive, false)?;
+    }
+    if fault.kind.may_end_early() {
+        keys.key(
+            "linger",
+            "with `until`, how much longer the fault goes on, unless `for` ends it first",
+        )
+        .optional_durations(&mut fault.linger, 0..=HOUR)?;
+    }
+    if fault.kind.may_end_early() && fault.kind.target().is_some() {
+        keys.key(
+            "until_on_target",
+            "whether `until` counts only if it is observed on the node that the fault has hit",
+        )
+        .flag(&mut fault.is_until_on_target, false)?;
+    }
+    if keys.is_given("linger") {
+        require_until(keys, "linger")?;
+    }
+    if keys.is_given("until_on_target") && fault.is_until_on_target {
+        require_until(keys, "until_on_target")?;
+    }
+    Ok(())
+}
+
+/// Refuses a key that refines `until` if the fault has none.
+fn require_until(keys: &Keys<'_>, key: &'static str) -> Result<()> {
+    if keys.is_given("until") {
+        return Ok(());
+    }
+    let path = keys.section.path(key);
+    Err(ReadError::unfit(
+        keys.section.mark_of(&[key]),
+        format!("`{path}` belongs to `until`, which is not given"),
+        format!("write `until` with a situation, or leave `{key}` out"),
+    ))
+}
+
+fn declare_until(keys: &mut Keys<'_>, fault: &mut Fault, known: &KnownNames) -> Result<()> {
     let key = keys.key("until", "a situation or a cue that ends the fault");
     let path = key.path();
     // A program may have set `until` on any kind. It is then written, so that the reader reports it.
-    if extras.may_end_early(&fault.kind) || fault.until.is_some() {
+    if fault.kind.may_end_early() || fault.until.is_some() {
         if let Some((word, mark)) = key.text(fault.until, "\"leader-elected\"")? {
             fault.until = Some(find_awaited(mark, &path, word, known)?);
         }
     } else if let Some(node) = key.given() {
         return Err(ReadError::unfit(
             node.mark,
-            format!(
-                "`{path}` cannot end a fault of kind \"{}\"",
-                extras.name_kind(&fault.kind)
-            ),
+            format!("`{path}` cannot end a fault of kind \"{}\"", fault.kind.name()),
             "leave it out: a situation can only end a single ongoing fault, such as a cut, a crash, a pause or a \
              full disk",
         ));

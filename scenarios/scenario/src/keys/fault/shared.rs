@@ -1,18 +1,15 @@
-//! The keys that several kinds of fault have.
+//! The keys `target` and `for`, which most kinds of fault have.
 
 use crate::keys::key::Key;
-use crate::keys::pass::{Keys, Pass};
-use crate::spec::group::{NodeGroup, is_group, parse_group};
-use crate::spec::limits::MAX_NODES;
+use crate::keys::pass::Keys;
+use crate::spec::group::{is_group, parse_group};
 use crate::spec::range::DurationRange;
 use crate::spec::sections::Cluster;
-use crate::spec::target::{Side, Target};
+use crate::spec::target::Target;
 use crate::syntax::error::{Problem, ReadError, Result, SourceMark, shown};
 use crate::syntax::nearest::nearest;
 use crate::syntax::units::{HOUR, MICROSECOND};
 use crate::syntax::words::{list_words, meaning_of};
-
-const SIDES: [(&str, Side); 3] = [("both", Side::Both), ("in", Side::In), ("out", Side::Out)];
 
 const TARGETS: [(&str, Target); 4] = [
     ("leader", Target::Leader),
@@ -21,35 +18,17 @@ const TARGETS: [(&str, Target); 4] = [
     ("observed", Target::Observed),
 ];
 
-/// The usual default of `max_down`.
-pub(super) const HALF_OF_THE_NODES: &str = "half of the nodes, at least 1";
-
-pub(super) fn declare_for(keys: &mut Keys<'_>, lasts: &mut DurationRange) -> Result<()> {
-    keys.key("for", "how long the fault lasts (required without `until`)")
-        .lasts(lasts)
-}
-
-pub(super) fn declare_max_down(keys: &mut Keys<'_>, max_down: &mut Option<u32>, default: &str) -> Result<()> {
-    keys.key(
-        "max_down",
-        "skips a crash that would leave more nodes down than this; the largest limit of any fault applies",
-    )
-    .default_in_words(default)
-    .optional_count(max_down, 1, 1..=MAX_NODES)
-}
-
 /// Declares the `target` of a fault of links, which is one node.
 pub(super) fn declare_target(keys: &mut Keys<'_>, target: &mut Target, cluster: &Cluster) -> Result<()> {
-    let mut group = NodeGroup::default();
     keys.key(
         "target",
         "the node to hit: leader (any node if none leads), backup, any, observed (where `when` was \
          reached) or a name such as n2",
     )
-    .target(target, &mut group, cluster)?;
-    if group.is_empty() {
+    .target(target, cluster)?;
+    let (Some(_), Target::Group(group)) = (keys.reading(), *target) else {
         return Ok(());
-    }
+    };
     Err(ReadError::unfit(
         keys.section.mark_of(&["target"]),
         format!(
@@ -64,28 +43,31 @@ pub(super) fn declare_target(keys: &mut Keys<'_>, target: &mut Target, cluster: 
 }
 
 /// Declares the `target` of a fault of a process, a disk or a clock, which may be a group of nodes.
-pub(super) fn declare_targets(
-    keys: &mut Keys<'_>,
-    target: &mut Target,
-    group: &mut NodeGroup,
-    cluster: &Cluster,
-) -> Result<()> {
+pub(super) fn declare_targets(keys: &mut Keys<'_>, target: &mut Target, cluster: &Cluster) -> Result<()> {
     keys.key(
         "target",
         "the node to hit: leader (any node if none leads), backup, any, observed (where `when` was \
          reached), a name such as n2, or several at once, such as \"n0 n1\"",
     )
-    .target(target, group, cluster)
+    .target(target, cluster)
 }
 
-pub(super) fn declare_side(keys: &mut Keys<'_>, side: &mut Side, default: Side) -> Result<()> {
-    keys.key("side", "which of the node's messages are affected")
-        .word(side, default, &SIDES)
-}
-
-pub(super) fn declare_clients(keys: &mut Keys<'_>, clients: &mut bool) -> Result<()> {
-    keys.key("clients", "whether the node's links to clients are affected too")
-        .flag(clients, false)
+/// Declares the `target` of a fault that destroys data.
+pub(super) fn declare_victims(keys: &mut Keys<'_>, victims: &mut Target, cluster: &Cluster) -> Result<()> {
+    keys.key(
+        "target",
+        "the nodes to hit, such as n2 or \"n0 n1\", which then count towards `budget.damage`; or any within it",
+    )
+    .target(victims, cluster)?;
+    if keys.reading().is_none() || matches!(victims, Target::Any | Target::Node(_) | Target::Group(_)) {
+        return Ok(());
+    }
+    let path = keys.section.path("target");
+    Err(ReadError::unfit(
+        keys.section.mark_of(&["target"]),
+        format!("`{path}` is \"{victims}\", but the nodes that may lose data are fixed before the run"),
+        "write \"any\" or a name such as \"n0\"; an [[operator]] with `transfer` can make that node the leader",
+    ))
 }
 
 impl Key<'_, '_> {
@@ -103,19 +85,11 @@ impl Key<'_, '_> {
     }
 
     /// A node, by its role or by its name, or a group of nodes.
-    pub(super) fn target(self, field: &mut Target, group: &mut NodeGroup, cluster: &Cluster) -> Result<()> {
+    fn target(self, field: &mut Target, cluster: &Cluster) -> Result<()> {
         let path = self.path();
-        let pass = self.pass();
         let key = self.default_in_words("any");
-        let current = if group.is_empty() {
-            field.to_string()
-        } else {
-            group.to_string()
-        };
-        match key.text(Some(&current), "\"leader\", or \"n0 n1\" for a group")? {
-            Some((text, mark)) => (*field, *group) = parse_nodes(mark, &path, text, cluster)?,
-            None if pass == Pass::Read => *field = Target::Any,
-            None => {}
+        if let Some((text, mark)) = key.text(Some(&field.to_string()), "\"leader\", or \"n0 n1\" for a group")? {
+            *field = parse_nodes(mark, &path, text, cluster)?;
         }
         Ok(())
     }
@@ -125,16 +99,13 @@ pub(super) fn is_role(word: &str) -> bool {
     meaning_of(&TARGETS, word).is_some()
 }
 
-/// Reads a role, a node or a group. The target of a group is its last node.
-pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<(Target, NodeGroup)> {
-    if !is_group(text) {
-        return Ok((
-            parse_target(mark, path.to_owned(), text, cluster)?,
-            NodeGroup::default(),
-        ));
+/// Reads a role, a node or a group.
+pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<Target> {
+    if is_group(text) {
+        parse_group(mark, path, text, cluster).map(Target::Group)
+    } else {
+        parse_target(mark, path.to_owned(), text, cluster)
     }
-    let group = parse_group(mark, path, text, cluster)?;
-    Ok((group.last().map_or(Target::Any, Target::Node), group))
 }
 
 fn parse_target(mark: SourceMark, path: String, word: &str, cluster: &Cluster) -> Result<Target> {

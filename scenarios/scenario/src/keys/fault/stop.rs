@@ -1,17 +1,14 @@
-//! The keys of the fault `stop`. `FaultKind` cannot get a variant, so a stop is a crash with [`StopExtras`].
+//! The keys `target` and `signal` of the fault `stop`.
 
-use crate::keys::fault::shared::{declare_for, is_role, parse_nodes};
-use crate::keys::pass::{Keys, Pass};
-use crate::spec::extensions::StopExtras;
-use crate::spec::fault::FaultKind;
-use crate::spec::group::{NodeGroup, is_group};
-use crate::spec::limits::MAX_NODES;
+use crate::keys::fault::shared::{is_role, parse_nodes};
+use crate::keys::pass::Keys;
+use crate::spec::fault::Signalling;
+use crate::spec::group::is_group;
 use crate::spec::processes::{HostedProcess, find_processes};
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use crate::syntax::value::unknown_word;
-use simulator::NodeId;
 use simulator::supervisor::StopSignal;
 
 const SIGNALS: [(&str, StopSignal); 2] = [("TERM", StopSignal::Term), ("KILL", StopSignal::Kill)];
@@ -19,30 +16,7 @@ const SIGNALS: [(&str, StopSignal); 2] = [("TERM", StopSignal::Term), ("KILL", S
 const CHILD_OF: &str = "child of ";
 const ON: &str = " on ";
 
-/// What the `target` of a stop says.
-struct Victim<'a> {
-    stop: &'a mut StopExtras,
-    target: &'a mut Target,
-    group: &'a mut NodeGroup,
-}
-
-pub(super) fn declare_stop(
-    keys: &mut Keys<'_>,
-    kind: &mut FaultKind,
-    stop: &mut StopExtras,
-    group: &mut NodeGroup,
-    scenario: &Scenario,
-) -> Result<()> {
-    let FaultKind::Crash {
-        target,
-        lasts,
-        max_down,
-    } = kind
-    else {
-        unreachable!("extras are found by the kind of their fault");
-    };
-    let processes = find_processes(scenario).unwrap_or_default();
-    let mut victim = Victim { stop, target, group };
+pub(super) fn declare_signalling(keys: &mut Keys<'_>, stop: &mut Signalling, scenario: &Scenario) -> Result<()> {
     let key = keys
         .key(
             "target",
@@ -51,11 +25,8 @@ pub(super) fn declare_stop(
         )
         .default_in_words("any");
     let path = key.path();
-    let is_reading = key.pass() == Pass::Read;
-    match key.text(Some(&victim.to_text()), "\"any\", or the name of a process")? {
-        Some((text, mark)) => victim.read(text, mark, &path, processes, scenario)?,
-        None if is_reading => *victim.target = Target::Any,
-        None => {}
+    if let Some((text, mark)) = key.text(Some(&stop.to_text()), "\"any\", or the name of a process")? {
+        stop.read(text, mark, &path, scenario)?;
     }
     // Nothing asks a child to shut down when memory is short.
     let usual = if stop.is_of_child {
@@ -67,41 +38,24 @@ pub(super) fn declare_stop(
         "signal",
         "the first signal, KILL by default for a child; whatever is left 10 s after TERM is killed",
     )
-    .word(&mut stop.signal, usual, &SIGNALS)?;
-    declare_for(keys, lasts)?;
-    keys.key(
-        "max_down",
-        "skips a stop while this many nodes are down or have a stopped process other than a dependency",
-    )
-    .default_in_words("no limit")
-    .optional_count(max_down, 1, 1..=MAX_NODES)
+    .word(&mut stop.signal, usual, &SIGNALS)
 }
 
-impl Victim<'_> {
-    fn to_text(&self) -> String {
-        let nodes = if self.group.is_empty() {
-            self.target.to_string()
-        } else {
-            self.group.to_string()
-        };
-        let prefix = if self.stop.is_of_child { CHILD_OF } else { "" };
-        match self.stop.process {
-            Some(name) if *self.target == Target::Any => format!("{prefix}{name}"),
+impl Signalling {
+    fn to_text(self) -> String {
+        let nodes = self.nodes;
+        let prefix = if self.is_of_child { CHILD_OF } else { "" };
+        match self.process {
+            Some(name) if nodes == Target::Any => format!("{prefix}{name}"),
             Some(name) => format!("{prefix}{name}{ON}{nodes}"),
             None => format!("{prefix}{nodes}"),
         }
     }
 
-    fn read(
-        &mut self,
-        text: &str,
-        mark: SourceMark,
-        path: &str,
-        processes: &[HostedProcess],
-        scenario: &Scenario,
-    ) -> Result<()> {
+    fn read(&mut self, text: &str, mark: SourceMark, path: &str, scenario: &Scenario) -> Result<()> {
+        let processes = find_processes(scenario).unwrap_or_default();
         let of_child = text.strip_prefix(CHILD_OF);
-        self.stop.is_of_child = of_child.is_some();
+        self.is_of_child = of_child.is_some();
         let text = of_child.unwrap_or(text);
         let (name, nodes) = text
             .split_once(ON)
@@ -127,18 +81,14 @@ impl Victim<'_> {
                 return Err(unknown_word(mark, path, name, &known));
             }
         };
-        (*self.target, *self.group) = parse_nodes(mark, path, nodes, &scenario.cluster)?;
-        self.stop.process = process.map(|it| it.name);
+        self.nodes = parse_nodes(mark, path, nodes, &scenario.cluster)?;
+        self.process = process.map(|it| it.name);
         process.map_or(Ok(()), |process| self.check_nodes(process, mark, path))
     }
 
     /// Refuses a node on which the process does not run.
     fn check_nodes(&self, process: &HostedProcess, mark: SourceMark, path: &str) -> Result<()> {
-        let last = match *self.target {
-            Target::Node(node) => Some(NodeId(node as u16)),
-            _ => None,
-        };
-        let mut named = self.group.nodes().chain(last);
+        let mut named = self.nodes.nodes().nodes();
         let Some(node) = named.find(|node| !process.nodes.contains(node)) else {
             return Ok(());
         };

@@ -1,8 +1,7 @@
 //! Swarm classes whose faults are timed by the protocol: they start or end at a situation, and last about as long as a
 //! round trip, a heartbeat or an election.
 
-use crate::spec::disk_fault::{DiskKind, RotForm};
-use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Trigger, When};
+use crate::spec::fault::{Direction, Fault, FaultKind, RotForm, Trigger, When};
 use crate::spec::log;
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
@@ -70,12 +69,9 @@ pub(super) const OVERTAKEN: Class = Class {
                 lasts: around(3 * scales.election),
                 reversed: draws.flag(),
             };
-            scenario.faults.push(Fault {
-                when: When::Every(scales.interval(draws)),
-                kind,
-                fires: Fires::Derived,
-                until: Some(draws.of(&TURNS)).filter(|turn| known.situations.contains(turn)),
-            });
+            let mut fault = Fault::new(When::Every(scales.interval(draws)), kind);
+            fault.until = Some(draws.of(&TURNS)).filter(|turn| known.situations.contains(turn));
+            scenario.faults.push(fault);
         }
     },
 };
@@ -90,6 +86,7 @@ pub(super) const SHORT_LIVES: Class = Class {
             lasts: around(scales.round_trip / 8),
             up: around(scales.timeout / draws.of(&[4, 8, 16])),
             times: draws.of(&[4, 8, 16]),
+            max_down: None,
         };
         add_repeating(scenario, draws, kind);
     },
@@ -146,6 +143,7 @@ pub(super) const FRESH_WRITE: Class = Class {
                 lasts: around(Scales::of(scenario).round_trip),
                 within: draws.of(&[1, 3, 6]),
                 middle_ppm: 500_000,
+                max_down: None,
             };
             add_triggered(scenario, situation, (300_000, 4), within(0), kind);
         }
@@ -159,7 +157,7 @@ pub(super) const TAIL_ROT: Class = Class {
         let age = Scales::of(scenario).heartbeat;
         scenario.disk.rot_age_ns = age;
         for situation in WRITES {
-            let kind = FaultKind::Disk(DiskKind::Rot { form: RotForm::Tail });
+            let kind = super::disk::rot(RotForm::Tail, None, None);
             add_triggered(scenario, situation, (300_000, 2), around(2 * age), kind);
         }
     },
@@ -225,7 +223,7 @@ pub(super) fn any_fault(scales: Scales, draws: &mut Draws) -> FaultKind {
             lasts,
             clients,
         },
-        FaultKind::Disk(DiskKind::Stall { target, lasts }),
+        FaultKind::DiskStall { target, lasts },
         FaultKind::ReplayOld { messages: 20 },
     ])
 }
@@ -245,11 +243,6 @@ fn add_triggered(
             after,
             limit,
         });
-        scenario.faults.push(Fault {
-            when,
-            kind,
-            fires: Fires::Derived,
-            until: None,
-        });
+        scenario.faults.push(Fault::new(when, kind));
     }
 }

@@ -2,8 +2,7 @@
 //! has, and the means to bring about the exchanges that they disturb.
 
 use crate::spec::cue::{Cue, Kinds};
-use crate::spec::extensions::FaultExtras;
-use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Trigger, When};
+use crate::spec::fault::{Direction, Fault, FaultKind, Trigger, When};
 use crate::spec::log;
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
@@ -46,12 +45,7 @@ pub(super) fn at_message(scenario: &Scenario, draws: &mut Draws, end: fn(Kinds) 
 }
 
 pub(crate) fn add(scenario: &mut Scenario, when: When, kind: FaultKind) {
-    scenario.faults.push(Fault {
-        when,
-        kind,
-        fires: Fires::Derived,
-        until: None,
-    });
+    scenario.faults.push(Fault::new(when, kind));
 }
 
 /// Adds a fault that follows its trigger by `after`.
@@ -64,14 +58,7 @@ pub(crate) fn end_last(scenario: &mut Scenario, until: &'static str, linger: Dur
     let last = scenario.faults.len() - 1;
     if scenario.known.can_await(until) {
         scenario.faults[last].until = Some(until);
-        let linger = Some(linger);
-        scenario.set_extras(
-            last,
-            FaultExtras {
-                linger,
-                ..scenario.extras(last)
-            },
-        );
+        scenario.faults[last].linger = Some(linger);
     }
 }
 

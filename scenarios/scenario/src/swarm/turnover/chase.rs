@@ -10,7 +10,6 @@
 use super::kinds::{LIMIT, clog, isolate, partition};
 use super::{PERCENT, Turnover};
 use crate::spec::cue::Cue;
-use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Direction, FaultKind, Split, When};
 use crate::spec::range::DurationRange;
 use crate::spec::target::{Side, Target};
@@ -186,19 +185,16 @@ impl Turnover<'_> {
 
     /// Sets the further keys of the fault that was added last.
     fn finish_last_deposition(&mut self, chase: Chase) {
-        let last = self.scenario.faults.len() - 1;
-        let extras = FaultExtras {
-            is_exclusive: true,
-            is_around_observed: matches!(
-                self.scenario.faults[last].kind,
-                FaultKind::Partition {
-                    split: Split::Even | Split::Minority,
-                    ..
-                }
-            ),
-            ..FaultExtras::default()
-        };
-        self.scenario.set_extras(last, extras);
+        let last = self.scenario.faults.last_mut().expect("a deposition was added");
+        last.is_exclusive = true;
+        if let FaultKind::Partition {
+            split: Split::Even | Split::Minority,
+            is_around_observed,
+            ..
+        } = &mut last.kind
+        {
+            *is_around_observed = true;
+        }
         // Some former leaders return early, so that their repair is under way when their successor falls.
         if self.draws.chance(chase.early_return_percent * PERCENT) {
             let returns_after = within(self.time(50));

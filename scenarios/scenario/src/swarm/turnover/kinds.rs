@@ -12,6 +12,7 @@ pub(super) fn partition(lasts: DurationRange, split: Split) -> FaultKind {
         lasts,
         split,
         clients: false,
+        is_around_observed: false,
     }
 }
 

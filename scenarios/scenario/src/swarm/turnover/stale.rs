@@ -87,8 +87,6 @@ impl Turnover<'_> {
         end_last(self.scenario, stale.until.name(), linger);
 
         let last = self.scenario.faults.len() - 1;
-        let mut extras = self.scenario.extras(last);
-        extras.is_until_on_target = stale.is_until_on_target;
-        self.scenario.set_extras(last, extras);
+        self.scenario.faults[last].is_until_on_target = stale.is_until_on_target;
     }
 }

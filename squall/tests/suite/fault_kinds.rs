@@ -1,0 +1,139 @@
+//! Tests that each kind of fault is described in one place, and that the description is true.
+
+use regex::RegexBuilder;
+use simulator::{FaultAction, FaultClass};
+use squall::knobs::knobs;
+use squall::nemesis::attributed;
+use squall::parameters::Parameters;
+use squall::scenario::{FaultKind, Scenario, keys, parse};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The files of "Add a fault" in `docs/recipes.md`.
+const FILES_MAX: usize = 6;
+
+/// Kinds that need no rule of their own anywhere.
+const ORDINARY: [&str; 3] = ["clock-freeze", "clog-link", "swizzle-clog"];
+
+/// Returns the path and the text of each Rust source in the repository, except tests.
+fn read_sources() -> Vec<(PathBuf, String)> {
+    let mut sources = Vec::new();
+    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("..")];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).unwrap() {
+            let entry = entry.unwrap();
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with('.') || ["target", "tests", "tests.rs"].contains(&name.as_str()) {
+                continue;
+            }
+            if entry.file_type().unwrap().is_dir() {
+                folders.push(entry.path());
+            } else if name.ends_with(".rs") {
+                sources.push((entry.path(), fs::read_to_string(entry.path()).unwrap()));
+            }
+        }
+    }
+    sources
+}
+
+#[test]
+fn an_ordinary_kind_is_named_in_at_most_six_files() {
+    let sources = read_sources();
+    for kind in ORDINARY {
+        let spellings = RegexBuilder::new(&kind.replace('-', "[-_]?"))
+            .case_insensitive(true)
+            .build()
+            .unwrap();
+        let naming = sources.iter().filter(|(_, text)| spellings.is_match(text));
+        let paths: Vec<&PathBuf> = naming.map(|(path, _)| path).collect();
+        assert!(
+            (1..=FILES_MAX).contains(&paths.len()),
+            "`{kind}` is named in {paths:#?}: ask its description instead"
+        );
+    }
+}
+
+/// Returns a scenario in which a fault of this kind fires once. Of its own keys, it has only those that are required.
+fn load(kind: &FaultKind) -> Scenario {
+    let required = match kind.name() {
+        "cut-links" => "links = [\"n0-n1\"]",
+        "impair" => "loss = \"50%\"\nbetween = \"n0 | n1\"",
+        "wipe" => "identity = \"old\"",
+        "clock-step" => "by = \"1s\"",
+        "clock-drift" => "drift = \"1%\"",
+        _ => "",
+    };
+    let lasts = if kind.lasts().is_some() { "for = \"1s\"" } else { "" };
+    let text = format!(
+        "schema = \"squall-scenario/1\"\nname = \"one\"\n[[fault]]\nkind = \"{}\"\nat = \"1s\"\n{lasts}\n{required}\n",
+        kind.name()
+    );
+    parse("one", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+#[test]
+fn every_kind_is_read_written_and_planned_as_it_is_described() {
+    for blank in FaultKind::ALL {
+        let description = blank.describe();
+        let scenario = match blank {
+            // Only the scenario of a system file may say these.
+            FaultKind::Stop { .. } | FaultKind::HoldThread { .. } => {
+                let mut scenario = load(&FaultKind::ALL[0]);
+                scenario.faults[0].kind = *blank;
+                scenario
+            }
+            _ => {
+                let scenario = load(blank);
+                let again = parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap();
+                assert_eq!(again.faults, scenario.faults);
+                scenario
+            }
+        };
+        assert_eq!(scenario.faults[0].kind.name(), description.name);
+
+        let plan = attributed(&scenario, &Parameters::new(&scenario, 1), 1);
+        let onsets = plan.iter().filter(|(_, origin)| origin.is_some());
+        let onsets: Vec<&FaultAction> = onsets.map(|(planned, _)| &planned.action).collect();
+        assert!(!onsets.is_empty(), "{}", description.name);
+        for action in onsets {
+            let planned = action.describe();
+            let context = format!("{}: {action:?}", description.name);
+            assert_eq!(planned.domain, description.domain, "{context}");
+            assert_eq!(planned.hazard, description.hazard, "{context}");
+            assert!(!planned.is_end, "{context}");
+            for class in planned.evidence {
+                assert!(description.classes.contains(class), "{context}");
+            }
+            // The shrinker tells the two forms of a cut apart by who is cut off.
+            if description.name != "cut-clients" {
+                assert_eq!(planned.sort, description.sort.unwrap_or(description.name), "{context}");
+            }
+            if blank.may_end_early() {
+                let end = action.end(Some(simulator::NodeId(0))).expect(&context);
+                assert!(end.describe().is_end, "{context}");
+            }
+        }
+    }
+}
+
+#[test]
+fn every_kind_has_its_own_name_and_a_summary_of_one_line() {
+    let names: BTreeSet<&str> = FaultKind::ALL.iter().map(FaultKind::name).collect();
+    assert_eq!(names.len(), FaultKind::ALL.len());
+    for kind in FaultKind::ALL {
+        let summary = kind.describe().summary;
+        assert!(
+            (1..=120).contains(&summary.len()) && !summary.contains('\n'),
+            "{summary}"
+        );
+    }
+}
+
+#[test]
+fn every_class_has_something_that_sets_it_off() {
+    let schema = keys(&raft_kv::known());
+    for class in FaultClass::ALL {
+        assert_ne!(knobs(class, &schema), "", "{}", class.name());
+    }
+}
