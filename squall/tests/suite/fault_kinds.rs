@@ -1,14 +1,12 @@
 //! Tests that each kind of fault is described in one place, and that the description is true.
 
-use regex::RegexBuilder;
 use simulator::{FaultAction, FaultClass};
 use squall::knobs::knobs;
 use squall::nemesis::attributed;
 use squall::parameters::Parameters;
 use squall::scenario::{FaultKind, Scenario, keys, parse};
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The files of "Add a fault" in `docs/recipes.md`.
 const FILES_MAX: usize = 6;
@@ -16,40 +14,25 @@ const FILES_MAX: usize = 6;
 /// Kinds that need no rule of their own anywhere.
 const ORDINARY: [&str; 3] = ["clock-freeze", "clog-link", "swizzle-clog"];
 
-/// Returns the path and the text of each Rust source in the repository, except tests.
-fn read_sources() -> Vec<(PathBuf, String)> {
-    let mut sources = Vec::new();
-    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("..")];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).unwrap() {
-            let entry = entry.unwrap();
-            let name = entry.file_name().to_string_lossy().into_owned();
-            if name.starts_with('.') || ["target", "tests", "tests.rs"].contains(&name.as_str()) {
-                continue;
-            }
-            if entry.file_type().unwrap().is_dir() {
-                folders.push(entry.path());
-            } else if name.ends_with(".rs") {
-                sources.push((entry.path(), fs::read_to_string(entry.path()).unwrap()));
-            }
-        }
-    }
-    sources
+/// Lists the Rust sources, other than tests, that name a kind as a word, a variant, a function or a constant.
+fn list_sources_naming(kind: &str) -> String {
+    let output = Command::new("grep")
+        .args(["-rliE", "--include=*.rs", "--exclude=tests.rs"])
+        .args(["--exclude-dir=tests", "--exclude-dir=target", "--exclude-dir=.git"])
+        .arg(kind.replace('-', "[-_]?"))
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
+        .output()
+        .unwrap();
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
 fn an_ordinary_kind_is_named_in_at_most_six_files() {
-    let sources = read_sources();
     for kind in ORDINARY {
-        let spellings = RegexBuilder::new(&kind.replace('-', "[-_]?"))
-            .case_insensitive(true)
-            .build()
-            .unwrap();
-        let naming = sources.iter().filter(|(_, text)| spellings.is_match(text));
-        let paths: Vec<&PathBuf> = naming.map(|(path, _)| path).collect();
+        let paths = list_sources_naming(kind);
         assert!(
-            (1..=FILES_MAX).contains(&paths.len()),
-            "`{kind}` is named in {paths:#?}: ask its description instead"
+            (1..=FILES_MAX).contains(&paths.lines().count()),
+            "`{kind}` is named in these files, where most should ask its description:\n{paths}"
         );
     }
 }
