@@ -4,11 +4,25 @@
 //! for example, counts the messages it blocked rather than the times it was set up. Protocol-specific situations are
 //! left to the harness.
 
-/// Defines each class from its variant, its name in reports and scenarios, and a one-line description.
+/// The part of a node that a fault hits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Domain {
+    /// Its links and messages.
+    Network,
+    /// Its processes.
+    Process,
+    /// Its disk.
+    Disk,
+    /// Its clock.
+    Clock,
+}
+
+/// Defines each class from its domain, its variant, its name in reports and scenarios, and a one-line description.
 macro_rules! classes {
-    ($($class:ident $name:literal $about:literal;)+) => {
+    ($($domain:ident $class:ident $name:literal $about:literal;)+) => {
         /// A class of faults.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[non_exhaustive]
         pub enum FaultClass {
             $(#[doc = concat!("`", $name, "`: ", $about, ".")] $class,)+
         }
@@ -30,60 +44,60 @@ macro_rules! classes {
                     $(Self::$class => $about,)+
                 }
             }
+
+            /// Returns the part of a node on which the effects show.
+            pub const fn domain(self) -> Domain {
+                [$(Domain::$domain),+][self as usize]
+            }
         }
     };
 }
 
 classes! {
-    // --- network ---
-    Loss "loss" "messages lost on the way";
-    Duplicate "duplicate" "second copies of a message delivered";
-    Reorder "reorder" "messages delivered after a later one on the same link";
-    DelayTail "delay-tail" "messages delayed by the long tail of the latency";
-    Partition "partition" "messages stopped by a cut in both directions";
-    OneWayPartition "one-way-partition" "messages stopped by a cut in one direction";
-    IsolatePrimary "isolate-primary" "messages stopped by a cut around the primary";
-    FarLatency "far-latency" "messages that drew a high latency on a bimodal or long-tailed link";
-    SlowLink "slow-link" "messages sent along a slow link";
-    HugeDelay "huge-delay" "messages delayed greatly while others overtook them";
-    Bandwidth "bandwidth" "messages queued on a congested link";
-    Overflow "overflow" "messages dropped because the queue of a link was full";
-    Clog "clog" "messages that waited for a clogged link";
-    Hold "hold" "chosen messages that were held and released later";
-    Replay "replay" "old messages delivered again";
-    Corrupt "corrupt" "damaged frames that the receiver refused";
-    // --- process ---
-    Crash "crash" "processes killed";
-    Restart "restart" "processes started again";
-    Pause "pause" "events that waited for a paused node";
-    // --- disk ---
-    LostWrite "lost-write" "unsynced writes lost at a crash or when their sync failed";
-    TornWrite "torn-write" "unsynced writes torn at a crash or when their sync failed";
-    KeptWrite "kept-write" "unsynced writes that survived a crash or a failed sync";
-    ReorderedWrite "reordered-write" "unsynced writes kept, whole or torn, though an earlier one was not";
-    SlowSync "slow-sync" "syncs delayed by the long tail of the disk";
-    DiskStall "disk-stall" "syncs delayed by a stalled disk";
-    SyncError "sync-error" "syncs that failed with an I/O error";
-    DiskFull "disk-full" "syncs that failed for lack of space, or writes to a program's files that found none";
-    LyingSync "lying-sync" "writes lost or torn after a sync had reported them durable";
-    BitRot "bit-rot" "places where durable bits flipped";
-    UnreadableSector "unreadable-sector" "durable sectors that became unreadable";
-    MisdirectedWrite "misdirected-write" "writes that landed on other durable bytes";
-    // --- clock ---
-    ClockOffset "clock-offset" "timers fired on a clock that started ahead";
-    ClockDrift "clock-drift" "timers fired on a drifting clock";
-    ClockStep "clock-step" "clock steps that changed a reading";
-    ClockFreeze "clock-freeze" "clocks frozen while a timer was set";
-    ClockLeap "clock-leap" "clocks that jumped to the true reading after a freeze";
-    // --- process lifecycle (added later) ---
-    DiskCrash "disk-crash" "processes killed between two disk operations, or in the middle of one";
-    CutWrite "cut-write" "writes cut short when the process was killed";
-    CrashLoop "crash-loop" "processes killed again soon after they had started";
-    Wipe "wipe" "disks wiped while they held durable data";
-    Upgrade "upgrade" "processes started with the settings of another version";
-    SlowApply "slow-apply" "delayed tasks of a process, such as applying committed entries";
-    // --- links (added later) ---
-    ImpairedLink "impaired-link" "messages lost, delayed or dropped because their link was impaired for a while";
+    Network Loss "loss" "messages lost on the way";
+    Network Duplicate "duplicate" "second copies of a message delivered";
+    Network Reorder "reorder" "messages delivered after a later one on the same link";
+    Network DelayTail "delay-tail" "messages delayed by the long tail of the latency";
+    Network Partition "partition" "messages stopped by a cut in both directions";
+    Network OneWayPartition "one-way-partition" "messages stopped by a cut in one direction";
+    Network IsolatePrimary "isolate-primary" "messages stopped by a cut around the primary";
+    Network FarLatency "far-latency" "messages that drew a high latency on a bimodal or long-tailed link";
+    Network SlowLink "slow-link" "messages sent along a slow link";
+    Network HugeDelay "huge-delay" "messages delayed greatly while others overtook them";
+    Network Bandwidth "bandwidth" "messages queued on a congested link";
+    Network Overflow "overflow" "messages dropped because the queue of a link was full";
+    Network Clog "clog" "messages that waited for a clogged link";
+    Network Hold "hold" "chosen messages that were held and released later";
+    Network Replay "replay" "old messages delivered again";
+    Network Corrupt "corrupt" "damaged frames that the receiver refused";
+    Process Crash "crash" "processes killed";
+    Process Restart "restart" "processes started again";
+    Process Pause "pause" "events that waited for a paused node";
+    Disk LostWrite "lost-write" "unsynced writes lost at a crash or when their sync failed";
+    Disk TornWrite "torn-write" "unsynced writes torn at a crash or when their sync failed";
+    Disk KeptWrite "kept-write" "unsynced writes that survived a crash or a failed sync";
+    Disk ReorderedWrite "reordered-write" "unsynced writes kept, whole or torn, though an earlier one was not";
+    Disk SlowSync "slow-sync" "syncs delayed by the long tail of the disk";
+    Disk DiskStall "disk-stall" "syncs delayed by a stalled disk";
+    Disk SyncError "sync-error" "syncs that failed with an I/O error";
+    Disk DiskFull "disk-full" "syncs that failed for lack of space, or writes to a program's files that found none";
+    Disk LyingSync "lying-sync" "writes lost or torn after a sync had reported them durable";
+    Disk BitRot "bit-rot" "places where durable bits flipped";
+    Disk UnreadableSector "unreadable-sector" "durable sectors that became unreadable";
+    Disk MisdirectedWrite "misdirected-write" "writes that landed on other durable bytes";
+    Clock ClockOffset "clock-offset" "timers fired on a clock that started ahead";
+    Clock ClockDrift "clock-drift" "timers fired on a drifting clock";
+    Clock ClockStep "clock-step" "clock steps that changed a reading";
+    Clock ClockFreeze "clock-freeze" "clocks frozen while a timer was set";
+    Clock ClockLeap "clock-leap" "clocks that jumped to the true reading after a freeze";
+    Disk DiskCrash "disk-crash" "processes killed between two disk operations, or in the middle of one";
+    Disk CutWrite "cut-write" "writes cut short when the process was killed";
+    Process CrashLoop "crash-loop" "processes killed again soon after they had started";
+    Disk Wipe "wipe" "disks wiped while they held durable data";
+    Process Upgrade "upgrade" "processes started with the settings of another version";
+    Process SlowApply "slow-apply" "delayed tasks of a process, such as applying committed entries";
+    Network ImpairedLink "impaired-link"
+        "messages lost, delayed or dropped because their link was impaired for a while";
 }
 
 impl FaultClass {

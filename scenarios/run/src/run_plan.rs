@@ -5,7 +5,7 @@ use crate::system::System;
 use crate::workloads::WorldOf;
 use crate::workloads::tasks::Tasks;
 use serde::{Deserialize, Serialize};
-use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
+use simulator::{Decisions, FaultAction, PlannedFault, Time};
 use squall_scenario::budget::Damageable;
 use squall_scenario::scenario::Flips;
 use std::sync::Arc;
@@ -148,26 +148,5 @@ impl RunPlan {
 
 /// Returns whether `action` only ends an earlier fault.
 pub fn ends_a_fault(action: &FaultAction) -> bool {
-    match action {
-        // A drift that lasts for no time is the way to end an earlier drift of the same rate.
-        FaultAction::Mend { .. }
-        | FaultAction::Release { .. }
-        | FaultAction::Restore { .. }
-        | FaultAction::Restart { .. }
-        | FaultAction::Resume { .. }
-        | FaultAction::ClockThaw { .. }
-        | FaultAction::MendDisk { .. }
-        | FaultAction::ClockDrift {
-            lasts: Some(simulator::Duration::ZERO),
-            ..
-        }
-        | FaultAction::Heal => true,
-        // This sets the clock of one node back to the true rate for good.
-        FaultAction::ClockDrift {
-            ppm: 0,
-            target,
-            lasts: None,
-        } => matches!(target, Target::Node(_)),
-        _ => false,
-    }
+    action.describe().is_end
 }

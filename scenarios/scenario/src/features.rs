@@ -5,6 +5,7 @@
 //! those that an upgrade flips in the middle of a run, are not features.
 
 use crate::parameters::Parameters;
+use crate::spec::fault::FaultKind;
 use crate::spec::known::KnownNames;
 use crate::spec::log;
 use crate::spec::scenario::Scenario;
@@ -211,7 +212,7 @@ pub fn exclusion(feature: &str, other: &str) -> Option<&'static str> {
             | "lease-held-across-pause"
             | "lease-ran-out-in-pause",
         ) => Some("a scenario with a lease must have check-quorum"),
-        ("lease on", "clock-step" | "clock-freeze" | "clock-leap") => Some("a lease assumes a bound on clock drift"),
+        ("lease on", class) if breaks_clocks(class) => Some("a lease assumes a bound on clock drift"),
         ("mix reads", "values objects") | ("values objects", "mix reads") => {
             Some("`workload.mix` applies only to strings")
         }
@@ -220,6 +221,14 @@ pub fn exclusion(feature: &str, other: &str) -> Option<&'static str> {
         }
         _ => None,
     }
+}
+
+/// Returns whether a class counts the effects of a fault that breaks any bound on the drift of clocks.
+fn breaks_clocks(class: &str) -> bool {
+    let kinds = FaultKind::ALL.iter().filter(|kind| kind.breaks_clocks());
+    kinds
+        .flat_map(|kind| kind.describe().classes)
+        .any(|it| it.name() == class)
 }
 
 /// The features and swarm classes that change the membership.

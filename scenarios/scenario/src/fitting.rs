@@ -4,8 +4,8 @@
 //! `--set disk.sync=1s` would contradict `disk.slow_max`. So a [`Fitting`] writes only the keys that its text had, and
 //! those that have changed.
 
-use crate::spec::extensions::FaultExtras;
-use crate::spec::fault::{Fault, FaultKind, When};
+use crate::spec::fault::description::Field;
+use crate::spec::fault::{Fault, When};
 use crate::spec::known::KnownNames;
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
@@ -45,7 +45,7 @@ impl Fitting {
             if keep(&self.scenario.faults[index]) {
                 continue;
             }
-            self.scenario.retain_faults(|other, _| other != index);
+            self.scenario.faults.remove(index);
             self.scenario.alternatives.retain_mut(|list| {
                 let Some((position, key)) = split_fault_path(&list.path) else {
                     return true;
@@ -61,16 +61,6 @@ impl Fitting {
     /// Lets the key at a dotted path have the value of its field, and no longer a list from which seeds draw.
     pub fn drop_list(&mut self, path: &str) {
         self.scenario.alternatives.retain(|list| list.path != path);
-    }
-
-    /// Adds a `hold-thread`, which is given as a pause of the observed node.
-    pub fn add_thread_hold(&mut self, pause: Fault) {
-        self.scenario.faults.push(pause);
-        let extras = FaultExtras {
-            holds_thread: true,
-            ..FaultExtras::default()
-        };
-        self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
     }
 
     /// Sets `swarm.edition`.
@@ -118,12 +108,12 @@ fn split_fault_path(path: &str) -> Option<(usize, &str)> {
 
 /// Returns the durations that set the pace of a fault: `every`, `for` and `gap`, as far as it has them.
 pub fn list_paces(fault: &mut Fault) -> Vec<&mut DurationRange> {
-    let mut paces = match &mut fault.kind {
-        FaultKind::SwizzleClog { lasts, gap }
-        | FaultKind::RollingRestart { lasts, gap }
-        | FaultKind::Upgrade { lasts, gap, .. } => vec![lasts, gap],
-        kind => Vec::from_iter(kind.lasts_mut()),
-    };
+    let mut paces = Vec::new();
+    fault.kind.visit_keys(&mut |_, field| {
+        if let Field::Length(pace, _) | Field::Gap(pace, _) = field {
+            paces.push(pace);
+        }
+    });
     if let When::Every(interval) = &mut fault.when {
         paces.push(interval);
     }

@@ -32,9 +32,11 @@ pub use crate::ineffective::{Ineffective, idle};
 pub use crate::keys::form::{Form, SchemaKey};
 pub use crate::keys::world::CLUSTER_KEYS;
 pub use crate::spec::cue::Cue;
-pub use crate::spec::disk_fault::{DiskKind, RotForm};
-pub use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Identity, Split, Thaw, Trigger, When};
+pub use crate::spec::fault::{
+    Direction, Fault, FaultDescription, FaultKind, Fires, Identity, RotForm, Signalling, Split, Thaw, Trigger, When,
+};
 pub use crate::spec::flips::{Flip, Flips};
+pub use crate::spec::group::NodeGroup;
 pub use crate::spec::impair::{Impaired, Impairment};
 pub use crate::spec::known::KnownNames;
 pub use crate::spec::limits::{MAX_FAULTS, MAX_NODES, MAX_ORDERS, MAX_TEXT, SCHEMA};

@@ -4,7 +4,6 @@
 //! drawn for every built-in scenario alike. The result is an ordinary scenario, as that of a swarm is.
 
 use crate::keys::time::raise_bounds;
-use crate::spec::extensions::{FaultExtras, StopExtras};
 use crate::spec::fault::Fault;
 use crate::spec::limits::MAX_FAULTS;
 use crate::spec::scenario::Scenario;
@@ -44,25 +43,20 @@ pub fn is_overridden(scenario: &Scenario, path: &str) -> bool {
     overrides.iter().any(|(key, _)| key == path)
 }
 
-/// Adds a fault of a group. With `stop`, a `crash` becomes a `stop`.
-pub fn add_fault(scenario: &mut Scenario, group: Group, fault: Fault, stop: Option<StopExtras>) {
+/// Adds a fault of a group.
+pub fn add_fault(scenario: &mut Scenario, group: Group, fault: Fault) {
     let index = scenario.faults.len();
     if index == MAX_FAULTS {
         return;
     }
-    scenario.faults.push(fault);
-    let extras = FaultExtras {
-        stream: Some(FIRST_STREAM + group as u32 * GROUP_STREAMS + index as u32),
-        stop,
-        ..FaultExtras::default()
-    };
-    scenario.set_extras(index, extras);
+    let stream = Some(FIRST_STREAM + group as u32 * GROUP_STREAMS + index as u32);
+    scenario.faults.push(Fault { stream, ..fault });
 }
 
 /// Returns the position and the group of each fault that a mixer has added.
 pub fn list_added(scenario: &Scenario) -> impl Iterator<Item = (usize, Group)> {
     (0..scenario.faults.len()).filter_map(|index| {
-        let stream = scenario.extras(index).stream?.checked_sub(FIRST_STREAM)?;
+        let stream = scenario.faults[index].stream?.checked_sub(FIRST_STREAM)?;
         let group = GROUPS.get((stream / GROUP_STREAMS) as usize)?;
         (stream % GROUP_STREAMS == index as u32).then_some((index, *group))
     })

@@ -66,6 +66,7 @@ const fn shown_by(class: FaultClass) -> &'static str {
         }
         FaultClass::ImpairedLink => "latency_is_added_for_a_while_and_what_is_late_comes_when_it_ends",
         FaultClass::SlowApply => "work_is_done_in_order_and_takes_time_until_the_faults_end",
+        _ => panic!("name the test that shows the new class"),
     }
 }
 

@@ -13,13 +13,15 @@ use std::fmt::Write;
 pub fn file() -> String {
     let mut text = "# Faults\n\n\
         The classes of faults, as `squall list faults` prints them. A fault is counted only when it has an effect.\n\
-        In brackets are the kind of value and the default; `squall list settings` describes each setting in full.\n\n\
+        In brackets are the keys of a `[[fault]]`, or a setting's kind of value, with their defaults.\n\
+        `squall list settings` describes each in full.\n\n\
         A sweep is inconclusive if a class that its scenario names in `[expect] fired` never fires. The scenario\n\
         `swarm` names all but `impaired-link`. This page is generated from the code.\n\n\
         | class | what is counted | what sets it off |\n|---|---|---|\n"
         .to_owned();
+    let schema = squall::scenario::keys(&raft_kv::known());
     for class in FaultClass::ALL {
-        let knobs = knobs(class).replace('|', "\\|");
+        let knobs = knobs(class, &schema).replace('|', "\\|");
         let _ = writeln!(text, "| `{}` | {} | {knobs} |", class.name(), class.about());
     }
     text += "\n## What a swarm draws from\n\n\

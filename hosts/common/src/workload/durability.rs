@@ -2,7 +2,7 @@
 
 use simulator::Ratio;
 use simulator::supervisor::Shutdown;
-use squall_engine::scenario::{DiskKind, FaultKind, Scenario, Setting, SettingValue};
+use squall_engine::scenario::{FaultKind, Scenario, Setting, SettingValue};
 
 /// The claim.
 pub const DURABLE: Setting = Setting::flag_or(
@@ -54,14 +54,10 @@ impl Durability {
         match kind {
             FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. } => Some(Self::Stop),
             // A failed sync loses writes from the page cache.
-            FaultKind::PowerLoss { .. } | FaultKind::Wipe { .. } | FaultKind::Disk(DiskKind::Error { .. }) => {
-                Some(Self::PowerCut)
-            }
+            FaultKind::PowerLoss { .. } | FaultKind::Wipe { .. } | FaultKind::DiskError { .. } => Some(Self::PowerCut),
             // A correct server may exit when its disk is full.
-            FaultKind::Crash { .. }
-            | FaultKind::CrashAtDisk { .. }
-            | FaultKind::CrashLoop { .. }
-            | FaultKind::Disk(DiskKind::Full { .. }) => Some(Self::Kill),
+            FaultKind::DiskFull { .. } => Some(Self::Kill),
+            _ if kind.restarts_nodes() => Some(Self::Kill),
             _ => None,
         }
     }

@@ -151,11 +151,11 @@ fn waits_for(fault: &Fault, situation: &str) -> bool {
 /// Returns after how many reports of a situation no fault of the scenario can fire or end for it any more.
 fn count_needed_reports(situation: &str, scenario: &Scenario) -> u64 {
     let mut needed = 0;
-    for (index, fault) in scenario.faults.iter().enumerate() {
+    for fault in &scenario.faults {
         let own = match fault.when {
             _ if !waits_for(fault, situation) => 0,
             // Any entry may be the one that ends the fault, or at which it has its turn.
-            _ if fault.until == Some(situation) || scenario.extras(index).is_exclusive => u64::MAX,
+            _ if fault.until == Some(situation) || fault.is_exclusive => u64::MAX,
             When::Reached(trigger) if trigger.probability_ppm == Ratio::ONE.ppm() => trigger.limit.into(),
             // With so many chances, a fault stays below its limit in fewer than one of a billion runs.
             When::Reached(trigger) => {

@@ -9,7 +9,7 @@ use crate::file::File;
 use crate::settings::{HOLDS, PARTIAL_IO};
 use simulator::{Exposure, Ratio, Stream};
 use squall_engine::run::activity::Counter;
-use squall_engine::scenario::{self, Choice, DiskKind, Fault, FaultKind, Scenario, Setting, SettingValue, When};
+use squall_engine::scenario::{self, Choice, Fault, FaultKind, Scenario, Setting, SettingValue, When};
 use squall_hosting::settings::{RESETS, SOAK};
 use squall_hosting::workload::{Durability, keep_page_cache};
 use squall_scenario::fitting::list_paces;
@@ -283,7 +283,7 @@ impl Mix<'_> {
 }
 
 fn is_full_disk(fault: &Fault) -> bool {
-    matches!(fault.kind, FaultKind::Disk(DiskKind::Full { .. }))
+    matches!(fault.kind, FaultKind::DiskFull { .. })
 }
 
 /// Counts a run that has had a busy server. The engine counts the added faults, by their effects.

@@ -13,9 +13,10 @@ mod tests;
 use crate::file::{self, File};
 use crate::settings::KNOWN;
 use simulator::Ratio;
+use simulator::supervisor::StopSignal;
 use squall_engine::scenario::{
-    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Fires, Flips, Scenario, Target, Trigger,
-    When,
+    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Flips, Scenario, Signalling, Target,
+    Trigger, When,
 };
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_hosting::workload::{Durability, keep_page_cache};
@@ -215,21 +216,20 @@ fn add_upgrades(fitting: &mut Fitting) {
                       shut down."
             .to_owned();
     scenario.faults[0].when = When::Every(millis(5_000, 10_000));
-    scenario.faults[0].kind = FaultKind::Crash {
-        target: Target::Any,
+    scenario.faults[0].kind = FaultKind::Stop {
+        target: Signalling::new(Target::Any, StopSignal::Term),
         lasts: millis(50, 2_000),
         max_down: Some(1),
     };
-    scenario.faults.push(Fault {
-        when: When::Every(millis(2_000, 8_000)),
-        kind: FaultKind::Upgrade {
-            lasts: millis(50, 1_000),
-            gap: millis(500, 2_000),
-            flips: Flips::ALL,
-        },
-        fires: Fires::Derived,
-        until: None,
-    });
+    let upgrade = FaultKind::Upgrade {
+        lasts: millis(50, 1_000),
+        gap: millis(500, 2_000),
+        flips: Flips::ALL,
+        max_down: None,
+    };
+    scenario
+        .faults
+        .push(Fault::new(When::Every(millis(2_000, 8_000)), upgrade));
 }
 
 /// Aims faults by what the file's patterns tell of its servers.
@@ -266,30 +266,27 @@ fn aim(scenario: &mut Scenario, file: &File) {
 fn add_thread_holds(fitting: &mut Fitting, file: &File) {
     for situation in file.list_situations() {
         if file.list_functions().any(|(_, it)| it.situation.name == situation.name) {
-            let pause = FaultKind::Pause {
+            let hold = FaultKind::HoldThread {
                 target: Target::Observed,
                 lasts: millis(1, 300),
             };
             // Any delay would let the thread leave the function.
-            fitting.add_thread_hold(strike_after(situation.name, pause, 300_000, millis(0, 0)));
+            let fault = strike_after(situation.name, hold, 300_000, millis(0, 0));
+            fitting.scenario.faults.push(fault);
         }
     }
 }
 
 /// Returns a fault that may strike when a node has just reached a situation.
 fn strike_after(situation: &'static str, kind: FaultKind, probability_ppm: u32, after: DurationRange) -> Fault {
-    Fault {
-        when: When::Reached(Trigger {
-            situation,
-            probability_ppm,
-            after,
-            limit: 4,
-        }),
-        kind,
-        // No run may ever reach the situation.
-        fires: Fires::Off,
-        until: None,
-    }
+    let trigger = Trigger {
+        situation,
+        probability_ppm,
+        after,
+        limit: 4,
+    };
+    // No run may ever reach the situation.
+    Fault::optional(When::Reached(trigger), kind)
 }
 
 /// Returns the file's `system.durable`, or the weakest in a list.

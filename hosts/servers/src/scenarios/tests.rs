@@ -277,7 +277,6 @@ fn an_override_holds_even_if_it_has_the_default_value() {
 
 #[test]
 fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
-    use squall_scenario::harness::name_fault;
     for (claim, allowed) in [
         ("stop", &["stop", "rolling-restart"][..]),
         (
@@ -302,7 +301,7 @@ fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
             for mixed in names.iter().flat_map(|name| mix_seeds(&keys, name, &[])) {
                 let faults = mixed.faults.iter().enumerate();
                 for (index, _) in faults.filter(|(_, fault)| Durability::needed_for(&fault.kind).is_some()) {
-                    let kind = name_fault(&mixed, index);
+                    let kind = mixed.faults[index].kind.name();
                     assert!(allowed.contains(&kind), "{kind} in {}", mixed.name);
                     assert!(!kind.starts_with("crash") || mixed.disk_model().kill == Ratio::ONE);
                     restarts += 1;

@@ -2,15 +2,14 @@
 
 use crate::tally::Tally;
 use simulator::FaultClass::{
-    self, BitRot, ClockDrift, ClockFreeze, ClockOffset, ClockStep, DiskFull, Duplicate, Loss, LostWrite, LyingSync,
-    MisdirectedWrite, OneWayPartition, Partition, Pause, Reorder, Replay, Restart, SyncError, TornWrite,
-    UnreadableSector, Wipe,
+    self, BitRot, DiskFull, Duplicate, Loss, LostWrite, LyingSync, MisdirectedWrite, OneWayPartition, Partition, Pause,
+    Reorder, Replay, Restart, SyncError, TornWrite, UnreadableSector, Wipe,
 };
-use simulator::exposure::{DUPLICATED_REQUESTS, LATE_REQUESTS};
+use simulator::exposure::{DUPLICATED_REQUESTS, Domain, LATE_REQUESTS};
 use squall_run::run::activity::Counter;
 
 /// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.
-const KINDS: [(&str, &[FaultClass]); 10] = [
+const KINDS: [(&str, &[FaultClass]); 9] = [
     ("lost messages", &[Loss]),
     ("duplicated messages", &[Duplicate, Replay]),
     ("reordering", &[Reorder]),
@@ -23,7 +22,6 @@ const KINDS: [(&str, &[FaultClass]); 10] = [
         "damaged disks",
         &[LyingSync, BitRot, UnreadableSector, MisdirectedWrite, Wipe],
     ),
-    ("clock faults", &[ClockOffset, ClockDrift, ClockStep, ClockFreeze]),
 ];
 
 const OF_REQUESTS: [(&str, &str); 2] = [
@@ -38,6 +36,12 @@ pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
         if classes.iter().all(|class| tally.exposure.count(*class) == 0) {
             unapplied.push(kind);
         }
+    }
+    let mut of_clocks = FaultClass::ALL
+        .into_iter()
+        .filter(|class| class.domain() == Domain::Clock);
+    if of_clocks.all(|class| tally.exposure.count(class) == 0) {
+        unapplied.push("clock faults");
     }
     // Results stored by an older release lack the named counts, both of requests and of sizes. So a zero for requests
     // can be trusted only if every run has counted its size.

@@ -74,9 +74,9 @@ fn sections(capsule: &Capsule) -> String {
     {
         let lasts = || fault_duration(capsule, &fault.action, fault.at);
         // An action becomes a comment if no `[[fault]]` can express it, or if one would be too late to fire.
-        let section = match Stop::of(&fault.action) {
-            Some(stop) => describe_stop(stop, &capsule.scenario, lasts),
-            None => section(&fault.action, lasts),
+        let section = match fault.action {
+            FaultAction::Stop(stop) => describe_stop(stop, &capsule.scenario, lasts),
+            _ => section(&fault.action, lasts),
         };
         match section.filter(|_| fault.at.0 < faults_end_ns) {
             Some(section) => {
@@ -202,20 +202,11 @@ fn impairment(by: &Impairment) -> String {
 
 /// Returns the duration of a fault that is ended by a separate action, or else by the end of the fault phase.
 fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration {
-    let ends = |other: &FaultAction| match (action, other) {
-        (FaultAction::Isolate { id, .. }, FaultAction::Mend { id: ended })
-        | (FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. }, FaultAction::Restore { id: ended }) => {
-            id == ended
-        }
-        (
-            FaultAction::Crash { target, .. } | FaultAction::CrashAtDisk { target, .. },
-            FaultAction::Restart { node },
-        )
-        | (FaultAction::Pause { target, .. }, FaultAction::Resume { node }) => *target == Target::Node(*node),
-        _ => false,
-    };
+    let ending = action.end(action.node());
     let mut later = capsule.run_plan.faults.iter().filter(|fault| fault.at >= at);
-    let end = later.find(|fault| ends(&fault.action)).map(|fault| fault.at);
+    let end = later
+        .find(|fault| Some(&fault.action) == ending.as_ref())
+        .map(|fault| fault.at);
     end.unwrap_or(Time(capsule.scenario.time.chaos_ns)).since(at)
 }
 

@@ -166,7 +166,7 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
             (UNREACHED, situation.name().to_owned(), never)
         }
         Goal::Fault(number) => {
-            let kind = harness::name_fault(scenario, number);
+            let kind = scenario.faults[number].kind.name();
             let fault = harness::numbered("fault", number);
             // A warning about one of this fault's keys may say why it had no effect.
             let own = format!("fault.{number}.");
@@ -175,7 +175,7 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
                 .find(|warning| warning.path.starts_with(&own));
             let cause = match warning {
                 Some(warning) => format!(" ({})", warning.what),
-                None if scenario.extras(number).is_exclusive => {
+                None if scenario.faults[number].is_exclusive => {
                     " (it is `exclusive`, so it is dropped if another fault takes its turn, or if a further cue comes \
                      before its `after` has passed; `fires = \"off\"` allows that)"
                         .to_owned()

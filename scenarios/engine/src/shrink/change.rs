@@ -6,7 +6,7 @@
 
 use crate::capsule::{Capsule, ends_a_fault};
 use checker::sort;
-use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target};
+use simulator::{ClientId, CutId, DecisionScope, Duration, Endpoint, FaultAction, NodeId, Subject};
 use squall_run::operation::Operation;
 use squall_run::setup::Parameters;
 use squall_run::workloads::tasks::{Task, Tasks};
@@ -362,17 +362,10 @@ pub(super) fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -
             *to = to.iter().filter_map(|endpoint| name(*endpoint)).collect();
             (!from.is_empty() && !to.is_empty()).then_some(())
         }
-        FaultAction::Restart { node }
-        | FaultAction::Resume { node }
-        | FaultAction::ClockThaw { node, .. }
-        | FaultAction::MendDisk { node } => {
-            *node = name((*node).into())?.node()?;
-            Some(())
-        }
         _ => {
             // A target that the run chooses, such as the primary, has no number to change.
-            if let Some(Target::Node(node)) = action.target() {
-                *action = action.clone().aimed(name(node.into())?.node()?);
+            if let Some(node) = action.node_mut() {
+                *node = name((*node).into())?.node()?;
             }
             Some(())
         }
@@ -381,22 +374,5 @@ pub(super) fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -
 
 /// Returns a fault's duration, if it has one that can be shortened.
 pub(super) fn span_of(action: &mut FaultAction) -> Option<&mut Duration> {
-    match action {
-        FaultAction::Crash { restart_after, .. } | FaultAction::CrashAtDisk { restart_after, .. } => {
-            restart_after.as_mut()
-        }
-        // A drift that lasts for no time is the end of another.
-        FaultAction::ClockDrift { lasts, .. } => lasts.as_mut().filter(|lasts| lasts.0 > 0),
-        FaultAction::ClockFreeze { lasts, .. } => lasts.as_mut(),
-        FaultAction::Pause { resume_after, .. } => resume_after.as_mut(),
-        FaultAction::Disk {
-            fault:
-                DiskFault::Error { lasts }
-                | DiskFault::Full { lasts }
-                | DiskFault::Stall { lasts }
-                | DiskFault::Lie { lasts },
-            ..
-        } => Some(lasts),
-        _ => None,
-    }
+    action.length_mut()
 }

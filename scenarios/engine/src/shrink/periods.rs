@@ -3,11 +3,9 @@
 //! A plan says this in three ways. A fault may carry its duration, a later action may end it, and the end of the fault
 //! phase ends all that are left.
 
-use super::change::span_of;
 use crate::capsule::{Capsule, ends_a_fault};
-use simulator::supervisor::{Order, ThreadHold};
-use simulator::{DiskFault, Duration, Endpoint, FaultAction, NodeId, Target};
-use squall_scenario::harness::{find_processes, name_fault};
+use simulator::{Endpoint, FaultAction, NodeId};
+use squall_scenario::harness::find_processes;
 use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// A sort of fault, such as `crash`. Faults of one sort differ only in their time, their length and their target.
@@ -57,10 +55,10 @@ pub(super) fn list_periods(capsule: &Capsule, horizon: u64) -> Vec<Period> {
         periods.push(Period {
             index,
             sort: sort_of_action(&fault.action),
-            node: find_node(&fault.action),
+            node: fault.action.node(),
             from,
             until,
-            is_down: takes_down(&fault.action),
+            is_down: fault.action.describe().takes_node_down,
         });
     }
     periods
@@ -74,77 +72,25 @@ fn find_own_length(action: &FaultAction) -> u64 {
         | FaultAction::Upgrade {
             restart_after: lasts, ..
         } => lasts.0,
-        _ => match span_of(&mut action.clone()) {
+        FaultAction::HoldThread(hold) => hold.resume_after.map_or(u64::MAX, |lasts| lasts.0),
+        _ => match action.length() {
             Some(span) => span.0,
-            None if find_end(action).is_some() || takes_down(action) || ThreadHold::of(action).is_some() => u64::MAX,
+            None if find_end(action).is_some() || action.describe().takes_node_down => u64::MAX,
             None => 0,
         },
     }
 }
 
-fn takes_down(action: &FaultAction) -> bool {
-    // A stop leaves its node up, and several may be in force on one node. `limits/outages` counts stops. A hold of
-    // a thread takes nothing down either.
-    Order::of(action).is_none()
-        && matches!(
-            action,
-            FaultAction::Crash { .. }
-                | FaultAction::CrashAtDisk { .. }
-                | FaultAction::CrashLoop { .. }
-                | FaultAction::Wipe { .. }
-                | FaultAction::Upgrade { .. }
-        )
-}
-
-fn find_node(action: &FaultAction) -> Option<NodeId> {
-    match action.target() {
-        Some(Target::Node(node)) => Some(node),
-        _ => None,
-    }
-}
-
 /// Returns the action that ends this fault, if there is one. A fault may also end sooner by itself.
 pub(super) fn find_end(onset: &FaultAction) -> Option<FaultAction> {
-    let node = find_node(onset);
-    Some(match *onset {
-        FaultAction::Cut { id, .. } | FaultAction::Isolate { id, .. } => FaultAction::Mend { id },
-        FaultAction::Hold { id, .. } | FaultAction::HoldAround { id, .. } => FaultAction::Release { id },
-        FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. } => FaultAction::Restore { id },
-        _ if ThreadHold::of(onset).is_some() => return None,
-        FaultAction::Crash { .. } | FaultAction::CrashAtDisk { .. } => FaultAction::Restart { node: node? },
-        FaultAction::Pause { .. } => FaultAction::Resume { node: node? },
-        FaultAction::ClockFreeze { leap, .. } => FaultAction::ClockThaw { node: node?, leap },
-        FaultAction::ClockDrift {
-            target,
-            ppm,
-            lasts: Some(_),
-        } => FaultAction::ClockDrift {
-            target,
-            ppm,
-            lasts: Some(Duration::ZERO),
-        },
-        FaultAction::Disk { fault, .. } if fault.lasts().is_some() => FaultAction::MendDisk { node: node? },
-        _ => return None,
-    })
+    onset.end(onset.node())
 }
 
 pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
     let is_client = |party: &Endpoint| party.node().is_none();
     match action {
         FaultAction::Cut { from, .. } if from.iter().all(is_client) => "cut-clients",
-        FaultAction::HoldAround { chosen, .. } if chosen.count.is_some() => "hold-some",
-        _ if Order::of(action).is_some() => action.kind(),
-        // The shrinker turns one into the other, to make a crash hit the same write after an edit.
-        FaultAction::CrashAtDisk { .. } => "crash",
-        FaultAction::Disk { fault, .. } => match fault {
-            DiskFault::Error { .. } => "disk-error",
-            DiskFault::Full { .. } => "disk-full",
-            DiskFault::Stall { .. } => "disk-stall",
-            DiskFault::Lie { .. } => "disk-lie",
-            DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => "disk-rot",
-            DiskFault::Misdirect => "disk-misdirect",
-        },
-        _ => action.kind(),
+        _ => action.describe().sort,
     }
 }
 
@@ -154,16 +100,7 @@ pub(super) fn is_source_of(scenario: &Scenario, index: usize, sort: Sort) -> boo
     match kind {
         FaultKind::RollingRestart { .. } if find_processes(scenario).is_some() => sort == "stop",
         FaultKind::Partition { clients, .. } => sort == "cut" || *clients && sort == "cut-clients",
-        FaultKind::CutLinks { .. } => sort == "cut",
-        FaultKind::OneWay { .. } => sort == "isolate",
         FaultKind::Impair { .. } if kind.target().is_some() => sort == "impair-around",
-        FaultKind::Clog { .. } | FaultKind::SwizzleClog { .. } => sort == "hold-around",
-        FaultKind::ClogLink { .. } => sort == "hold",
-        FaultKind::Hold { .. } => sort == "hold-some",
-        FaultKind::ReplayOld { .. } => sort == "replay",
-        FaultKind::RollingRestart { .. } | FaultKind::PowerLoss { .. } | FaultKind::CrashAtDisk { .. } => {
-            sort == "crash"
-        }
-        _ => sort == name_fault(scenario, index),
+        _ => sort == kind.describe().sort.unwrap_or(kind.name()),
     }
 }

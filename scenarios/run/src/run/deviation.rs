@@ -8,9 +8,9 @@ use crate::system::System;
 use serde::Serialize;
 use simulator::NodeId;
 use simulator::{Duration, SkipReason};
+use squall_scenario::harness::find_processes;
 use squall_scenario::harness::order_path;
-use squall_scenario::harness::{find_processes, name_fault};
-use squall_scenario::scenario::{DiskKind, FaultKind, Fires, Order, When};
+use squall_scenario::scenario::{FaultKind, Fires, Order, When};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
@@ -70,13 +70,13 @@ impl<S: System> Run<'_, S> {
         let of_plan = reasons.first().map(|reason| (reasons.len(), *reason));
         let (count, reason) = of_plan.or_else(|| self.fault_effects.as_ref()?.skips_of(index))?;
         let fault = &self.scenario.faults[index];
-        let kind = name_fault(self.scenario, index);
+        let kind = fault.kind.name();
         let planned = self.origins.iter().flatten().filter(|origin| origin.fault == index);
         let is_never_met =
-            self.scenario.extras(index).stop.is_some() && fault.fires != Fires::Off && count == planned.count();
+            matches!(fault.kind, FaultKind::Stop { .. }) && fault.fires != Fires::Off && count == planned.count();
         let event = match (fault.when, fault.kind, reason) {
             (When::At { ns }, ..) => format!("{kind} at {}", Duration(ns)),
-            (_, FaultKind::Pause { .. }, SkipReason::AlreadySo) => kind.to_owned(),
+            (_, FaultKind::Pause { .. } | FaultKind::HoldThread { .. }, SkipReason::AlreadySo) => kind.to_owned(),
             // That is most likely a wrong `target`, as the child of a process that has none.
             (When::Every(_), _, SkipReason::NoTarget) if is_never_met => kind.to_owned(),
             // Any other fault that repeats is meant to fire only where it can.
@@ -91,7 +91,7 @@ impl<S: System> Run<'_, S> {
         }
         let why = whys.join(", or ");
         // These kinds have one action for each node, so `count` is a number of nodes.
-        let is_one_group = !self.scenario.extras(index).group.is_empty() && matches!(fault.when, When::At { .. });
+        let is_one_group = !fault.kind.group().is_empty() && matches!(fault.when, When::At { .. });
         let hits_each = is_one_group
             || matches!(
                 fault.kind,
@@ -113,17 +113,13 @@ impl<S: System> Run<'_, S> {
 
     /// Says why the world has skipped an action of the fault number `index`, in the terms of the scenario.
     fn explain_skip(&self, reason: SkipReason, index: usize) -> String {
-        let stop = self.scenario.extras(index).stop;
         match (reason, self.scenario.faults[index].kind) {
-            (SkipReason::TooManyDown, _) if stop.is_some() => "its `max_down` left no room for it".to_owned(),
-            (SkipReason::NoTarget, _) if stop.is_some_and(|stop| stop.is_of_child) => {
+            (SkipReason::TooManyDown, FaultKind::Stop { .. }) => "its `max_down` left no room for it".to_owned(),
+            (SkipReason::NoTarget, FaultKind::Stop { target, .. }) if target.is_of_child => {
                 "no process of its `target` was ready and had a child".to_owned()
             }
-            (SkipReason::NoTarget, _) if stop.is_some() => "no running process matched its `target`".to_owned(),
-            (SkipReason::AlreadySo, _) if stop.is_some() => {
-                "its process was stopped already, or its node was paused or down".to_owned()
-            }
-            (SkipReason::NoTarget, _) if self.scenario.extras(index).holds_thread => {
+            (SkipReason::NoTarget, FaultKind::Stop { .. }) => "no running process matched its `target`".to_owned(),
+            (SkipReason::NoTarget, FaultKind::HoldThread { .. }) => {
                 "the process that had reached its situation had ended".to_owned()
             }
             (SkipReason::TooManyDown, _) => {
@@ -134,10 +130,7 @@ impl<S: System> Run<'_, S> {
             (SkipReason::NothingSettled, _) => {
                 "no data (of its `file` and `region`, if it has them) had been durable for `disk.rot_age`".to_owned()
             }
-            (SkipReason::AlreadySo, FaultKind::Pause { .. }) => "its node was already paused, or down".to_owned(),
-            (SkipReason::AlreadySo, FaultKind::ClockFreeze { .. }) => "its clock was already frozen".to_owned(),
-            (SkipReason::AlreadySo, FaultKind::ReplayOld { .. }) => "no message had been sent".to_owned(),
-            (SkipReason::AlreadySo, _) => "its node was already down".to_owned(),
+            (SkipReason::AlreadySo, kind) => kind.describe().why_pointless.to_owned(),
         }
     }
 
@@ -176,7 +169,7 @@ impl<S: System> Run<'_, S> {
                 "never fired: its node made too few disk operations before `time.chaos` ended; lower `within`"
                     .to_owned()
             }
-            FaultKind::Disk(DiskKind::Misdirect) => {
+            FaultKind::DiskMisdirect { .. } => {
                 "never fired: its node made no write that could go astray before `time.chaos` ended".to_owned()
             }
             _ if matches!(planned[0].shows_as, EffectEvidence::Link(_)) => {
@@ -186,7 +179,7 @@ impl<S: System> Run<'_, S> {
         };
         Some(Deviation {
             path: format!("fault.{index}"),
-            event: format!("{} at {}", name_fault(self.scenario, index), Duration(ns)),
+            event: format!("{} at {}", fault.kind.name(), Duration(ns)),
             outcome,
         })
     }

@@ -313,7 +313,7 @@ impl<S: System> Run<'_, S> {
         // The origin is the scenario's `[[fault]]` that the action injects. Its aim has details that the action cannot
         // hold, such as whether a crash cuts the power.
         let aim = pending.origin.map(|origin| find_aim(self.scenario, origin.fault));
-        let step = self.world.apply_aimed(action, aim.unwrap_or_default());
+        let step = self.world.apply(action.with_aim(aim.unwrap_or_default()));
         let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
         if was_applied {
             self.triggers.applied(now, fault, &pending.action, step.node);

@@ -61,7 +61,7 @@ pub(crate) fn fault_in_files(kind: &FaultKind) -> Vec<&'static str> {
         "stream",
     ];
     // The `max_down` of a `crash` comes after `for`.
-    if kind.has_extra_max_down() {
+    if !matches!(kind, FaultKind::Crash { .. } | FaultKind::Stop { .. }) {
         first.push("max_down");
     }
     first.extend(["target", "file", "region", "for"]);

@@ -3,10 +3,9 @@
 
 pub(crate) mod cue;
 pub(crate) mod disk_defaults;
-pub(crate) mod disk_fault;
 pub(crate) mod extensions;
 pub(crate) mod fault;
-pub(crate) mod fault_extras;
+pub(crate) mod fault_list;
 pub(crate) mod flips;
 pub(crate) mod group;
 pub(crate) mod impair;

@@ -1,6 +1,7 @@
 //! A swarm's masks: settings and client behaviour that expose bugs which the defaults hide.
 
 use crate::features::LEASE_PPM;
+use crate::spec::fault::FaultKind;
 use crate::spec::limits::{MAX_NODES, SMALL_FOUNDERS_MAX};
 use crate::spec::log;
 use crate::spec::range::{Choice, DurationRange};
@@ -9,6 +10,7 @@ use crate::spec::sections::{Cluster, Order, PermanentLoss};
 use crate::spec::setting::SettingValue;
 use crate::swarm::draws::{Draws, SwarmMask};
 use crate::syntax::units::MILLISECOND;
+use simulator::exposure::Domain;
 
 /// The size of a large value, in bytes.
 pub(super) const LARGE: u64 = 16 << 10;
@@ -18,10 +20,12 @@ pub(super) const LARGE: u64 = 16 << 10;
 pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> SwarmMask {
     let has = |class: &str| on.contains(&class);
     let needs_lease = has("lease-restart") || has("lease-transfer");
+    let mut kinds = FaultKind::ALL.iter();
     let mask = SwarmMask {
         many: draws.flag(),
         // Stepped, frozen or freely drifting clocks violate any drift bound that a lease could assume.
-        lease: (draws.flag() || needs_lease) && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
+        lease: (draws.flag() || needs_lease)
+            && !kinds.any(|kind| kind.describe().domain == Domain::Clock && has(kind.name())),
         lease_ppm: late.of(&LEASE_PPM),
         scales: None,
     };

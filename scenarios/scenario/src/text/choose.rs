@@ -1,5 +1,6 @@
 //! Chooses one value from each list of a scenario, by writing the scenario and reading it with those values.
 
+use crate::spec::fault::FaultKind;
 use crate::spec::scenario::{Alternatives, Scenario};
 use crate::spec::setting::{Setting, SettingKind, SettingValue};
 use crate::syntax::choices::NamedChoices;
@@ -19,7 +20,7 @@ impl Scenario {
     /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
     pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
         // Real servers get few seeds, and the shapes of `kills` and `deploys` each take a value from several lists.
-        let has_stop = || (0..self.faults.len()).any(|index| self.extras(index).stop.is_some());
+        let has_stop = || self.faults.iter().any(|it| matches!(it.kind, FaultKind::Stop { .. }));
         let takes_turns = self.settings.extensions.is_generic && has_stop();
         let draw = |list: &Alternatives| {
             if takes_turns && (list.path == "time.chaos" || list.path.starts_with("fault.")) {

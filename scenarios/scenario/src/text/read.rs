@@ -165,7 +165,7 @@ fn read_faults(top: &Section<'_>, scenario: &mut Scenario, end_ns: u64) -> Resul
         let prefix = format!("fault.{index}.");
         let title = numbered("fault", index);
         let section = Section::of(item, &prefix, &title, "[[fault]] above the keys of each")?;
-        let (fault, extras) = read_fault(section, scenario, end_ns)?;
+        let fault = read_fault(section, scenario, end_ns)?;
         let needs_operator = matches!(fault.kind, FaultKind::Wipe { identity, .. } if identity == Identity::New);
         if needs_operator && top.get("operator").is_none() {
             return Err(ReadError::unfit(
@@ -175,7 +175,6 @@ fn read_faults(top: &Section<'_>, scenario: &mut Scenario, end_ns: u64) -> Resul
             ));
         }
         scenario.faults.push(fault);
-        scenario.set_extras(index, extras);
     }
     Ok(())
 }

@@ -3,7 +3,6 @@
 
 use crate::keys::blank::blank_scenario;
 use crate::keys::fault::describe_fault;
-use crate::keys::fault::kinds::KINDS;
 use crate::keys::form::{Form, SchemaKey};
 use crate::keys::operator::{describe_commands, describe_operator};
 use crate::keys::pass::{Described, Keys};
@@ -12,6 +11,7 @@ use crate::keys::sections::{
 };
 use crate::keys::system::{declare_nodes, declare_setting, declare_system_name};
 use crate::keys::top::declare_top;
+use crate::spec::fault::FaultKind;
 use crate::spec::known::KnownNames;
 use crate::spec::limits::SCHEMA;
 use crate::spec::scenario::Scenario;
@@ -99,7 +99,7 @@ pub fn keys(known: &KnownNames) -> Vec<SchemaKey> {
     }
     all.extend(describe_node(blank));
     all.extend(describe_commands(SCRIPTED, &blank.cluster));
-    for kind in KINDS {
+    for kind in FaultKind::ALL {
         all.extend(describe_fault(kind, blank));
     }
 
@@ -161,11 +161,11 @@ pub fn json_schema(known: &KnownNames) -> Value {
     let mut node = object(&keys, OF_NODE);
     node["required"] = json!(["nodes"]);
     properties.insert("node".to_owned(), json!({ "type": "array", "items": node }));
-    let kinds: Vec<Value> = KINDS
+    let kinds: Vec<Value> = FaultKind::ALL
         .iter()
         .map(|described| {
             let kind = described.name();
-            let about = described.about;
+            let about = described.describe().summary;
             let mut schema = object(&keys, &format!("fault.{kind}."));
             schema["properties"]["kind"] = json!({ "const": kind, "description": about });
             schema["required"] = json!(["kind"]);

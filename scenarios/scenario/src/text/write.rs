@@ -41,7 +41,7 @@ pub(crate) fn write_every_key(scenario: &Scenario) -> String {
     for (index, fault) in copy.faults.iter_mut().enumerate() {
         out.heading("[[fault]]");
         out.lines(&format!("fault.{index}."), &fault_in_files(&fault.kind), &mut |keys| {
-            declare_fault(keys, fault, &mut scenario.extras(index), scenario, u64::MAX)
+            declare_fault(keys, fault, scenario, u64::MAX)
         });
     }
     out.section(&RECOVERY, copy);

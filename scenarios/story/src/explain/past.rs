@@ -8,6 +8,7 @@ use super::steps::is_from_leader;
 use crate::chronicle::Event;
 use crate::timeline::Row;
 use crate::timeline::state::NodeState;
+use simulator::fault::{Description, Hazard};
 use std::ops::Range;
 
 /// A trace up to and including one event.
@@ -196,8 +197,9 @@ impl<'s> Past<'s> {
         let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");
         let changes = self.latest(node, &["clock"]).take_while(|row| Some(*row) > healed);
         let mut actions = changes.filter_map(|row| self.event(row).fields.text("action"));
-        let last = actions.find(|action| action == "clock-freeze" || action == "clock-thaw");
-        last.as_deref() == Some("clock-freeze")
+        let stops = |action: &str| Description::find(action).is_some_and(|it| it.hazard == Some(Hazard::ClockStop));
+        let last = actions.find(|action| stops(action) || action == "clock-thaw");
+        last.is_some_and(|action| stops(&action))
     }
 
     /// Returns the reading of a node's clock, extrapolated from its last timer, unless a fault may have changed the

@@ -1,10 +1,11 @@
-//! What a generated file says for each key of the schema, and how often. A new key needs a line here.
+//! What a generated file says for each key of the schema, and how often. A new key needs a line here, unless it
+//! is a flag or a choice of words in a fault.
 //!
 //! The ranges are those in which people write scenarios, with a few extremes, and keep most runs to a few thousand
 //! events.
 
 use Value::{Amount, Count, OfSchema, OneOf, Rarely, Span, Word};
-use squall::scenario::SchemaKey;
+use squall::scenario::{Form, SchemaKey};
 
 /// A way to draw a value. Numbers are log-uniform between their bounds.
 #[derive(Clone, Copy, Debug)]
@@ -261,7 +262,6 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.*.region", 40, Word(&["0B..64B", "512B..4KiB", "0%..10%", "90%..100%"])),
     ("fault.clock-step.by", 100, Rarely(&Value::Step(10 * SECOND), &Value::Step(3_600 * SECOND))),
     ("fault.clock-drift.drift", 100, Amount(100, 100_000, "ppm")),
-    ("fault.clock-freeze.then", 60, OfSchema),
 ];
 
 /// Returns how often a key is set and how its value is drawn, or `None` if it has no rule.
@@ -275,5 +275,8 @@ pub(super) fn find(key: &SchemaKey) -> Option<(u64, Value)> {
         let name = key.path.strip_prefix("node.N.")?;
         named(&format!("cluster.{name}")).or_else(|| named(&format!("system.{name}")))
     };
-    named(&key.path).or_else(of_any_fault).or_else(of_setting)
+    // The schema lists all values of such a key.
+    let is_listed = key.of_fault().is_some() && matches!(key.form, Form::Word(_) | Form::Flag);
+    let rule = named(&key.path).or_else(of_any_fault).or_else(of_setting);
+    rule.or(is_listed.then_some((60, OfSchema)))
 }

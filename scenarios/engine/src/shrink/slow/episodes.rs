@@ -11,7 +11,6 @@ use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, MILLISECOND, changed, rename};
 use crate::shrink::periods::{Period, list_periods};
 use checker::sort;
-use simulator::supervisor::Order;
 use simulator::{ClientId, Endpoint, FaultAction, NodeId};
 use std::ops::Range;
 
@@ -49,7 +48,7 @@ pub(super) fn list_episodes(evidence: &Evidence<'_>) -> Vec<Episode> {
 /// Returns how long a crash has waited for its disk operation.
 pub(super) fn measure_wait(evidence: &Evidence<'_>, period: &Period) -> u64 {
     let action = &evidence.capsule.run_plan.faults[period.index].action;
-    let waits = matches!(action, FaultAction::CrashAtDisk { .. }) && Order::of(action).is_none();
+    let waits = matches!(action, FaultAction::CrashAtDisk { .. });
     let node = period.node.filter(|_| waits);
     let crash = node.and_then(|node| evidence.timetable.find_crash(node, period.from));
     crash.map_or(0, |time| time - period.from)
@@ -160,7 +159,6 @@ fn move_faults(capsule: &mut Capsule, from: u64, to: u64) {
         if let FaultAction::CrashAtDisk {
             target, restart_after, ..
         } = fault.action
-            && Order::of(&fault.action).is_none()
         {
             fault.action = FaultAction::Crash { target, restart_after };
         }

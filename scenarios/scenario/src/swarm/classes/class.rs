@@ -1,6 +1,6 @@
 //! What a fault class is, and the helpers with which classes add faults and commands to a scenario.
 
-use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Trigger, When};
+use crate::spec::fault::{Direction, Fault, FaultKind, Trigger, When};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::{Operator, OrderMix};
 use crate::spec::target::Target;
@@ -70,12 +70,7 @@ pub(super) fn cut(draws: &mut Draws) -> FaultKind {
 /// Adds a fault that fires repeatedly.
 pub(super) fn add_repeating(scenario: &mut Scenario, draws: &mut Draws, kind: FaultKind) {
     let when = When::Every(draws.every());
-    scenario.faults.push(Fault {
-        when,
-        kind,
-        fires: Fires::Derived,
-        until: None,
-    });
+    scenario.faults.push(Fault::new(when, kind));
 }
 
 /// Adds a fault triggered by `situation`, with a probability drawn around `usual` (parts per million).
@@ -87,12 +82,7 @@ pub(super) fn when(scenario: &mut Scenario, draws: &mut Draws, situation: &'stat
         limit: draws.of(&[3, 10, 30]),
     };
     let when = When::Reached(trigger);
-    scenario.faults.push(Fault {
-        when,
-        kind,
-        fires: Fires::Derived,
-        until: None,
-    });
+    scenario.faults.push(Fault::new(when, kind));
 }
 
 /// Adds `mix` to the operator's commands, creating the operator if necessary.

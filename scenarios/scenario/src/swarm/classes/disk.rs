@@ -1,8 +1,7 @@
 //! Swarm classes that make disks fail, stall, lie and rot. Classes that destroy data stay within the damage budget.
 
-use crate::spec::disk_fault::{DiskKind, RotForm};
-use crate::spec::extensions::FaultExtras;
-use crate::spec::fault::FaultKind;
+use crate::spec::fault::{FaultKind, RotForm};
+use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::swarm::classes::class::{Class, add_repeating, crash, when};
@@ -31,7 +30,7 @@ pub(super) const SYNC_ERROR: Class = Class {
         scenario.disk.error_ppm = draws.ppm(200, 5_000);
         let target = draws.of(&TARGETS);
         let lasts = draws.lasts();
-        add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Error { target, lasts }));
+        add_repeating(scenario, draws, FaultKind::DiskError { target, lasts });
     },
 };
 
@@ -41,7 +40,7 @@ pub(super) const DISK_STALL: Class = Class {
     apply: |scenario, draws| {
         let target = draws.of(&TARGETS);
         let lasts = draws.lasts();
-        add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Stall { target, lasts }));
+        add_repeating(scenario, draws, FaultKind::DiskStall { target, lasts });
     },
 };
 
@@ -51,7 +50,7 @@ pub(super) const DISK_FULL: Class = Class {
     apply: |scenario, draws| {
         let target = draws.of(&TARGETS);
         let lasts = draws.lasts();
-        add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Full { target, lasts }));
+        add_repeating(scenario, draws, FaultKind::DiskFull { target, lasts });
     },
 };
 
@@ -62,7 +61,7 @@ pub(super) const DISK_LIE: Class = Class {
         // Raft guarantees nothing if nodes trust disks that lie.
         scenario.disk.distrust = true;
         let lasts = draws.lasts();
-        add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Lie { lasts }));
+        add_repeating(scenario, draws, lie(lasts, None, None));
     },
 };
 
@@ -71,14 +70,14 @@ pub(super) const DISK_ROT: Class = Class {
     about: "durable data rots on a minority of nodes",
     apply: |scenario, draws| {
         let form = draws.of(&[RotForm::Any, RotForm::Bits, RotForm::Sector]);
-        add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Rot { form }));
+        add_repeating(scenario, draws, rot(form, None, None));
     },
 };
 
 pub(super) const DISK_MISDIRECT: Class = Class {
     name: "disk-misdirect",
     about: "writes of a minority land on other durable bytes",
-    apply: |scenario, draws| add_repeating(scenario, draws, FaultKind::Disk(DiskKind::Misdirect)),
+    apply: |scenario, draws| add_repeating(scenario, draws, FaultKind::DiskMisdirect { victims: Target::Any }),
 };
 
 pub(super) const TRUNCATION: Class = Class {
@@ -146,7 +145,8 @@ pub(super) const AIMED_ROT: Class = Class {
     about: "durable data rots at the start or the end of one file, on a minority of nodes",
     apply: |scenario, draws| {
         let form = draws.of(&[RotForm::Bits, RotForm::Bits, RotForm::Sector]);
-        add_aimed(scenario, draws, DiskKind::Rot { form });
+        let (file, region) = draw_aim(draws);
+        add_repeating(scenario, draws, rot(form, file, Some(region)));
     },
 };
 
@@ -156,7 +156,8 @@ pub(super) const AIMED_LIE: Class = Class {
     apply: |scenario, draws| {
         scenario.disk.distrust = true;
         let lasts = draws.lasts();
-        add_aimed(scenario, draws, DiskKind::Lie { lasts });
+        let (file, region) = draw_aim(draws);
+        add_repeating(scenario, draws, lie(lasts, file, Some(region)));
     },
 };
 
@@ -170,19 +171,31 @@ fn cut_power_after_restarts(scenario: &mut Scenario, draws: &mut Draws) {
     when(scenario, draws, DiskEffect::RestartedFromCache.name(), 300_000, kind);
 }
 
-/// Adds a repeating fault at one end of a file, where headers and the latest records are and a uniform draw is rare.
-fn add_aimed(scenario: &mut Scenario, draws: &mut Draws, kind: DiskKind) {
+/// Draws one end of a file, where headers and the latest records are and a uniform draw is rare.
+fn draw_aim(draws: &mut Draws) -> (Option<FileId>, FileRegion) {
     let share = |start, end| FileRegion::Share {
         start: Ratio::from_percent(start),
         end: Ratio::from_percent(end),
     };
     let regions = [FileRegion::Bytes { start: 0, end: 64 }, share(0, 2), share(80, 100)];
-    let extras = FaultExtras {
-        // A swarm does not know which other files a system has.
-        file: draws.of(&[Some(FileId::MAIN), None]),
-        region: Some(draws.of(&regions)),
-        ..FaultExtras::default()
-    };
-    add_repeating(scenario, draws, FaultKind::Disk(kind));
-    scenario.set_extras(scenario.faults.len() - 1, extras);
+    // A swarm does not know which other files a system has.
+    (draws.of(&[Some(FileId::MAIN), None]), draws.of(&regions))
+}
+
+fn lie(lasts: DurationRange, file: Option<FileId>, region: Option<FileRegion>) -> FaultKind {
+    FaultKind::DiskLie {
+        lasts,
+        victims: Target::Any,
+        file,
+        region,
+    }
+}
+
+pub(super) fn rot(form: RotForm, file: Option<FileId>, region: Option<FileRegion>) -> FaultKind {
+    FaultKind::DiskRot {
+        form,
+        victims: Target::Any,
+        file,
+        region,
+    }
 }

@@ -11,7 +11,7 @@ mod outlived;
 mod process;
 mod turns;
 
-use crate::spec::fault::{Direction, FaultKind, Split};
+use crate::spec::fault::{Direction, FaultKind, Split, Thaw};
 use crate::spec::range::{DurationRange, OffsetRange};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::OrderMix;
@@ -120,7 +120,14 @@ pub const CLASSES: &[Class] = &[
         apply: |scenario, draws| {
             let lasts = draws.lasts();
             let gap = draws.up_to(50, 800);
-            let kind = draws.of(&[FaultKind::PowerLoss { lasts }, FaultKind::RollingRestart { lasts, gap }]);
+            let kind = draws.of(&[
+                FaultKind::PowerLoss { lasts },
+                FaultKind::RollingRestart {
+                    lasts,
+                    gap,
+                    max_down: None,
+                },
+            ]);
             add_repeating(scenario, draws, kind);
         },
     },
@@ -234,6 +241,7 @@ pub const CLASSES: &[Class] = &[
                 lasts: draws.lasts(),
                 split: Split::Random,
                 clients: false,
+                is_around_observed: false,
             };
             let kind = draws.of(&[crash, cut]);
             when(scenario, draws, "vote-granted", 200_000, kind);
@@ -313,7 +321,18 @@ pub const CLASSES: &[Class] = &[
     process::CRASH_LOOP,
     process::WIPE,
     process::UPGRADE,
-    process::CLOCK_FREEZE,
+    Class {
+        name: "clock-freeze",
+        about: "clocks freeze, then resume or leap ahead",
+        apply: |scenario, draws| {
+            let kind = FaultKind::ClockFreeze {
+                target: draws.of(&[Target::Leader, Target::Any]),
+                lasts: draws.lasts(),
+                then: draws.of(&[Thaw::Any, Thaw::Leap, Thaw::On]),
+            };
+            add_repeating(scenario, draws, kind);
+        },
+    },
     process::SLOW_APPLY,
     process::CODEC,
     network::IMPAIR,
@@ -352,6 +371,7 @@ fn partition(scenario: &mut Scenario, draws: &mut Draws, split: Split) {
         lasts: draws.lasts(),
         split,
         clients: draws.flag(),
+        is_around_observed: false,
     };
     add_repeating(scenario, draws, kind);
 }

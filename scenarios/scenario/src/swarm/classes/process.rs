@@ -1,6 +1,6 @@
 //! Swarm classes that kill processes in unusual ways, wipe disks and change settings mid-run.
 
-use crate::spec::fault::{FaultKind, Identity, Thaw};
+use crate::spec::fault::{FaultKind, Identity};
 use crate::spec::flips::{Flip, Flips};
 use crate::spec::limits::MAX_NODES;
 use crate::spec::log;
@@ -22,6 +22,7 @@ pub(super) const CRASH_AT_DISK: Class = Class {
             lasts: draws.lasts(),
             within: draws.of(&[1, 3, 10, 100]),
             middle_ppm: draws.of(&[0, 500_000, 1_000_000]),
+            max_down: None,
         };
         add_repeating(scenario, draws, kind);
     },
@@ -36,6 +37,7 @@ pub(super) const CRASH_LOOP: Class = Class {
             lasts: draws.around(1, 200),
             up: draws.up_to(1, 300),
             times: draws.of(&[2, 4, 10]),
+            max_down: None,
         };
         add_repeating(scenario, draws, kind);
     },
@@ -65,7 +67,16 @@ pub(super) const WIPE: Class = Class {
             );
         }
         let lasts = draws.lasts();
-        add_repeating(scenario, draws, FaultKind::Wipe { lasts, identity });
+        add_repeating(
+            scenario,
+            draws,
+            FaultKind::Wipe {
+                lasts,
+                identity,
+                victims: Target::Any,
+                max_down: None,
+            },
+        );
         scenario.settings.extensions.strictness.is_wipe_said_once |= scenario.swarm_edition() > 1;
     },
 };
@@ -94,19 +105,7 @@ pub(super) const UPGRADE: Class = Class {
             lasts: draws.lasts(),
             gap: draws.up_to(10, 1_000),
             flips,
-        };
-        add_repeating(scenario, draws, kind);
-    },
-};
-
-pub(super) const CLOCK_FREEZE: Class = Class {
-    name: "clock-freeze",
-    about: "clocks freeze, then resume or leap ahead",
-    apply: |scenario, draws| {
-        let kind = FaultKind::ClockFreeze {
-            target: draws.of(&[Target::Leader, Target::Any]),
-            lasts: draws.lasts(),
-            then: draws.of(&[Thaw::Any, Thaw::Leap, Thaw::On]),
+            max_down: None,
         };
         add_repeating(scenario, draws, kind);
     },

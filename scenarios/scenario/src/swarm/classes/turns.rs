@@ -1,8 +1,7 @@
 //! Swarm classes that take a leader, a promise or a disk away at the moment when the protocol relies on it.
 
 use crate::spec::cue::{Cue, Kinds};
-use crate::spec::disk_fault::{DiskKind, RotForm};
-use crate::spec::fault::{FaultKind, Identity, When};
+use crate::spec::fault::{FaultKind, Identity, RotForm, When};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Mix;
 use crate::spec::target::{Side, Target};
@@ -102,6 +101,8 @@ pub(super) const AFTER_WIPE: Class = Class {
         let wipe = FaultKind::Wipe {
             lasts: around(draws.of(&[scales.round_trip, scales.timeout])),
             identity: Identity::Old,
+            victims: Target::Any,
+            max_down: None,
         };
         add(scenario, When::Every(scales.interval(draws)), wipe);
         // What the node has just promised to a new leader is what it most needs to know.
@@ -117,12 +118,13 @@ pub(super) const AFTER_ROT: Class = Class {
         let scales = Scales::of(scenario);
         scenario.disk.rot_age_ns = scales.heartbeat;
         let form = draws.of(&[RotForm::Any, RotForm::Tail]);
-        let rot = FaultKind::Disk(DiskKind::Rot { form });
+        let rot = super::disk::rot(form, None, None);
         add(scenario, When::Every(around(scales.election)), rot);
         // Rot shows only at a start, and it is not known which node it has hit.
         let restart = FaultKind::RollingRestart {
             lasts: around(scales.round_trip / 8),
             gap: around(scales.heartbeat),
+            max_down: None,
         };
         add(scenario, When::Every(scales.interval(draws)), restart);
         follow_damage(scenario, draws);

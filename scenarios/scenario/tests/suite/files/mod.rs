@@ -155,7 +155,8 @@ fn each_kind_of_fault_is_read_with_its_settings() {
         FaultKind::Partition {
             lasts,
             split: Split::Even,
-            clients: true
+            clients: true,
+            is_around_observed: false
         }
     );
     assert_eq!(
@@ -212,7 +213,11 @@ fn each_kind_of_fault_is_read_with_its_settings() {
     let gap = DurationRange { min_ns: 0, max_ns: 0 };
     assert_eq!(
         lasting("kind = \"rolling-restart\"\ngap = \"0ms\""),
-        FaultKind::RollingRestart { lasts, gap }
+        FaultKind::RollingRestart {
+            lasts,
+            gap,
+            max_down: None
+        }
     );
     assert_eq!(lasting("kind = \"power-loss\""), FaultKind::PowerLoss { lasts });
     assert_eq!(lasting("kind = \"cut-clients\""), FaultKind::CutClients { lasts });
@@ -266,9 +271,14 @@ fn a_fault_strikes_once_or_again_and_again() {
 
 #[test]
 fn half_of_the_nodes_may_be_down_where_a_crash_does_not_say() {
-    let max_down: Vec<u32> = (1..=7).map(|nodes| FaultKind::max_down_of(None, nodes)).collect();
+    let crash = |key: &str| {
+        read(&format!(
+            "{HEAD}[[fault]]\nkind = \"crash\"\nat = \"1s\"\nfor = \"1s\"\n{key}"
+        ))
+    };
+    let max_down: Vec<u32> = (1..=7).map(|nodes| crash("").max_down(nodes)).collect();
     assert_eq!(max_down, [1, 1, 1, 2, 2, 3, 3]);
-    assert_eq!(FaultKind::max_down_of(Some(5), 3), 5);
+    assert_eq!(crash("max_down = 5").max_down(3), 5);
 }
 
 #[test]

@@ -15,7 +15,7 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
             Some(cut) => format!("the cut {} ends", label(timeline, &cut)),
             None => "a cut of the network ends".to_owned(),
         },
-        "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
+        "disk" if let Some(wording) = find_wording(text(event, "action")) => wording.to_owned(),
         "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
         STOP => describe_stop(event),
         HOLD_THREAD => match event.fields.number("resume_after") {
@@ -44,8 +44,13 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
         "network" => "the network's loss, delay and duplication change".to_owned(),
         "replay-old" => "the network delivers old messages again".to_owned(),
         "settings" => "gets new settings for its next start".to_owned(),
-        _ => return None,
+        _ => find_wording(text(event, "action"))?.to_owned(),
     })
+}
+
+/// Returns what the description of an action says of its node.
+fn find_wording(action: &str) -> Option<&'static str> {
+    simulator::fault::Description::find(action)?.wording
 }
 
 /// Describes a fault that signals processes of a node, or a child of one.
@@ -97,9 +102,7 @@ fn clock_fault(event: &TraceEvent) -> String {
         (_, Some(by), _) => format!("its clock jumps ahead by {}", span(by.unsigned_abs())),
         (_, _, Some(0)) => "its clock runs at the true rate".to_owned(),
         (_, _, Some(ppm)) => format!("its clock starts to run {}", rate(ppm)),
-        ("clock-freeze", ..) => "its clock freezes".to_owned(),
-        ("clock-thaw", ..) => "its clock runs again".to_owned(),
-        _ => "its clock changes".to_owned(),
+        (action, ..) => find_wording(action).unwrap_or("its clock changes").to_owned(),
     }
 }
 
@@ -125,17 +128,7 @@ fn disk_fault(fault: Option<&Value>) -> String {
         }),
         _ => ("", None),
     };
-    let what = match name {
-        "error" => "its disk fails every sync",
-        "full" => "its disk is full",
-        "stall" => "its disk stalls",
-        "lie" => "its disk falsely reports writes as durable",
-        "rot" => "bits flip on its disk",
-        "rot-tail" => "bits flip near the end of its file",
-        "unreadable" => "a sector of its disk cannot be read any more",
-        "misdirect" => "its disk will put the next write in the wrong place",
-        _ => "its disk has a fault",
-    };
+    let what = find_wording(&format!("disk-{name}")).unwrap_or("its disk has a fault");
     match lasts {
         Some(FOREVER..) => format!("{what} from now on"),
         Some(lasts) => format!("{what} for {}", span(lasts)),
