@@ -20,6 +20,7 @@
 //! | `top`, `system`, `world`, `time`, `workload`, `operator`, `fault`, `swarm`, `expect` | the declarations |
 //! | `sections` | which functions declare the keys of which section |
 //! | `order` | where written files and error messages name keys in another order than they are read |
+//! | `retired` | the keys of earlier releases, which the reader ignores |
 //! | `blank` | the scenario that the reader starts from |
 //! | `form` | the description of a key |
 
@@ -31,6 +32,7 @@ pub(crate) mod key;
 pub(crate) mod operator;
 pub(crate) mod order;
 pub(crate) mod pass;
+pub(crate) mod retired;
 pub(crate) mod sections;
 pub(crate) mod swarm;
 pub(crate) mod system;

@@ -5,6 +5,7 @@ use crate::keys::blank::blank_scenario;
 use crate::keys::fault::read_fault;
 use crate::keys::operator::{is_scripted, read_command, read_operator};
 use crate::keys::pass::Keys;
+use crate::keys::retired::list_retired;
 use crate::keys::sections::{
     BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, READ_LAST, RECOVERY, SWARM, TIME, WORKLOAD,
 };
@@ -92,7 +93,7 @@ pub(super) fn read_swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option
 fn read_system_and_cluster(top: &Section<'_>, scenario: &mut Scenario) -> Result<()> {
     let system = top.child("system", "system.", "[system]")?;
     declare_system_name(&mut Keys::reader(system), &mut scenario.known)?;
-    system.only(scenario.known.system_keys)?;
+    system.only_and(scenario.known.system_keys, &list_retired("system"))?;
     let cluster = top.child("cluster", "cluster.", "[cluster]")?;
     cluster.only(scenario.known.cluster_keys)?;
     for setting in scenario.known.settings {
