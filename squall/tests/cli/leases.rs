@@ -39,13 +39,12 @@ fn the_seed_of_pairwise_that_broke_a_promise_passes() {
 }
 
 #[test]
-fn the_key_changes_no_run_and_asking_for_early_votes_gets_a_warning() {
+fn the_retired_key_changes_no_run() {
     let plain = run_with(&[]);
     assert_eq!(plain.code, Some(0), "{plain:?}");
-    for (value, is_warned) in [("wait", false), ("early", true), (r#"["early", "wait"]"#, true)] {
+    for value in ["wait", "early", r#"["early", "wait"]"#] {
         let called = run_with(&["--set", &format!("system.lease_votes={value}")]);
         assert_eq!(called.json()["digest"], plain.json()["digest"], "{value}");
-        assert_eq!(called.err.contains("has no effect"), is_warned, "{called:?}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! The core's backpressure limits between a leader, its followers and its state machine, as `[system]` settings, and
 //! the situations that show they were reached. A limit that no run reaches is untested.
 
-use squall::scenario::{Scenario, Setting, SettingValue, log};
+use squall::scenario::{Setting, SettingValue, log};
 use squall::situations::Sometimes;
 
 const KIB: u64 = 1024;
@@ -130,39 +130,7 @@ pub(super) const LIBERTIES: Setting = Setting::flag(
 )
 .added_later();
 
-/// A key that scenarios and stored runs may have. No node reads it.
-const LEASE_VOTES: Setting = Setting::word(
-    "lease_votes",
-    &["wait", "early"],
-    "ignored, and accepted only so that older files load (`early` prints a warning): a node never votes while a lease \
-     that it has confirmed may still be valid",
-)
-.fixed()
-.added_later();
-
-/// Replaces `lease_votes = "early"` by `"wait"`, so that the run's results and files say what its nodes did. Returns a
-/// warning if the scenario asked for early votes, alone or in a list.
-pub(super) fn replace_early_votes(scenario: &mut Scenario) -> Option<String> {
-    let values = scenario.options(&LEASE_VOTES);
-    if !values.contains(&SettingValue::Word("early")) {
-        return None;
-    }
-    // A list stays, because the hash in a stored journal covers it.
-    if values.len() == 1 {
-        scenario.set(&LEASE_VOTES, LEASE_VOTES.default());
-    }
-    let remedy = if cfg!(feature = "bugs") {
-        "To plant the early vote as a bug, use `--bug L15`"
-    } else {
-        "The early vote is the planted bug L15, which needs a build with the cargo feature `bugs`"
-    };
-    Some(format!(
-        "`system.lease_votes = \"early\"` has no effect: a node never votes while a lease that it has confirmed may \
-         still be valid. Remove the key. {remedy}"
-    ))
-}
-
-const LIMITS: [Setting; 12] = [
+const LIMITS: [Setting; 11] = [
     MAX_INFLIGHT_BYTES,
     MAX_UNCOMMITTED_BYTES,
     MAX_UNAPPLIED,
@@ -171,7 +139,6 @@ const LIMITS: [Setting; 12] = [
     MAX_ENTRY_BYTES,
     SESSION_LIFETIME,
     DRIVER,
-    LEASE_VOTES,
     CORE_OPTIONS,
     LIBERTIES,
     FLOW_CONTROL,
