@@ -18,7 +18,7 @@ use squall_engine::judge::Judgement;
 use squall_engine::run::activity::Counter;
 use squall_engine::run::outage::Outage;
 use squall_engine::run::{Deviation, RunReport, find_own_workload};
-use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
+use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::own_workload::Figures;
 use squall_engine::verdict::{Failure, FailureKind};
@@ -482,40 +482,10 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
     text
 }
 
-/// The log settings that are also fields of `draw` itself, under these names.
-const DRAW_FIELDS: [(&str, &Setting); 13] = [
-    ("pre_vote", &log::PRE_VOTE),
-    ("max_entries_per_append", &log::MAX_ENTRIES_PER_APPEND),
-    ("max_bytes_per_append", &log::MAX_BYTES_PER_APPEND),
-    ("max_inflight", &log::MAX_INFLIGHT),
-    ("check_quorum", &log::CHECK_QUORUM),
-    ("lease_drift_ppm", &log::LEASE),
-    ("priorities", &log::PRIORITIES),
-    ("quiesce_ns", &log::QUIESCE),
-    ("follower_reads", &log::FOLLOWER_READS),
-    ("snapshot_threshold", &log::SNAPSHOT_THRESHOLD),
-    ("snapshot_tail", &log::SNAPSHOT_TAIL),
-    ("snapshot_chunk_bytes", &log::SNAPSHOT_CHUNK),
-    ("codec", &log::CODEC),
-];
-
 /// Returns the drawn parameters as JSON, with the system's settings in scenario file syntax.
 fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
     let mut told = serde_json::to_value(draw).expect("numbers and words have a JSON form");
-    if let Value::Object(told) = &mut told {
-        for (field, setting) in DRAW_FIELDS {
-            let value = match scenario.settings.get(&scenario.known, setting.name) {
-                // The system has no such setting, so no value would be true of it.
-                None => continue,
-                Some(SettingValue::Off) => Value::Null,
-                Some(SettingValue::Flag(flag)) => flag.into(),
-                Some(SettingValue::Number(number)) => number.into(),
-                Some(SettingValue::Word(word)) => word.into(),
-            };
-            told.insert(field.to_owned(), value);
-        }
-        told.insert("settings".to_owned(), scenario.settings_json().collect());
-    }
+    told["settings"] = scenario.settings_json().collect::<serde_json::Map<_, _>>().into();
     told
 }
 
