@@ -8,9 +8,7 @@ use squall_engine::scenario::{Scenario, Setting, SettingValue};
 const DELAY_MAX: u64 = 16_000_000;
 
 /// Runtimes start a thread for each core. Two can race, and each further one slows every start and most events.
-pub const FEW_CORES: Setting = Setting::count(machine::CORES.name, 2, (1, 1024), machine::CORES.about)
-    .fixed()
-    .added_later();
+pub const FEW_CORES: Setting = Setting::count(machine::CORES.name, 2, (1, 1024), machine::CORES.about).fixed();
 
 /// `system.timer_slack`.
 pub const TIMER_SLACK: Setting = Setting::duration(
@@ -19,8 +17,7 @@ pub const TIMER_SLACK: Setting = Setting::duration(
     (0, 1_000_000_000),
     "how long a sleep of a node's own process lasts at least. With 2ms, a run of Go has a quarter of the events",
 )
-.fixed()
-.added_later();
+.fixed();
 
 const RATES: &[SettingValue] = &[
     SettingValue::Number(0),
@@ -53,8 +50,7 @@ pub const ACCEPT_ERRORS: Setting = Setting::ratio(
     0,
     (0, 1_000_000),
     "the share of connections for which `accept` first fails, as it does when a process has too many open files",
-)
-.added_later();
+);
 
 /// `system.task_delays`.
 pub const TASK_DELAYS: Setting = Setting::ratio(
@@ -68,8 +64,7 @@ pub const TASK_DELAYS: Setting = Setting::ratio(
     SettingValue::Number(50_000),
     SettingValue::Number(250_000),
 ])
-.noise()
-.added_later();
+.noise();
 
 /// Returns the delays of a scenario in which [`TASK_DELAYS`] is `ppm`.
 pub fn make_delays(ppm: u64, scenario: &Scenario) -> Delays {
@@ -88,5 +83,4 @@ pub const SOAK: Setting = Setting::duration(
     "how long the servers run on without clients once they have recovered, so that a late crash shows",
 )
 .noise()
-.fixed()
-.added_later();
+.fixed();

@@ -367,10 +367,10 @@ fn patience(interrupted: &AtomicBool) -> Patience<'_> {
 fn describe_differences(capsule: &Capsule, is_run_same: Option<bool>) -> Vec<String> {
     // What a retry has read stays in its workers. So the capsule of a system file is run once more, if it differs.
     let mut files_read = FilesRead::default();
-    if capsule.scenario.real_view().is_some() && is_run_same == Some(false) {
+    if capsule.real_view.is_some() && is_run_same == Some(false) {
         (_, files_read) = real_files::collect(|| capsule.run(RunOptions::default()));
     }
-    real_files::find_differences(&capsule.scenario, &files_read, is_run_same == Some(true)).describe()
+    real_files::find_differences(capsule, &files_read, is_run_same == Some(true)).describe()
 }
 
 /// Returns how a capsule has missed what it expects. With `same`, its events must also be the recorded ones.

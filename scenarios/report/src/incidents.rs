@@ -110,7 +110,10 @@ impl Incidents {
 
     /// Returns a warning for each entry of `expect.known` that no run has met.
     pub(crate) fn list_unmet(&self, scenarios: &[Scenario]) -> Vec<String> {
-        let entries: BTreeSet<&String> = scenarios.iter().flat_map(Scenario::known_failures).collect();
+        let entries: BTreeSet<&String> = scenarios
+            .iter()
+            .flat_map(|scenario| &scenario.expect.known_failures)
+            .collect();
         let is_met = |entry: &str| self.known_failures.iter().any(|it| accepts(entry, &it.signature));
         let unmet = entries.into_iter().filter(|entry| !is_met(entry));
         unmet

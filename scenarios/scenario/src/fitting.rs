@@ -73,11 +73,6 @@ impl Fitting {
         self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
     }
 
-    /// Sets `swarm.edition`.
-    pub fn set_swarm_edition(&mut self, edition: u32) {
-        self.scenario.settings.extensions.swarm_edition = edition;
-    }
-
     /// Returns the scenario's text, with `overrides` for some keys of its sections, such as `disk.sync`.
     ///
     /// The overrides are not checked. One that contradicts this scenario is reported by whoever reads the text, so it

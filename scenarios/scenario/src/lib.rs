@@ -11,6 +11,7 @@
 //! | `text` | reading and writing whole files, the schema, and the generic scenarios in `catalog/*.toml` |
 //! | `fitting` | changing a built-in scenario as a typed value, for the systems of system files |
 //! | `mixing` | letting such a system add faults to what each seed has drawn |
+//! | `source` | the form in which a capsule keeps the scenario that its run was drawn from |
 //! | `budget` | the nodes whose data faults may destroy |
 //! | `parameters` | the values that a seed draws from a scenario's choices |
 //! | `features` | how a run differs from the plainest one |
@@ -36,6 +37,7 @@ mod keys;
 pub mod knobs;
 pub mod mixing;
 pub mod parameters;
+mod source;
 mod spec;
 pub mod swarm;
 mod syntax;

@@ -40,8 +40,7 @@ pub(crate) fn mix(mixer: &Mixer, given: &Scenario, drawn: &mut Scenario, seed: u
 
 /// Returns whether an override has set the key at a dotted path, even if to the value that it had.
 pub fn is_overridden(scenario: &Scenario, path: &str) -> bool {
-    let overrides = &scenario.settings.extensions.source.overrides;
-    overrides.iter().any(|(key, _)| key == path)
+    scenario.overrides.has(path)
 }
 
 /// Adds a fault of a group. With `stop`, a `crash` becomes a `stop`.

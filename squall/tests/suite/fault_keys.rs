@@ -89,31 +89,17 @@ fn a_swarm_waits_only_for_situations_of_its_system_and_what_it_drew_can_be_read(
     }
 }
 
-/// The digests are those of 1ba2e8a, which drew faults for Raft's situations, and losses of data, for every system.
 #[test]
-fn the_seeds_of_a_swarm_keep_their_runs_unless_they_lost_data_that_the_system_needs() {
-    let digest = |swarm: &str, seed| {
-        let scenario = write(
-            "abd-register",
-            &format!("[time]\nchaos = \"3s\"\n[swarm]\n{swarm}"),
-            &[],
-        );
-        run(&scenario, seed).digest.to_string()
+fn a_swarm_destroys_data_that_the_system_needs_only_on_request() {
+    let destroys_data = |scenario: &Scenario| {
+        let is_destructive = |kind: &str| ["wipe", "disk-rot", "disk-lie", "disk-misdirect"].contains(&kind);
+        (0..20).any(|seed| {
+            let drawn = swarm::resolve(scenario, seed).unwrap();
+            drawn.faults.iter().any(|fault| is_destructive(fault.kind.name()))
+        })
     };
-    for (seed, released) in [
-        (1, "d67cdce18a286d6699c11abd63bffabb"),
-        (4, "8ae0e5c2562610eabefb0bd9708a107b"),
-        (5, "87c8044e20096dbcc8c5ee82e0ae2014"),
-    ] {
-        assert_eq!(digest("", seed), released);
-    }
-    for (seed, released) in [
-        (2, "a91142eccc5d95fb96010ff0dbddeeb1"),
-        (3, "3e1d3e038c8287d3519817edee0ed026"),
-    ] {
-        assert_ne!(digest("", seed), released);
-        assert_eq!(digest("beyond_assumptions = true", seed), released);
-    }
+    assert!(!destroys_data(&write("abd-register", "[swarm]", &[])));
     let beyond = write("abd-register", "[swarm]\nbeyond_assumptions = true", &[]);
+    assert!(destroys_data(&beyond));
     assert_eq!(list_warned_keys(&beyond), ["swarm.beyond_assumptions"]);
 }

@@ -3,7 +3,7 @@
 
 use raft_kv::{builtin, find};
 use simulator::FaultClass;
-use squall::scenario::{Scenario, When, parse};
+use squall::scenario::{Cue, Scenario, When, parse};
 use squall::swarm::{CLASSES, resolve};
 use squall_generators::faults as table;
 use std::collections::BTreeSet;
@@ -100,25 +100,24 @@ fn swarm(share: &str) -> Scenario {
 
 #[test]
 fn a_sweep_of_the_swarm_fails_when_any_class_of_faults_never_fires() {
-    let expected: BTreeSet<String> = swarm("25%")
+    let expected: BTreeSet<String> = swarm("15%")
         .expect
         .fired
         .into_iter()
         .flatten()
         .map(|expected| expected.name)
         .collect();
-    let mut all: BTreeSet<String> = FaultClass::ALL.iter().map(|class| class.name().to_owned()).collect();
-    assert!(
-        all.remove("impaired-link"),
-        "drawn only where `[swarm] classes` names it"
-    );
+    let all: BTreeSet<String> = FaultClass::ALL.iter().map(|class| class.name().to_owned()).collect();
     let silent: Vec<_> = all.difference(&expected).collect();
     assert!(silent.is_empty(), "missing from swarm's `[expect] fired`: {silent:?}");
 }
 
 #[test]
 fn a_sweep_fails_when_what_the_triggers_of_the_swarm_wait_for_is_never_reached() {
-    let all = swarm("100%");
+    let mut all = swarm("100%");
+    // An ambush waits for any situation of the system.
+    let classes = CLASSES.iter().map(|class| class.name.to_owned());
+    all.swarm.as_mut().unwrap().classes = Some(classes.filter(|name| name != "ambush").collect());
     let waited_for: BTreeSet<&str> = (0..40)
         .flat_map(|seed| {
             resolve(&all, seed)
@@ -127,7 +126,7 @@ fn a_sweep_fails_when_what_the_triggers_of_the_swarm_wait_for_is_never_reached()
                 .faults
         })
         .filter_map(|fault| match fault.when {
-            When::Reached(trigger) => Some(trigger.situation),
+            When::Reached(trigger) if Cue::from_name(trigger.situation).is_none() => Some(trigger.situation),
             _ => None,
         })
         .collect();
@@ -148,8 +147,7 @@ fn a_sweep_fails_when_what_the_triggers_of_the_swarm_wait_for_is_never_reached()
 
 #[test]
 fn the_swarm_knows_every_kind_of_fault() {
-    let mut all = swarm("100%");
-    all.swarm.as_mut().expect("it is one").classes = Some(CLASSES.iter().map(|class| class.name.to_owned()).collect());
+    let all = swarm("100%");
     let drawn: BTreeSet<String> = (0..200)
         .flat_map(|seed| {
             resolve(&all, seed)

@@ -120,7 +120,7 @@ fn only_a_system_that_syncs_its_directory_gets_that_from_a_swarm_and_without_a_w
                 &format!("swarm = {{ edition = {edition}, share = \"30%\" }}"),
                 &[],
             );
-            let draw = |seed| squall::swarm::resolve(&swarm, seed).unwrap().disk_model();
+            let draw = |seed| squall::swarm::resolve(&swarm, seed).unwrap().disk.model;
             (0..20).map(draw).collect::<Vec<_>>()
         };
         assert!(

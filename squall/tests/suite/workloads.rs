@@ -23,6 +23,7 @@ fn scenario(model: Model) -> Scenario {
         Model::Bank => "bank-sagas",
         Model::Lock => "lock-fencing",
         Model::Orders => "orders-transitions",
+        _ => panic!("no scenario has the model {model:?}"),
     };
     let text = raft_kv::find(name).unwrap_or_else(|error| panic!("{error}")).text;
     let properties = ("expect.properties".to_owned(), r#"["linearizable"]"#.to_owned());

@@ -30,8 +30,8 @@ fn list_kinds(scenario: &Scenario) -> BTreeSet<&'static str> {
         ("reordered messages", has_peers && scenario.network.reorder_ppm > 0),
         ("failed syncs", scenario.disk.error_ppm > 0),
         ("reordered writes", scenario.disk.reorder_ppm > 0),
-        ("kills", !scenario.disk_model().kill.is_zero()),
-        ("unsynced names", scenario.disk_model().directory_sync),
+        ("kills", !scenario.disk.model.kill.is_zero()),
+        ("unsynced names", scenario.disk.model.directory_sync),
     ] {
         if is_on {
             kinds.insert(kind);

@@ -127,8 +127,7 @@ pub(super) const LIBERTIES: Setting = Setting::flag(
     false,
     "a node takes the liberties of raft-core's contract: it encodes equal states differently, snapshots at odd times, \
      reports writes in batches, stores them in parts, and restarts with the same seed",
-)
-.added_later();
+);
 
 const LIMITS: [Setting; 11] = [
     MAX_INFLIGHT_BYTES,

@@ -95,6 +95,4 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "pairwise",
     "storm",
     "swarm",
-    "pairwise-2",
-    "swarm-2",
 ];

@@ -12,7 +12,7 @@ use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
 use squall::scenario::{Model, Scenario, Setting, log};
 use squall::situations::{Situation, Sometimes};
-use squall::system::hooks::{HostHooks, Origin, ReplicationSizes};
+use squall::system::hooks::{HostHooks, ReplicationSizes};
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
@@ -320,10 +320,6 @@ impl System for RaftKv {
 }
 
 impl HostHooks<KvNode> for RaftKv {
-    fn bind(&self, scenario: &mut Scenario, _: Origin) -> Result<Option<String>, String> {
-        Ok(limits::replace_early_votes(scenario))
-    }
-
     fn replication_sizes(&self, leader: &KvNode) -> Option<ReplicationSizes> {
         Some(super::frame::estimate_replication(leader.raft()))
     }

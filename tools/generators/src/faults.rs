@@ -15,7 +15,7 @@ pub fn file() -> String {
         The classes of faults, as `squall list faults` prints them. A fault is counted only when it has an effect.\n\
         In brackets are the kind of value and the default; `squall list settings` describes each setting in full.\n\n\
         A sweep is inconclusive if a class that its scenario names in `[expect] fired` never fires. The scenario\n\
-        `swarm` names all but `impaired-link`. This page is generated from the code.\n\n\
+        `swarm` names them all. This page is generated from the code.\n\n\
         | class | what is counted | what sets it off |\n|---|---|---|\n"
         .to_owned();
     for class in FaultClass::ALL {
@@ -24,16 +24,10 @@ pub fn file() -> String {
     }
     text += "\n## What a swarm draws from\n\n\
         Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\
-        With `edition = 1`, only a pairwise swarm draws the opt-in classes, and none draws those of edition 2, unless\n\
-        `[swarm] classes` names them.\n\n\
+        It leaves out those that the system has no use for, or does not claim to survive.\n\n\
         | class | what it does |\n|---|---|\n";
     for class in CLASSES {
-        let note = match class.edition() {
-            1 if class.is_opt_in() => " (opt-in)".to_owned(),
-            1 => String::new(),
-            edition => format!(" (edition {edition})"),
-        };
-        let _ = writeln!(text, "| `{}` | {}{note} |", class.name, class.about);
+        let _ = writeln!(text, "| `{}` | {} |", class.name, class.about);
     }
     text
 }

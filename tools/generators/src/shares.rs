@@ -62,7 +62,7 @@ pub fn print_table(arguments: &Arguments) {
         let mut scenarios = load(system);
         let work = |scenario| guarded(scenario, 0, RunOptions::default()).events + OVERHEAD;
         round += scenarios.iter().map(work).sum::<u64>() / systems.len() as u64;
-        let is_steady = |scenario: &mut Scenario| scenario.strictness().is_steady;
+        let is_steady = |scenario: &mut Scenario| scenario.expect.is_steady;
         steady.extend(scenarios.extract_if(.., is_steady).map(|scenario| scenario.name));
         scenarios.retain(|scenario| {
             if arguments.generic {

@@ -18,29 +18,25 @@ pub(crate) const OMITS_FOUNDERS: Setting = Setting::flag(
     false,
     "spares start late, and are told that all nodes are founders",
 )
-.cluster_wide()
-.added_later();
+.cluster_wide();
 pub(crate) const OMITS_VOLUMES: Setting = Setting::flag(
     "omits_volumes",
     false,
     "n0 and n1 restart on empty directories for a while, and the other nodes restart late",
 )
-.cluster_wide()
-.added_later();
+.cluster_wide();
 pub(crate) const DAMAGES_LOG: Setting = Setting::flag(
     "damages_log",
     false,
     "the end of n1's log is damaged before most of its starts",
 )
-.cluster_wide()
-.added_later();
+.cluster_wide();
 pub(crate) const UPGRADES: Setting = Setting::flag(
     "upgrades",
     false,
     "a node starts with an old version if it can, and is upgraded within seconds",
 )
-.cluster_wide()
-.added_later();
+.cluster_wide();
 
 pub(crate) const SITUATIONS: [Sometimes; 3] = [
     Sometimes {

@@ -69,7 +69,5 @@ impl Durability {
 
 /// Makes each `crash` and `crash-at-disk` of a scenario kill the processes, and leave the power on.
 pub fn keep_page_cache(scenario: &mut Scenario) {
-    let mut model = scenario.disk_model();
-    model.kill = Ratio::ONE;
-    scenario.set_disk_model(model);
+    scenario.disk.model.kill = Ratio::ONE;
 }

@@ -32,13 +32,10 @@ pub const CONVERGE: Setting = Setting::duration(
 )
 .fixed();
 /// Whether `lin-kv` uses compare-and-set.
-pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set")
-    .fixed()
-    .added_later();
+pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set").fixed();
 /// Whether `kafka` commits offsets.
-pub const COMMITS: Setting = Setting::flag("commits", true, "whether a program of `kafka` keeps committed offsets")
-    .fixed()
-    .added_later();
+pub const COMMITS: Setting =
+    Setting::flag("commits", true, "whether a program of `kafka` keeps committed offsets").fixed();
 /// The pace of clients that imitate Maelstrom's.
 pub const RATE: Setting = Setting::count(
     "rate",
@@ -46,8 +43,7 @@ pub const RATE: Setting = Setting::count(
     (0, RATE_MAX),
     "the requests a second of all clients, which then behave like Maelstrom's; at 0, `workload.think` paces them",
 )
-.fixed()
-.added_later();
+.fixed();
 
 /// The keys that a system file has. Its clients have no rate.
 pub const FOR_CLIENTS: [Setting; 6] = [WORKLOAD, ISOLATION, CONVERGE, DURABLE, CAS, COMMITS];

@@ -1,26 +1,15 @@
 //! The settings of Maelstrom's workloads.
 
 use squall_engine::prelude::SettingValue::Word;
-use squall_engine::scenario::{self, KnownNames, Model};
+use squall_engine::scenario::{self, KnownNames};
 use squall_hosting::workload::settings::{FOR_CLIENTS, ISOLATION, WORKLOAD};
 use squall_hosting::workload::{Service, Settings, SettingsError};
 
 fn read(workload: &'static str, isolation: &'static str) -> Result<Settings, SettingsError> {
     let known = KnownNames {
-        system: "servers",
-        systems: |_| None,
-        models: &[Model::Kv],
-        properties: &["linearizable"],
-        fault_classes: &[],
-        situations: &[],
-        swarm_classes: &[],
-        message_kinds: &[],
         settings: &FOR_CLIENTS,
-        system_keys: &["name"],
-        cluster_keys: &["nodes"],
-        node_keys: &[],
-        client_connections: true,
         has_files: true,
+        ..KnownNames::new("servers")
     };
     let text = "schema = \"squall-scenario/1\"\nname = \"calm\"\n";
     let mut scenario = scenario::parse("calm", text, &[], &known).unwrap();

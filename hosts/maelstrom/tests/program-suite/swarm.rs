@@ -36,28 +36,26 @@ fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
 }
 
 #[test]
-fn without_the_claim_seeds_draw_what_they_drew_in_the_releases() {
-    let classes =
-        r#"["isolate", "one-way", "partition", "partial-partition", "clog", "hold", "late-messages", "loss"]"#;
-    let released = load_swarm(&[("swarm.edition", "2"), ("swarm.classes", classes)]);
+fn without_the_claim_no_seed_restarts_a_node() {
     let swarm = load_swarm(&[]);
     for seed in 0..64 {
-        assert_eq!(
-            resolve(&swarm, seed).unwrap().to_toml(),
-            resolve(&released, seed).unwrap().to_toml()
-        );
+        for fault in &resolve(&swarm, seed).unwrap().faults {
+            let kind = fault.kind.name();
+            assert!(!["crash", "power-loss", "crash-at-disk"].contains(&kind), "{kind}");
+        }
     }
 }
 
 #[test]
-fn only_the_third_edition_takes_listed_restarts_from_a_program_without_the_claim() {
-    for (edition, has_faults) in [("2", true), ("3", false)] {
-        let swarm = load_swarm(&[
-            ("swarm.edition", edition),
-            ("swarm.classes", r#"["crash", "crash-loop"]"#),
-            ("swarm.turnover", "0%"),
-            ("swarm.share", "100%"),
-        ]);
+fn restarts_that_a_file_lists_are_drawn_only_with_the_claim() {
+    let listed = load_swarm(&[
+        ("swarm.classes", r#"["crash", "crash-loop"]"#),
+        ("swarm.turnover", "0%"),
+        ("swarm.share", "100%"),
+    ]);
+    for (durable, has_faults) in [("true", true), ("false", false)] {
+        let set = [("system.durable".to_owned(), durable.to_owned())];
+        let swarm = parse("swarm", &listed.to_toml(), &set, &listed.known).unwrap();
         assert_eq!(!resolve(&swarm, 0).unwrap().faults.is_empty(), has_faults);
     }
 }

@@ -146,7 +146,7 @@ impl Mix<'_> {
             .faults
             .iter()
             .any(|it| matches!(it.kind, FaultKind::CrashAtDisk { .. }));
-        if durability == Durability::Kill && has_crashes && self.is_free("disk.kill", |it| it.disk_model().kill) {
+        if durability == Durability::Kill && has_crashes && self.is_free("disk.kill", |it| it.disk.model.kill) {
             keep_page_cache(self.drawn);
         }
     }

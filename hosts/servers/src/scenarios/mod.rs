@@ -153,10 +153,6 @@ pub(crate) fn fit(file: &File) -> Catalogue {
             fitting.scenario.workload.think = find_think(fitting.scenario.time.chaos_ns / RACES_HASTE);
         }
         remove_demands(&mut fitting.scenario);
-        if fitting.scenario.swarm.is_some() {
-            // Only this edition leaves restarts out for a system that is not durable.
-            fitting.set_swarm_edition(3);
-        }
         if name == "calm" && file.nodes == 1 {
             // Its text speaks of partial reads and writes, which a system file has only on request.
             fitting.scenario.about = "Nothing goes wrong.".to_owned();
@@ -313,9 +309,7 @@ fn keep_to_claim(fitting: &mut Fitting, durability: Durability) {
     if durability >= Durability::Stop {
         // A failed sync loses writes from the page cache, as a power cut does.
         fitting.scenario.disk.error_ppm = 0;
-        let mut model = fitting.scenario.disk_model();
-        model.phantom = Ratio::ZERO;
-        fitting.scenario.set_disk_model(model);
+        fitting.scenario.disk.model.phantom = Ratio::ZERO;
         fitting.drop_list("disk.error");
         fitting.drop_list("disk.phantom");
     }

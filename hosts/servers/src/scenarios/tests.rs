@@ -41,7 +41,7 @@ fn every_fitted_scenario_is_valid_and_demands_nothing_of_the_runs() {
         let catalogue = fit_to(keys);
         for name in list_names(&catalogue) {
             let fitted = load(&catalogue, name);
-            assert!(fitted.is_generic() && fitted.operator.is_none(), "{name}");
+            assert!(fitted.expect.is_generic && fitted.operator.is_none(), "{name}");
             let expect = fitted.expect;
             assert!(
                 expect.fired.is_none() && expect.reach.is_empty() && expect.never.is_empty(),
@@ -98,7 +98,6 @@ fn only_servers_that_claim_to_be_durable_are_restarted_among_other_faults() {
     assert_eq!(list_kinds(&load(&volatile, "halves")), ["partition"]);
     assert_eq!(list_kinds(&load(&volatile, "failing-disks")), ["disk-stall"]);
     assert_eq!(load(&volatile, "storm").disk.lost_ppm, 500_000);
-    assert_eq!(load(&volatile, "swarm").swarm_edition(), 3);
     assert_eq!(list_kinds(&load(&volatile, "crashes")), ["crash"]);
     assert!(volatile.unclaimed.contains(&"crashes") && !volatile.unclaimed.contains(&"calm"));
 }
@@ -134,7 +133,7 @@ fn the_file_wins_over_a_scenario_and_its_deadlines_are_firm() {
     let crashes = load(&fit_to(keys), "crashes");
     assert_eq!(crashes.disk.sync, millis(7, 7));
     assert_eq!(crashes.workload.think, millis(3, 3));
-    assert_eq!(crashes.firm_deadlines(), ["time.settle"]);
+    assert_eq!(crashes.recovery.firm_deadlines, ["time.settle"]);
 }
 
 #[test]
@@ -304,7 +303,7 @@ fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
                 for (index, _) in faults.filter(|(_, fault)| Durability::needed_for(&fault.kind).is_some()) {
                     let kind = name_fault(&mixed, index);
                     assert!(allowed.contains(&kind), "{kind} in {}", mixed.name);
-                    assert!(!kind.starts_with("crash") || mixed.disk_model().kill == Ratio::ONE);
+                    assert!(!kind.starts_with("crash") || mixed.disk.model.kill == Ratio::ONE);
                     restarts += 1;
                 }
                 assert!(claim == "kill" || !mixed.to_toml().contains("KILL"), "{}", mixed.name);

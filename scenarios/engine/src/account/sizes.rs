@@ -42,7 +42,7 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
         .iter()
         .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))
         .sum();
-    let may_be_unsupported = scenario.is_generic()
+    let may_be_unsupported = scenario.expect.is_generic
         && !scenario.system_shape().declares_sizes()
         && !matches!(size, 3 | 5)
         && failed == runs_in_all_scenarios;

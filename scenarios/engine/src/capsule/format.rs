@@ -5,7 +5,8 @@
 //! also records its `source`, the scenario that its seed was drawn from, which only a retry reads, and the
 //! `real_files` that its run read. That of a system file also has the `real_view` of its programs.
 
-use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan};
+use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan, system_text};
+use crate::real_files::{RealFile, RealView};
 use crate::system::{self, UnknownBug};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -16,8 +17,9 @@ use squall_run::operation::Operation;
 use squall_run::operation::objects::Call;
 use squall_run::setup::Parameters;
 use squall_run::workloads::script::Script;
-use squall_scenario::harness::{RealFile, RealView, ScenarioSource, imply_first_editions};
-use squall_scenario::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
+use squall_scenario::harness::{ScenarioSource, parse_of_capsule};
+use squall_scenario::scenario::{Flip, Flips, Model, Scenario, ScenarioError};
+use std::sync::Arc;
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-capsule/1";
@@ -119,14 +121,15 @@ impl Capsule {
         }
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
-        let mut scenario = scenario::parse_stored(&name, &file.scenario, &[], &system::default().known)?;
-        // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
-        // than that setting, and so needs the first version.
-        imply_first_editions(&mut scenario, &file.scenario);
-        scenario.set_source(file.source);
-        super::system_text::replace_by_hash(&mut scenario);
-        scenario.set_real_files(file.real_files);
-        scenario.set_real_view(file.real_view);
+        let mut scenario = parse_of_capsule(&name, &file.scenario, &system::default().known)?;
+        let mut source = file.source;
+        if system_text::replace_by_hash(&mut scenario) {
+            // The source has that text too. One that this build cannot read is of no use to a retry either.
+            source = source.and_then(|mut source| {
+                source.scenario = system_text::rewrite_stored(&source.scenario, &source.set, &scenario)?;
+                Some(source)
+            });
+        }
         check_fixed(&scenario)?;
         check_run_plan(&file.run_plan, &scenario)?;
         Ok(Self {
@@ -139,6 +142,9 @@ impl Capsule {
             scenario,
             run_plan: file.run_plan,
             outcome: file.outcome,
+            source: source.map(Arc::new),
+            real_files: file.real_files.into(),
+            real_view: file.real_view.map(Arc::new),
         })
     }
 
@@ -159,11 +165,11 @@ impl Capsule {
             origin: self.origin.clone(),
             bug: self.bug.map(|bug| bug.id.to_owned()),
             outcome: self.outcome.clone(),
-            scenario: self.scenario.to_capsule_toml(),
+            scenario: self.scenario.to_toml(),
             run_plan: self.run_plan.clone(),
-            source: self.scenario.source().cloned(),
-            real_files: self.scenario.real_files().to_vec(),
-            real_view: self.scenario.real_view().cloned(),
+            source: self.source.as_deref().cloned(),
+            real_files: self.real_files.to_vec(),
+            real_view: self.real_view.as_deref().cloned(),
         };
         serde_json::to_string_pretty(&file).expect("a capsule is JSON: its keys are texts") + "\n"
     }

@@ -26,6 +26,7 @@ pub(crate) use replay::space_marks;
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
 pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 
+use crate::real_files::{RealFile, RealView};
 use crate::system::PlantedBug;
 use serde::{Deserialize, Serialize};
 use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
@@ -34,7 +35,7 @@ use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
 use squall_run::setup::Parameters;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::{binding, panics};
-use squall_scenario::harness::{forget_healing, to_source};
+use squall_scenario::harness::{ScenarioSource, to_source};
 use squall_scenario::scenario::{self, Scenario};
 use squall_scenario::swarm;
 use std::sync::Arc;
@@ -52,6 +53,12 @@ pub struct Capsule {
     pub run_plan: RunPlan,
     /// The outcome when the capsule was created.
     pub outcome: Recorded,
+    /// The scenario that the seed was drawn from, unless the capsule is too old to record it. Only a retry reads it.
+    pub source: Option<Arc<ScenarioSource>>,
+    /// The files of the real machine that the run read.
+    pub real_files: Arc<[RealFile]>,
+    /// What the programs of a system file saw of the real machine.
+    pub real_view: Option<Arc<RealView>>,
 }
 
 /// The provenance of a capsule's run. It is informational and does not affect replay.
@@ -186,7 +193,7 @@ impl Capsule {
     ) -> Result<Self, CaptureError> {
         let run = |resolved: &Scenario, options| guarded(resolved, seed, options);
         let mut capsule = Self::of_run(name, scenario, seed, bug, run)?;
-        capsule.scenario.set_source(Some(to_source(scenario)));
+        capsule.source = Some(Arc::new(to_source(scenario)));
         Ok(capsule)
     }
 
@@ -203,7 +210,7 @@ impl Capsule {
         let run = |_: &Scenario, options| candidate.run(scenario, options);
         let mut capsule = Self::of_run(name, &candidate.resolve(scenario), candidate.seed(), bug, run)?;
         capsule.origin.steered = !candidate.is_plain();
-        capsule.scenario.set_source(Some(to_source(scenario)));
+        capsule.source = Some(Arc::new(to_source(scenario)));
         Ok(capsule)
     }
 
@@ -239,6 +246,9 @@ impl Capsule {
             bug,
             run_plan: *run_plan,
             outcome: Recorded::of(&report),
+            source: None,
+            real_files: Arc::default(),
+            real_view: None,
         };
         capsule.origin.size = capsule.size();
         // Later replays are compared with the capsule's own run, which may differ from the seed's by an event. Sealing
@@ -296,7 +306,7 @@ impl Capsule {
     /// Returns the scenario from which the seed was drawn, or `None` if the capsule is too old to record it. Fails if
     /// this build cannot run it.
     pub(crate) fn read_original(&self) -> Result<Option<Scenario>, String> {
-        let Some(source) = self.scenario.source() else {
+        let Some(source) = &self.source else {
             return Ok(None);
         };
         let parsed = scenario::parse_stored(
@@ -403,7 +413,8 @@ fn signature(report: &RunReport) -> Option<&str> {
 pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
     scenario.retain_faults(|_, _| false);
-    forget_healing(&mut scenario);
+    // The run plan has the healing in it.
+    scenario.time.heal_majority_ns = None;
     scenario.swarm = None;
     scenario.expect.fired = None;
     scenario.expect.reach.clear();

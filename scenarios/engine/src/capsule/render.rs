@@ -6,7 +6,6 @@ use simulator::supervisor::Stop;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
-use squall_scenario::harness::find_processes;
 use squall_scenario::scenario;
 use squall_scenario::scenario::Scenario;
 use std::fmt::Write;
@@ -178,7 +177,7 @@ fn describe_stop(stop: Stop, scenario: &Scenario, until: impl FnOnce() -> Durati
     let Target::Node(node) = stop.target else { return None };
     let child = if stop.is_of_child { "child of " } else { "" };
     let process = match stop.process {
-        Some(position) => format!("{} on ", find_processes(scenario)?.get(usize::from(position))?.name),
+        Some(position) => format!("{} on ", scenario.known.processes?.get(usize::from(position))?.name),
         None => String::new(),
     };
     let target = serde_json::json!(format!("{child}{process}{node}"));

@@ -121,8 +121,8 @@ impl Capsule {
             marks: Marks::of(&one, every),
             ..Recorded::of(&one)
         };
-        self.scenario.set_real_files(files_read.hash());
-        self.scenario.set_real_view(files_read.hash_view());
+        self.real_files = files_read.hash().into();
+        self.real_view = files_read.hash_view().map(Into::into);
         Ok(())
     }
 

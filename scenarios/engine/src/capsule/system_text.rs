@@ -31,30 +31,16 @@ pub fn is_in(stored: &str) -> bool {
     schemas.any(|(start, _)| !stored[start..].starts_with(PREFIX))
 }
 
-/// Replaces the text of a system file by its hash, in a scenario and in its source.
-pub fn replace_by_hash(scenario: &mut Scenario) {
-    if !replace_in_settings(scenario) {
-        return;
-    }
-    if let Some(mut source) = scenario.source().cloned() {
-        // A source that this build cannot read is of no use to a retry either.
-        let rewritten = replace_in_toml(&source.scenario, &source.set, scenario);
-        scenario.set_source(rewritten.map(|toml| {
-            source.scenario = toml;
-            source
-        }));
-    }
-}
-
-/// Does the same in the TOML of a scenario with the overrides `set`, whose system is that of `like`. Returns `None` if
-/// it has no such text, or cannot be read.
-pub fn replace_in_toml(toml: &str, set: &[(String, String)], like: &Scenario) -> Option<String> {
+/// Returns a stored scenario as this build writes it, with the hash in place of the text of a system file. It has the
+/// overrides `set`, and its system is that of `like`. Returns `None` if it cannot be read.
+pub fn rewrite_stored(toml: &str, set: &[(String, String)], like: &Scenario) -> Option<String> {
     let mut stored = scenario::parse_stored("a stored scenario", toml, set, &like.known).ok()?;
-    replace_in_settings(&mut stored).then(|| stored.to_capsule_toml())
+    replace_by_hash(&mut stored);
+    Some(stored.to_toml())
 }
 
-/// Returns whether the scenario had such a text.
-fn replace_in_settings(scenario: &mut Scenario) -> bool {
+/// Replaces the text of a system file by its hash. Returns whether the scenario had such a text.
+pub fn replace_by_hash(scenario: &mut Scenario) -> bool {
     // A system in Rust may have a setting of the same name.
     if binding::find_declaration(scenario.known.system).is_none() {
         return false;

@@ -35,6 +35,7 @@ pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
         Verdict::SafetyViolation => (FailureKind::Safety, "safety-violation"),
         Verdict::LivenessViolation => (FailureKind::Liveness, "liveness-violation"),
         Verdict::Inconclusive => (FailureKind::Inconclusive, "inconclusive"),
+        other => unreachable!("{other:?} is no kind of failure"),
     };
     match ended {
         // A scenario expects something of a run, and after a failed boot there has been none.
@@ -94,7 +95,7 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     }
     // A generic scenario is written for any system. Its rates assume files, peers, timers and clients, which a correct
     // system may lack, so they are not enforced. The sweep's summary still names the faults that hit nothing.
-    if scenario.is_generic() {
+    if scenario.expect.is_generic {
         return coverage;
     }
     for RatedGoal { what, rate } in due(scenario) {

@@ -5,12 +5,13 @@
 
 use super::FilesRead;
 use super::hashes::{Change, ChangedFile, find_changes, weigh};
+use super::record::{Found, RealFile, RealView, SeenPath};
 use super::view::NotedView;
+use crate::capsule::Capsule;
 use serde::Serialize;
 use squall_base::plain;
 use squall_run::binding::find_declaration;
-use squall_scenario::harness::{Found, RealFile, RealView, SeenPath};
-use squall_scenario::scenario::{Scenario, SettingValue};
+use squall_scenario::scenario::SettingValue;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -50,19 +51,18 @@ struct Replaced {
     now: String,
 }
 
-/// Compares what a replay has `read` with the record in its capsule's scenario.
-pub fn find_differences(recorded: &Scenario, read: &FilesRead, is_run_same: bool) -> Differences {
+/// Compares what a replay has `read` with the record in its capsule.
+pub fn find_differences(recorded: &Capsule, read: &FilesRead, is_run_same: bool) -> Differences {
     let mut differences = Differences {
         changed_declaration: find_changed_declaration(recorded),
         is_run_same,
         ..Differences::default()
     };
-    match (recorded.real_view(), &read.view, read.hash_view()) {
+    match (&recorded.real_view, &read.view, read.hash_view()) {
         (Some(recorded), Some(noted), Some(now)) => differences.compare_views(recorded, &now, noted),
         (view, ..) => {
-            differences.changed_files = compare_files(recorded.real_files(), &read.hash());
-            differences.predates_fixed_paths =
-                view.is_none() && read.view.is_some() && !recorded.real_files().is_empty();
+            differences.changed_files = compare_files(&recorded.real_files, &read.hash());
+            differences.predates_fixed_paths = view.is_none() && read.view.is_some() && !recorded.real_files.is_empty();
             // A run that is stuck has not said what it read, so a file may only have moved.
             if view.is_some() {
                 differences.changed_files.retain(|file| file.change != Change::Gone);
@@ -72,13 +72,13 @@ pub fn find_differences(recorded: &Scenario, read: &FilesRead, is_run_same: bool
     differences
 }
 
-fn find_changed_declaration(recorded: &Scenario) -> Option<&'static str> {
-    let declaration = find_declaration(recorded.known.system)?;
+fn find_changed_declaration(recorded: &Capsule) -> Option<&'static str> {
+    let declaration = find_declaration(recorded.scenario.known.system)?;
     // A capsule's scenario gets today's hash when it is read. Its source keeps the recorded one.
-    let SettingValue::Word(hash) = recorded.settings.get(&recorded.known, "file")? else {
+    let SettingValue::Word(hash) = recorded.scenario.settings.get(&recorded.scenario.known, "file")? else {
         return None;
     };
-    (!recorded.source()?.scenario.contains(hash)).then_some(&declaration.path)
+    (!recorded.source.as_ref()?.scenario.contains(hash)).then_some(&declaration.path)
 }
 
 impl Differences {

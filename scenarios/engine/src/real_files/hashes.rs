@@ -1,8 +1,8 @@
 //! Hashes real files, and finds those of a capsule that are no longer as its run read them.
 
+use super::record::RealFile;
 use serde::Serialize;
 use squall_base::{plain, regular_file};
-use squall_scenario::harness::RealFile;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;

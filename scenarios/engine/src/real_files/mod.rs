@@ -8,17 +8,17 @@
 
 mod differences;
 mod hashes;
+mod record;
 mod view;
 
 pub use differences::{Differences, find_differences};
 pub use hashes::{Change, ChangedFile, find_changes};
-pub use squall_scenario::harness::Found;
+pub use record::{Found, RealFile, RealView};
 pub use view::{NotedPath, NotedView};
 
 use serde::{Deserialize, Serialize};
 use squall_base::plain;
 use squall_run::binding;
-use squall_scenario::harness::{RealFile, RealView};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;

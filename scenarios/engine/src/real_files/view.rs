@@ -1,7 +1,7 @@
 //! What the programs of a system file have seen of the real machine, while their run is under way.
 
 use super::hashes::hash_file;
-use squall_scenario::harness::{RealFile, RealView, SeenPath};
+use super::record::{RealFile, RealView, SeenPath};
 use std::collections::BTreeMap;
 
 /// A [`RealView`] that has real paths in place of hashes.

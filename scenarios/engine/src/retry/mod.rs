@@ -24,7 +24,6 @@ use squall_run::run::activity::{Counter, KNOWN_OUTAGE};
 use squall_run::run::find_sandbox;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::watchdog::Cut;
-use squall_scenario::harness::copy_known_failures;
 use squall_scenario::scenario::Scenario;
 use std::fmt;
 use std::sync::Arc;
@@ -105,7 +104,10 @@ impl Finding {
         for scenario in self.original.as_mut().into_iter().chain(of_capsule) {
             let checked = &current.expect.properties;
             scenario.expect.properties.retain(|name| checked.contains(name));
-            copy_known_failures(scenario, current);
+            scenario
+                .expect
+                .known_failures
+                .clone_from(&current.expect.known_failures);
         }
     }
 

@@ -69,7 +69,7 @@ impl Aim {
     pub(crate) fn new(scenario: &Scenario, seed: u64) -> Self {
         Self {
             stream: Stream::new(seed, "aim", 0),
-            span: Duration(scenario.strictness().aimed_ns),
+            span: Duration(scenario.workload.aimed_ns),
             may_read: scenario.workload.mix.read > 0,
             leader: None,
             former_leader: None,

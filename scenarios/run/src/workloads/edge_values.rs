@@ -22,7 +22,7 @@ pub(super) struct EdgeValues {
 impl EdgeValues {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
-            probability_ppm: scenario.strictness().edge_values_ppm,
+            probability_ppm: scenario.workload.edge_values_ppm,
             // The model takes an absent key for an empty one. A correct store may tell them apart, which would show in
             // a compare-and-set from the empty value.
             may_be_empty: scenario.workload.mix.cas == 0,

@@ -13,7 +13,7 @@ use simulator::DiskModel;
 
 impl SystemShape {
     /// Returns the text of a built-in scenario for a system of this shape, or `None` if none of its faults is left.
-    /// A scenario that is not generic, or that fits already, keeps its text, and so its seeds keep their runs.
+    /// A scenario that is not generic, or that fits already, keeps its text.
     #[doc(hidden)]
     pub fn fit(&self, name: &str, text: &'static str, known: &KnownNames) -> Option<&'static str> {
         // Reading every scenario takes a noticeable time in an unoptimised build, and most need no change.
@@ -21,7 +21,10 @@ impl SystemShape {
             return Some(text);
         }
         // An invalid scenario is reported with its place when it is loaded.
-        let Some(given) = parse(name, text, &[], known).ok().filter(Scenario::is_generic) else {
+        let Some(given) = parse(name, text, &[], known)
+            .ok()
+            .filter(|given| given.expect.is_generic)
+        else {
             return Some(text);
         };
         let mut fitted = given.clone();
@@ -82,7 +85,7 @@ fn slow_down_clients(scenario: &mut Scenario, timeout_ns: u64) {
     // The fault phase stays as long as it is, and must still have enough requests.
     const FACTOR_MAX: u64 = 8;
     // A swarm paces its own clients, and where nothing goes wrong there is nothing to test but busy ones.
-    if scenario.swarm.is_some() || scenario.name == "calm" || scenario.strictness().is_steady {
+    if scenario.swarm.is_some() || scenario.name == "calm" || scenario.expect.is_steady {
         return;
     }
     let factor = (timeout_ns / scenario.cluster.election.max_ns).clamp(1, FACTOR_MAX);
@@ -95,7 +98,7 @@ fn remove_disk_faults(scenario: &mut Scenario) {
     scenario.disk.error_ppm = 0;
     scenario.disk.torn_ppm = 0;
     scenario.disk.reorder_ppm = 0;
-    scenario.set_disk_model(DiskModel::default());
+    scenario.disk.model = DiskModel::default();
 }
 
 /// Removes the faults that name a node which the cluster no longer has, or that can have no effect at its size.

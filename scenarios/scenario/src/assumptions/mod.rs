@@ -169,7 +169,7 @@ impl Assumptions {
         self
     }
 
-    /// Says whether a hosted program claims to recover from its files. If not, a swarm of edition 3 treats it as
+    /// Says whether a hosted program claims to recover from its files. If not, a swarm treats it as
     /// [volatile](SystemShape::volatile). A scenario that asks for crashes still holds it to every property.
     #[doc(hidden)]
     #[must_use]

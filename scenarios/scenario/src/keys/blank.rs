@@ -3,13 +3,15 @@
 use crate::spec::extensions::Extensions;
 use crate::spec::known::KnownNames;
 use crate::spec::links::{Links, Shape};
+use crate::spec::progress::ProgressDemand;
 use crate::spec::range::{Choice, NO_TIME};
-use crate::spec::scenario::Scenario;
+use crate::spec::scenario::{GivenOverrides, Scenario};
 use crate::spec::sections::{
     Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, OrderMix, PermanentLoss, Recovery,
     Swarm, Timing, Verdict, Workload,
 };
 use crate::spec::settings::Settings;
+use simulator::DiskModel;
 
 /// Returns a scenario of which no key has been read.
 pub(crate) fn blank_scenario(known: &KnownNames) -> Scenario {
@@ -43,10 +45,16 @@ pub(crate) fn blank_scenario(known: &KnownNames) -> Scenario {
             operations: Choice::one(0),
             value_bytes: Choice::one(0),
             sticky: Choice::one(false),
+            is_refusal_final: false,
+            late_requests_ppm: 0,
+            edge_values_ppm: 0,
+            is_chained: false,
+            aimed_ns: 0,
+            retry_pause_ns: 0,
         },
         time: BLANK_TIME,
         network: BLANK_NETWORK,
-        disk: BLANK_DISK,
+        disk: blank_disk(),
         budget: BLANK_BUDGET,
         clock: BLANK_CLOCK,
         recovery: BLANK_RECOVERY,
@@ -57,6 +65,8 @@ pub(crate) fn blank_scenario(known: &KnownNames) -> Scenario {
         faults: Vec::new(),
         swarm: None,
         alternatives: Vec::new(),
+        overrides: GivenOverrides::default(),
+        failover_ns: None,
     }
 }
 
@@ -65,6 +75,7 @@ const BLANK_TIME: Timing = Timing {
     settle_ns: 0,
     max_events: 0,
     max_time_ns: 0,
+    heal_majority_ns: None,
 };
 
 const BLANK_NETWORK: Network = Network {
@@ -89,19 +100,24 @@ const BLANK_NETWORK: Network = Network {
         queue_bytes: 0,
         corrupt_ppm: 0,
     },
+    infers_leader: false,
 };
 
-const BLANK_DISK: Disk = Disk {
-    sync: NO_TIME,
-    slow_ppm: 0,
-    slow_max_ns: 0,
-    lost_ppm: 0,
-    torn_ppm: 0,
-    reorder_ppm: 0,
-    error_ppm: 0,
-    rot_age_ns: 0,
-    distrust: false,
-};
+fn blank_disk() -> Disk {
+    Disk {
+        sync: NO_TIME,
+        slow_ppm: 0,
+        slow_max_ns: 0,
+        lost_ppm: 0,
+        torn_ppm: 0,
+        reorder_ppm: 0,
+        error_ppm: 0,
+        rot_age_ns: 0,
+        distrust: false,
+        is_wipe_said_once: false,
+        model: DiskModel::default(),
+    }
+}
 
 const BLANK_BUDGET: Budget = Budget {
     damage: Damage::Minority,
@@ -118,6 +134,7 @@ const BLANK_RECOVERY: Recovery = Recovery {
     converge: 0,
     serve: 0,
     durable: 0,
+    firm_deadlines: Vec::new(),
 };
 
 const BLANK_EXPECT: Expect = Expect {
@@ -128,6 +145,12 @@ const BLANK_EXPECT: Expect = Expect {
     never_from_ns: 0,
     verdict: Verdict::Pass,
     online: false,
+    known_failures: Vec::new(),
+    is_generic: false,
+    is_growth_bounded: false,
+    is_steady: false,
+    progress: ProgressDemand::Off,
+    catch_up: ProgressDemand::Off,
 };
 
 pub(super) const BLANK_OPERATOR: Operator = Operator {
@@ -148,5 +171,7 @@ pub(super) const BLANK_SWARM: Swarm = Swarm {
     classes: None,
     pairwise: false,
     favour: Vec::new(),
+    turnover_ppm: 0,
+    is_beyond_assumptions: false,
     overrides: Vec::new(),
 };

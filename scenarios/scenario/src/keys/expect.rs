@@ -2,10 +2,10 @@
 
 use crate::keys::form::Form;
 use crate::keys::pass::{Keys, Pass};
-use crate::spec::extensions::ProgressDemand;
 use crate::spec::fault::{Fault, When};
+use crate::spec::progress::ProgressDemand;
 use crate::spec::scenario::Scenario;
-use crate::spec::sections::Verdict;
+use crate::spec::sections::{Expect, Verdict};
 use crate::syntax::document::TomlNode;
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::quantity::{DURATION, duration};
@@ -53,14 +53,20 @@ pub(super) fn declare_expect(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Re
         "online",
         "whether responses are checked during the run rather than only at its end",
     )
-    .flag(&mut expect.online, true)
+    .flag(&mut expect.online, true)?;
+    keys.key(
+        "generic",
+        "whether the scenario is meant for any system; if so, a fault that never has an effect is reported, but does \
+         not make the sweep inconclusive",
+    )
+    .flag(&mut expect.is_generic, false)?;
+    declare_promises(keys, expect)
 }
 
 fn declare_never(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
     let expect = &mut scenario.expect;
     let given = keys
         .key("never", "the situations that fail a run if it reaches them")
-        .written_if(!expect.never.is_empty())
         .names(Some(&expect.never), scenario.known.situations, "[\"two-leaders\"]")?;
     if let Some(never) = given {
         expect.never = never;
@@ -82,13 +88,12 @@ fn declare_never(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
 }
 
 fn declare_known(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let known = &mut scenario.settings.extensions.known_failures;
+    let known = &mut scenario.expect.known_failures;
     let given = keys
         .key(
             "known",
             "the signatures of failures that are counted and shown, but leave the exit code alone",
         )
-        .written_if(!known.is_empty())
         .texts(Some(known), "[\"keeps-running/stops/redis\"]")?;
     for (signature, mark) in given.unwrap_or_default() {
         if signature.trim() != signature || signature.is_empty() || signature.ends_with('/') {
@@ -113,44 +118,31 @@ fn first_fault_ns(faults: &[Fault]) -> u64 {
     starts.min().unwrap_or(0)
 }
 
-pub(super) fn declare_generic(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    keys.key(
-        "generic",
-        "whether the scenario is meant for any system; if so, a fault that never has an effect is reported, but does \
-         not make the sweep inconclusive",
-    )
-    .added_later()
-    .flag(&mut scenario.settings.extensions.is_generic, false)
-}
-
 /// Declares the keys that hold a system to its own promises.
-pub(super) fn declare_promises(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let strictness = &mut scenario.settings.extensions.strictness;
+fn declare_promises(keys: &mut Keys<'_>, expect: &mut Expect) -> Result<()> {
     keys.key(
         "bounded",
         "whether each node's log and disk must shrink after recovery to the size that `System::footprint` promises",
     )
-    .added_later()
-    .flag(&mut strictness.is_growth_bounded, false)?;
+    .flag(&mut expect.is_growth_bounded, false)?;
     keys.key(
         "steady",
         "whether the promises of `System::steadiness`, such as keeping its leader, are checked until the first fault",
     )
-    .added_later()
-    .flag(&mut strictness.is_steady, false)?;
+    .flag(&mut expect.is_steady, false)?;
     declare_demand(
         keys,
         "progress",
         "how long writes may fail while clients can reach a healthy, connected majority; `auto` derives it from the \
          timeouts",
-        &mut strictness.progress,
+        &mut expect.progress,
     )?;
     declare_demand(
         keys,
         "catch_up",
         "how long a follower may lag under load after its link could have brought it up to date; `auto` derives it \
          from the timeouts",
-        &mut strictness.catch_up,
+        &mut expect.catch_up,
     )
 }
 
@@ -160,11 +152,11 @@ fn declare_demand(
     about: &'static str,
     demand: &mut ProgressDemand,
 ) -> Result<()> {
-    let key = keys.key(name, about).added_later();
+    let key = keys.key(name, about);
     match key.pass() {
         Pass::Read => *demand = key.read(ProgressDemand::Off, &read_progress)?,
         Pass::Write => match *demand {
-            ProgressDemand::Off => key.write_unless_implied(quoted(OFF), true),
+            ProgressDemand::Off => key.write(quoted(OFF)),
             ProgressDemand::Auto => key.write(quoted(AUTO)),
             ProgressDemand::Within(bound_ns) => key.write(quoted(&duration(bound_ns))),
         },

@@ -22,7 +22,6 @@ pub(super) struct Key<'k, 'd> {
     about: &'static str,
     default_in_words: Option<&'k str>,
     is_written: bool,
-    is_added_later: bool,
     may_be_list: bool,
 }
 
@@ -35,7 +34,6 @@ impl<'d> Keys<'d> {
             about,
             default_in_words: None,
             is_written: true,
-            is_added_later: false,
             may_be_list: true,
         }
     }
@@ -52,13 +50,6 @@ impl<'k> Key<'k, '_> {
     /// Documents no default, because the one that is passed with the type is only a placeholder.
     pub(super) fn without_default(self) -> Self {
         self.default_in_words("")
-    }
-
-    /// Leaves the key out of a written file while it has its default. Stored results hold a hash of that text, so every
-    /// new key needs this, unless its type is optional.
-    pub(super) fn added_later(mut self) -> Self {
-        self.is_added_later = true;
-        self
     }
 
     /// Leaves the key out of a written file unless `condition` holds.
@@ -82,7 +73,7 @@ impl Key<'_, '_> {
     pub(super) fn flag(self, field: &mut bool, default: bool) -> Result<()> {
         match self.pass() {
             Pass::Read => *field = self.read(default, &value::flag)?,
-            Pass::Write => self.write_unless_implied(field.to_string(), *field == default),
+            Pass::Write => self.write(field.to_string()),
             Pass::Describe => self.describe(Form::Flag, &default.to_string()),
         }
         Ok(())
@@ -92,7 +83,7 @@ impl Key<'_, '_> {
     pub(super) fn count(self, field: &mut u32, default: u32, bounds: RangeInclusive<u32>) -> Result<()> {
         match self.pass() {
             Pass::Read => *field = self.read(default, &|node, path| value::count(node, path, default, &bounds))?,
-            Pass::Write => self.write_unless_implied(field.to_string(), *field == default),
+            Pass::Write => self.write(field.to_string()),
             Pass::Describe => self.describe(count_form(&bounds), &default.to_string()),
         }
         Ok(())
@@ -140,7 +131,7 @@ impl Key<'_, '_> {
     {
         match self.pass() {
             Pass::Read => *field = self.read(default, &|node, path| value::single(family, node, path, bounds))?,
-            Pass::Write => self.write_unless_implied(quoted_quantity(family, (*field).into()), *field == default),
+            Pass::Write => self.write(quoted_quantity(family, (*field).into())),
             Pass::Describe => {
                 let form = quantity_form(family, bounds, Accepts::One);
                 self.describe(form, &quantity::format(family, default.into()));
@@ -160,7 +151,7 @@ impl Key<'_, '_> {
             Pass::Read => *field = self.read(None, &|node, path| value::single_or_off(family, node, path, &bounds))?,
             Pass::Write => match *field {
                 Some(number) => self.write(quoted_quantity(family, number.into())),
-                None => self.write_unless_implied(quoted(OFF), true),
+                None => self.write(quoted(OFF)),
             },
             Pass::Describe => self.describe(quantity_form(family, &bounds, Accepts::OneOrOff), OFF),
         }
@@ -181,7 +172,7 @@ impl Key<'_, '_> {
                     Ok(DurationRange { min_ns, max_ns })
                 })?;
             }
-            Pass::Write => self.write_unless_implied(quoted(&format_durations(*field)), *field == default),
+            Pass::Write => self.write(quoted(&format_durations(*field))),
             Pass::Describe => {
                 let form = quantity_form(&DURATION, &bounds, Accepts::Range);
                 self.describe(form, &format_durations(default));
@@ -233,7 +224,7 @@ impl Key<'_, '_> {
                     }
                 })?;
             }
-            Pass::Write => self.write_unless_implied(quoted(field), *field == default),
+            Pass::Write => self.write(quoted(field)),
             Pass::Describe => self.describe(Form::Word(names.to_vec()), default),
         }
         Ok(())
@@ -397,18 +388,13 @@ impl<'d> Key<'_, 'd> {
 
     /// Writes `value`, which is in TOML syntax, or the key's list of values if it has one.
     pub(super) fn write(self, value: String) {
-        self.write_unless_implied(value, false);
-    }
-
-    /// Like [`write`](Self::write), but leaves out the default of a key that was [added later](Self::added_later).
-    pub(super) fn write_unless_implied(self, value: String, is_default: bool) {
         if !self.is_written {
             return;
         }
-        // The field holds only the first value of a list, so a list is written even if it starts with the default.
+        // The field holds only the first value of a list.
         if let Some(list) = self.keys.find_list(self.name) {
             self.keys.lines.push((self.name, format_list(&list.options)));
-        } else if !(self.is_added_later && is_default) {
+        } else {
             self.keys.lines.push((self.name, value));
         }
     }

@@ -12,15 +12,16 @@
 //! for the error about an unknown key. A check between keys concerns only the reader, so it asks `keys.reading()`.
 //!
 //! To add a key to a `[[fault]]`, see the header of `fault/mod.rs`. To add one to another section, give it a field in
-//! `Extensions` (`spec/extensions.rs`), and declare it with `.added_later()` at the end of its section's function.
+//! `spec/sections.rs`, and declare it in its section's function. Stored runs do not name it, so if its default changes
+//! them, give it a row in `former`.
 //!
 //! | module | owns |
 //! |---|---|
 //! | `pass`, `key`, `weights` | the passes, and what each does for each type of value |
 //! | `top`, `system`, `world`, `time`, `workload`, `operator`, `fault`, `swarm`, `expect` | the declarations |
 //! | `sections` | which functions declare the keys of which section |
-//! | `order` | where written files and error messages name keys in another order than they are read |
 //! | `retired` | the keys of earlier releases, which the reader ignores |
+//! | `former` | the values of keys that a stored text does not name |
 //! | `blank` | the scenario that the reader starts from |
 //! | `form` | the description of a key |
 
@@ -28,9 +29,9 @@ pub(crate) mod blank;
 pub(crate) mod expect;
 pub(crate) mod fault;
 pub(crate) mod form;
+pub(crate) mod former;
 pub(crate) mod key;
 pub(crate) mod operator;
-pub(crate) mod order;
 pub(crate) mod pass;
 pub(crate) mod retired;
 pub(crate) mod sections;

@@ -4,8 +4,7 @@
 
 use crate::keys::blank::BLANK_OPERATOR;
 use crate::keys::key::Key;
-use crate::keys::order::{AS_DECLARED, COMMAND_IN_ERRORS, list_names};
-use crate::keys::pass::{Described, Keys, Pass};
+use crate::keys::pass::{Described, Keys, Pass, list_names};
 use crate::keys::time::{in_time, soon};
 use crate::keys::weights::{NameCache, Weight};
 use crate::spec::limits::MAX_NODES;
@@ -135,7 +134,7 @@ pub(crate) fn describe_operator() -> Vec<Described> {
 
 pub(crate) fn read_operator(section: Section<'_>, cluster: &Cluster, end_ns: u64) -> Result<Operator> {
     static NAMES: NameCache = NameCache::new();
-    section.only(NAMES.get_or_init(|| list_names(describe_operator(), AS_DECLARED)))?;
+    section.only(NAMES.get_or_init(|| list_names(describe_operator())))?;
     let mut operator = BLANK_OPERATOR;
     declare_operator(&mut Keys::reader(section), &mut operator)?;
     if operator.every.min_ns >= end_ns {
@@ -262,7 +261,7 @@ pub(crate) fn is_scripted(section: &Section<'_>) -> bool {
 
 pub(crate) fn read_command(section: Section<'_>, cluster: &Cluster, end_ns: u64) -> Result<ScriptedOrder> {
     static NAMES: NameCache = NameCache::new();
-    section.only(NAMES.get_or_init(|| list_names(describe_commands("", cluster), COMMAND_IN_ERRORS)))?;
+    section.only(NAMES.get_or_init(|| list_names(describe_commands("", cluster))))?;
     let mut command = blank_command(&ACTIONS[0]);
     declare_command(&mut Keys::reader(section), &mut command, cluster, end_ns)?;
     Ok(command)

@@ -82,3 +82,14 @@ impl<'d> Keys<'d> {
         self.lists.iter().find(is_its_list)
     }
 }
+
+/// Returns the name of each described key once.
+pub(super) fn list_names(described: Vec<Described>) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    for (name, _) in described {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}

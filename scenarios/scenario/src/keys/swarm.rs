@@ -16,20 +16,25 @@ pub(super) fn declare_swarm(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Res
     )
     .ratio(&mut swarm.share_ppm, 400_000, 1..=WHOLE)?;
     let classes = keys
-        .key(
-            "classes",
-            "the fault classes that a seed may enable; in edition 1, opt-in classes must be named here \
-             unless `pairwise` is set",
-        )
-        .default_in_words("the classes of `edition`")
+        .key("classes", "the fault classes that a seed may enable")
+        .default_in_words("all that suit the system")
         .names(swarm.classes.as_deref(), known.swarm_classes, "[\"crash\", \"loss\"]")?;
     keys.key(
         "pairwise",
         "whether each seed enables a few features and fault classes, chosen so that every pair occurs together in \
          some seed",
     )
-    .added_later()
     .flag(&mut swarm.pairwise, false)?;
+    keys.key(
+        "turnover",
+        "the share of seeds in which leaders change all the time, at a pace measured from the system itself",
+    )
+    .ratio(&mut swarm.turnover_ppm, 0, 0..=WHOLE)?;
+    keys.key(
+        "beyond_assumptions",
+        "whether seeds may draw what the system does not claim to survive, such as lost data",
+    )
+    .flag(&mut swarm.is_beyond_assumptions, false)?;
 
     let mut drawn = known.swarm_classes.to_vec();
     for setting in known.settings {
@@ -58,27 +63,4 @@ pub(super) fn declare_swarm(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Res
         ));
     }
     Ok(())
-}
-
-pub(super) fn declare_swarm_extensions(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let extensions = &mut scenario.settings.extensions;
-    keys.key(
-        "beyond_assumptions",
-        "whether seeds may draw what the system does not claim to survive, such as lost data",
-    )
-    .added_later()
-    .flag(&mut extensions.is_swarm_unbounded, false)?;
-    keys.key(
-        "edition",
-        "the set of fault classes: 2 adds the newer ones, and leaves out those that do not apply to the system; 3 \
-         does that to a list of `classes` too; with 1, old seeds give the same runs as before",
-    )
-    .added_later()
-    .count(&mut extensions.swarm_edition, 1, 1..=3)?;
-    keys.key(
-        "turnover",
-        "the share of seeds in which leaders change all the time, at a pace measured from the system itself",
-    )
-    .added_later()
-    .ratio(&mut extensions.turnover_ppm, 0, 0..=WHOLE)
 }

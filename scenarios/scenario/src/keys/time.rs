@@ -54,10 +54,8 @@ pub(super) fn declare_time(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
         "max_events",
         "the number of events after which a run ends as inconclusive",
     )
-    .added_later()
     .count(&mut timing.max_events, Timing::MAX_EVENTS, 1..=u32::MAX)?;
     keys.key("max_time", "the simulated time after which a run ends as inconclusive")
-        .added_later()
         .duration(&mut timing.max_time_ns, Timing::MAX_TIME_NS, SECOND..=24 * HOUR)?;
     if let Some(section) = keys.reading()
         && timing.settle_ns < least
@@ -91,10 +89,9 @@ pub(super) fn declare_time(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
         "heal_majority",
         "when a majority that the seed chooses is healed; the other faults then stay as they are until `chaos` ends",
     )
-    .added_later()
     .quantity_or_off(
         &DURATION,
-        &mut scenario.settings.extensions.majority_healed_ns,
+        &mut scenario.time.heal_majority_ns,
         MILLISECOND..=Timing::CHAOS_MAX_NS,
     )
 }
@@ -146,14 +143,13 @@ pub(super) fn declare_recovery(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
         "the deadline for reading every key back, in election timeouts",
     )
     .deadline(&mut recovery.durable, durable.max(60), durable_ns, timeout_ns)?;
-    let firm = &mut scenario.settings.extensions.firm_deadlines;
+    let firm = &mut recovery.firm_deadlines;
     let listed = keys
         .key(
             "firm",
             "the deadlines that are never extended, even if a correct system may then miss them",
         )
-        .default_in_words("for a Tokio service, a program or a system file, those that `--set` gives")
-        .written_if(!firm.is_empty())
+        .default_in_words("for a Tokio service, a program or a system file, those that its file or `--set` gives")
         .names(Some(firm), &DEADLINES, "[\"time.settle\"]")?;
     if let Some(listed) = listed {
         *firm = listed;

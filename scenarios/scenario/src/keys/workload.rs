@@ -6,7 +6,7 @@ use crate::spec::known::KnownNames;
 use crate::spec::limits::MAX_NODES;
 use crate::spec::range::millis;
 use crate::spec::scenario::Scenario;
-use crate::spec::sections::{Mix, Model};
+use crate::spec::sections::{Mix, Model, Workload};
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::units::{KIB, MILLISECOND, MINUTE, SECOND, WHOLE};
 use crate::syntax::words::meaning_of;
@@ -50,7 +50,13 @@ pub(super) fn declare_workload(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
         "sticky",
         "whether a client stays with its first node instead of following redirects",
     )
-    .flag_choice(&mut workload.sticky, false)
+    .flag_choice(&mut workload.sticky, false)?;
+    keys.key(
+        "refusals",
+        "whether a client retries a refused operation, or gives it up and demands that it has no effect",
+    )
+    .word(&mut workload.is_refusal_final, false, &REFUSALS)?;
+    declare_unusual_requests(keys, workload)
 }
 
 fn declare_model(keys: &mut Keys<'_>, model: &mut Model, known: &KnownNames) -> Result<()> {
@@ -130,47 +136,31 @@ fn declare_mix(keys: &mut Keys<'_>, mix: &mut Mix, model: Model) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn declare_refusals(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let strictness = &mut scenario.settings.extensions.strictness;
-    keys.key(
-        "refusals",
-        "whether a client retries a refused operation, or gives it up and demands that it has no effect",
-    )
-    .added_later()
-    .word(&mut strictness.is_refusal_final, false, &REFUSALS)
-}
-
-pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let strictness = &mut scenario.settings.extensions.strictness;
+fn declare_unusual_requests(keys: &mut Keys<'_>, workload: &mut Workload) -> Result<()> {
     keys.key(
         "late_requests",
         "the share of requests that stall, and may arrive after their retry and after later requests, \
          even over connections",
     )
-    .added_later()
-    .ratio(&mut strictness.late_requests_ppm, 0, 0..=WHOLE)?;
+    .ratio(&mut workload.late_requests_ppm, 0, 0..=WHOLE)?;
     keys.key(
         "edge_values",
         "the share of written values that are zero, empty or repeated, where the model allows that",
     )
-    .added_later()
-    .ratio(&mut strictness.edge_values_ppm, 0, 0..=WHOLE)?;
+    .ratio(&mut workload.edge_values_ppm, 0, 0..=WHOLE)?;
     keys.key(
         "chained",
         "in `kv` with `cas`, whether clients update a key by swapping the latest value that any of them has seen",
     )
-    .added_later()
-    .flag(&mut strictness.is_chained, false)?;
+    .flag(&mut workload.is_chained, false)?;
     keys.key(
         "aimed",
         "unless 0s, a leader gets extra requests within this time of being elected or cut off",
     )
-    .added_later()
-    .duration(&mut strictness.aimed_ns, 0, 0..=MINUTE)?;
+    .duration(&mut workload.aimed_ns, 0, 0..=MINUTE)?;
     keys.key(
         "retry_pause",
         "the longest pause before a client retries without a redirect, from 20ms to a quarter of `timeout`",
     )
-    .added_later()
-    .duration(&mut strictness.retry_pause_ns, 0, 0..=MINUTE)
+    .duration(&mut workload.retry_pause_ns, 0, 0..=MINUTE)
 }

@@ -14,9 +14,6 @@ use crate::syntax::units::{HOUR, MIB, MILLISECOND, MINUTE, SECOND, WHOLE};
 use simulator::Ratio;
 use std::ops::RangeInclusive;
 
-/// The keys of `[cluster]` that every system has.
-pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];
-
 /// The bounds of a link's bandwidth and of its queue, in bytes.
 pub(super) const LINK_BYTES: RangeInclusive<u64> = 64..=1_024 * MIB;
 
@@ -138,6 +135,12 @@ pub(super) fn declare_network(keys: &mut Keys<'_>, scenario: &mut Scenario) -> R
         scenario.known.client_connections,
         &CLIENT_LINKS,
     )?;
+    keys.key(
+        "infer_leader",
+        "whether `target = \"leader\"` and `leader:new` find the leader by its messages, if no node \
+         reports its role",
+    )
+    .flag(&mut network.infers_leader, false)?;
     declare_link_quality(keys, &mut network.links)
 }
 
@@ -181,16 +184,6 @@ fn declare_link_quality(keys: &mut Keys<'_>, links: &mut Links) -> Result<()> {
         "the share of messages that are truncated or have bits flipped",
     )
     .ratio(&mut links.corrupt_ppm, 0, 0..=WHOLE)
-}
-
-pub(super) fn declare_infer_leader(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    keys.key(
-        "infer_leader",
-        "whether `target = \"leader\"` and `leader:new` find the leader by its messages, if no node \
-         reports its role",
-    )
-    .added_later()
-    .flag(&mut scenario.settings.extensions.strictness.infers_leader, false)
 }
 
 pub(super) fn declare_disk(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
@@ -240,10 +233,16 @@ pub(super) fn declare_disk(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
          again",
     )
     .flag(&mut disk.distrust, false)?;
+    keys.key(
+        "wipe_notice",
+        "how often a node is told that its disk was wiped: at every boot, or once, until its first \
+         successful sync",
+    )
+    .word(&mut disk.is_wipe_said_once, false, &WIPE_NOTICES)?;
     if let Some(section) = keys.reading() {
         check_disk(&section, disk)?;
     }
-    declare_disk_model(keys, &mut scenario.settings.extensions.disk_model, defaults)
+    declare_disk_model(keys, &mut disk.model, defaults)
 }
 
 fn check_disk(section: &Section<'_>, disk: &Disk) -> Result<()> {
@@ -268,19 +267,15 @@ fn declare_disk_model(keys: &mut Keys<'_>, model: &mut simulator::DiskModel, def
         "kill",
         "the share of crashes that kill only the process, and leave its unsynced writes in the page cache",
     )
-    .added_later()
     .ratio(&mut kill_ppm, 0, 0..=WHOLE)?;
     model.kill = Ratio::from_ppm(kill_ppm);
 
     let mut phantom_ppm = model.phantom.ppm();
-    // A stored text without this key means 0%, so any other default must be written.
-    let is_written = phantom_ppm > 0 || defaults.phantom_ppm > 0;
     keys.key(
         "phantom",
         "the share of syncs with an I/O error whose lost writes stay readable until the power is cut",
     )
     .default_in_words("0%; for programs with files 70%")
-    .written_if(is_written)
     .ratio(&mut phantom_ppm, defaults.phantom_ppm, 0..=WHOLE)?;
     model.phantom = Ratio::from_ppm(phantom_ppm);
 
@@ -288,50 +283,33 @@ fn declare_disk_model(keys: &mut Keys<'_>, model: &mut simulator::DiskModel, def
         "directory_sync",
         "whether creating, renaming or removing a file is durable only after a sync of the directory",
     )
-    .added_later()
     .flag(&mut model.directory_sync, false)?;
 
     keys.key(
         "tear_sectors",
         "whether a write to a program's file may tear inside a sector",
     )
-    .added_later()
     .flag(&mut model.tear_sectors, false)?;
     keys.key(
         "safe_append",
         "whether a power cut never leaves a program's file longer than the data that was appended to it",
     )
-    .added_later()
     .flag(&mut model.safe_append, false)?;
     keys.key(
         "safe_replace",
         "whether a rename that replaces a program's file first saves the data of the new one, as ext4 usually does",
     )
-    .added_later()
     .flag(&mut model.safe_replace, false)?;
     keys.key(
         "range_sync",
         "whether a `sync_file_range` that waits makes its range durable",
     )
-    .added_later()
     .flag(&mut model.range_sync, false)?;
     keys.key(
         "ordered_listings",
         "whether a program's directories are listed in the order of creation, and not in one that the seed draws",
     )
-    .added_later()
     .flag(&mut model.ordered_listings, false)
-}
-
-pub(super) fn declare_wipe_notice(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
-    let strictness = &mut scenario.settings.extensions.strictness;
-    keys.key(
-        "wipe_notice",
-        "how often a node is told that its disk was wiped: at every boot, or once, until its first \
-         successful sync",
-    )
-    .added_later()
-    .word(&mut strictness.is_wipe_said_once, false, &WIPE_NOTICES)
 }
 
 pub(super) fn declare_budget(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {

@@ -6,7 +6,6 @@
 use crate::spec::known::KnownNames;
 use crate::spec::scenario::Scenario;
 use crate::syntax::units::WHOLE;
-use simulator::Ratio;
 
 /// The three defaults, in parts per million.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,23 +35,5 @@ impl DiskDefaults {
     /// Returns the defaults of a scenario. A key that has its default asks for nothing, so it need not have an effect.
     pub fn of(scenario: &Scenario) -> Self {
         Self::new(&scenario.known, scenario.disk.lost_ppm)
-    }
-}
-
-impl Scenario {
-    /// Turns off each of the three keys that a stored `text` of the scenario does not name. Squall writes all three for
-    /// a system with files, so a text without one is from a release in which it was off by default.
-    pub(crate) fn imply_old_disk(&mut self, text: &str) {
-        let stored: toml::Table = text.parse().unwrap_or_default();
-        let lacks = |key: &str| stored.get("disk").and_then(|disk| disk.get(key)).is_none();
-        if lacks("torn") {
-            self.disk.torn_ppm = 0;
-        }
-        if lacks("reorder") {
-            self.disk.reorder_ppm = 0;
-        }
-        if lacks("phantom") {
-            self.settings.extensions.disk_model.phantom = Ratio::ZERO;
-        }
     }
 }

@@ -1,10 +1,12 @@
 //! The names that a system brings to a scenario.
 
+use crate::spec::processes::HostedProcess;
 use crate::spec::sections::Model;
 use crate::spec::setting::Setting;
 use squall_base::names::LINE_PROTOCOL;
 
-/// The names and keys that a scenario may use with a given system.
+/// The names and keys that a scenario may use with a given system. It may gain fields, so end a literal with
+/// `..KnownNames::new(system)`.
 #[derive(Debug, Clone, Copy)]
 pub struct KnownNames {
     /// The system's name: the value of `system`.
@@ -35,12 +37,39 @@ pub struct KnownNames {
     pub client_connections: bool,
     /// Whether the nodes are programs with files, whose disk is by default no kinder than ext4.
     pub has_files: bool,
+    /// The processes of a system file, in the order by which stored runs name them. `None` if each node is one state
+    /// machine or program.
+    pub processes: Option<&'static [HostedProcess]>,
 }
+
+/// The keys of `[cluster]` that every system has.
+pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];
 
 /// Properties of which nearly every replicated log has some.
 const OF_A_LOG: [&str; 3] = ["election-safety", "log-matching", "state-machine-safety"];
 
 impl KnownNames {
+    /// Returns the names of a system that has the model `kv`, and no properties, situations or settings.
+    pub const fn new(system: &'static str) -> Self {
+        Self {
+            system,
+            systems: |_| None,
+            models: &[Model::Kv],
+            properties: &[],
+            fault_classes: &[],
+            situations: &[],
+            swarm_classes: &[],
+            message_kinds: &[],
+            settings: &[],
+            system_keys: &["name"],
+            cluster_keys: &CLUSTER_KEYS,
+            node_keys: &["nodes"],
+            client_connections: true,
+            has_files: false,
+            processes: None,
+        }
+    }
+
     /// Returns whether the system is known to hold elections that `cluster.election` times. For any other system that
     /// key is only the unit of its deadlines, and the rules about elections do not apply.
     pub(crate) fn has_elections(&self) -> bool {

@@ -2,6 +2,7 @@
 
 /// Link characteristics. They apply only during `time.chaos`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Links {
     /// `shape`: how the usual latency of a link is distributed within `latency`; default `uniform`.
     pub shape: Shape,

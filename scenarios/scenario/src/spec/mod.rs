@@ -1,5 +1,5 @@
-//! A scenario as plain data. `scenario` has the whole, `sections` and `fault` its parts, and `extensions` the values of
-//! newer keys. `setting` and `log` are for the keys that systems bring.
+//! A scenario as plain data. `scenario` has the whole, `sections` and `fault` its parts. `setting` and `log` are for the
+//! keys that systems bring.
 
 pub(crate) mod cue;
 pub(crate) mod disk_defaults;
@@ -25,5 +25,4 @@ pub(crate) mod scenario;
 pub(crate) mod sections;
 pub(crate) mod setting;
 pub(crate) mod settings;
-pub(crate) mod source;
 pub(crate) mod target;

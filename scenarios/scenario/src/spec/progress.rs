@@ -1,13 +1,25 @@
 //! `expect.progress`, which bounds the time without a successful write, and `time.heal_majority`, which brings about
 //! the majority that it needs. This module has what follows from a scenario alone.
 
-use crate::spec::extensions::ProgressDemand;
 use crate::spec::pace::Pace;
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 
 /// The most that a link may lose and still count as working, in parts per million.
 pub const WORKING_LOSS_MAX_PPM: u64 = 50_000;
+
+/// The value of `expect.progress` or `expect.catch_up`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ProgressDemand {
+    /// `off`: nothing is demanded.
+    #[default]
+    Off,
+    /// `auto`: the bound follows from the scenario's timeouts.
+    Auto,
+    /// A bound in nanoseconds.
+    Within(u64),
+}
 
 /// The times on which a demand for progress rests, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,31 +64,25 @@ impl ProgressTimes {
 
 impl Scenario {
     /// Returns whether `expect.progress` is set.
-    #[doc(hidden)]
     #[inline]
     pub fn demands_progress(&self) -> bool {
-        self.strictness().progress != ProgressDemand::Off
+        self.expect.progress != ProgressDemand::Off
     }
 
     /// Returns `time.heal_majority`, if it is set and lies within the fault phase.
-    #[doc(hidden)]
     #[inline]
     pub fn majority_healed_ns(&self) -> Option<u64> {
-        let healed_ns = self.settings.extensions.majority_healed_ns;
-        healed_ns.filter(|healed_ns| *healed_ns < self.time.chaos_ns)
+        self.time
+            .heal_majority_ns
+            .filter(|healed_ns| *healed_ns < self.time.chaos_ns)
     }
-}
-
-/// Removes `time.heal_majority`, for a scenario whose faults are replaced by a plan that has the healing in it.
-pub fn forget_healing(scenario: &mut Scenario) {
-    scenario.settings.extensions.majority_healed_ns = None;
 }
 
 /// Raises a bound on progress that a swarm or the shrinker has made impossible, so that the scenario can be read
 /// again. The run would raise it anyway.
 pub fn raise_progress_bound(scenario: &mut Scenario) {
-    if let ProgressDemand::Within(bound_ns) = scenario.strictness().progress {
+    if let ProgressDemand::Within(bound_ns) = scenario.expect.progress {
         let least_ns = ProgressTimes::new(scenario, scenario.cluster.election).least_ns;
-        scenario.settings.extensions.strictness.progress = ProgressDemand::Within(bound_ns.max(least_ns));
+        scenario.expect.progress = ProgressDemand::Within(bound_ns.max(least_ns));
     }
 }

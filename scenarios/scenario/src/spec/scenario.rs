@@ -1,6 +1,5 @@
 //! A whole scenario, and access to its settings.
 
-use crate::spec::extensions::Strictness;
 use crate::spec::fault::Fault;
 use crate::spec::known::KnownNames;
 use crate::spec::sections::{
@@ -8,12 +7,9 @@ use crate::spec::sections::{
 };
 use crate::spec::setting::{Setting, SettingValue};
 use crate::spec::settings::{NodeOverrides, Settings};
-use crate::spec::source::{RealFile, RealView, ScenarioSource};
-use simulator::DiskModel;
 use std::sync::Arc;
 
 /// The keys that bound how long a cluster may take to recover.
-#[doc(hidden)]
 pub const DEADLINES: [&str; 5] = [
     "time.settle",
     "recovery.elect",
@@ -27,6 +23,7 @@ pub const DEADLINES: [&str; 5] = [
 /// A value of this type has passed every check that [`parse`](crate::format::parse) makes, so the bounds stated on the
 /// fields hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Scenario {
     /// `system.name`: the system under test and the names it defines; default: the program's first system.
     pub known: KnownNames,
@@ -68,7 +65,30 @@ pub struct Scenario {
     /// The lists given in place of single values, in the order they were read. Each corresponding field holds the first
     /// value of its list. See [`Scenario::of_seed`].
     pub alternatives: Vec<Alternatives>,
+    pub(crate) overrides: GivenOverrides,
+    /// While a swarm draws a seed: the time that the system was seen to need for a new leader, in nanoseconds.
+    pub(crate) failover_ns: Option<u64>,
 }
+
+/// The overrides with which a scenario was read. They take no part in comparisons, since a scenario that is written as
+/// TOML and read again has lost them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GivenOverrides(pub Arc<[(String, String)]>);
+
+impl GivenOverrides {
+    /// Returns whether one of them has set the key at a dotted path, even if to the value that it had.
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.0.iter().any(|(key, _)| key == path)
+    }
+}
+
+impl PartialEq for GivenOverrides {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for GivenOverrides {}
 
 /// A setting and the list of values that seeds draw from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -131,47 +151,6 @@ impl Scenario {
 
 // The system's settings.
 impl Scenario {
-    /// Returns the scenario that this one was drawn from, if it is a capsule's and that has recorded it.
-    #[doc(hidden)]
-    pub fn source(&self) -> Option<&ScenarioSource> {
-        self.settings.extensions.source.scenario.as_deref()
-    }
-
-    /// Sets the [source](Self::source).
-    #[doc(hidden)]
-    pub fn set_source(&mut self, source: Option<ScenarioSource>) {
-        self.settings.extensions.source.scenario = source.map(Arc::new);
-    }
-
-    /// Returns the real files that the run read, if this is a capsule's scenario.
-    #[doc(hidden)]
-    pub fn real_files(&self) -> &[RealFile] {
-        self.settings
-            .extensions
-            .source
-            .real_files
-            .as_deref()
-            .unwrap_or_default()
-    }
-
-    /// Sets the [real files](Self::real_files).
-    #[doc(hidden)]
-    pub fn set_real_files(&mut self, files: Vec<RealFile>) {
-        self.settings.extensions.source.real_files = (!files.is_empty()).then(|| files.into());
-    }
-
-    /// Returns what the run saw of the real machine, if this is the scenario of a system file's capsule.
-    #[doc(hidden)]
-    pub fn real_view(&self) -> Option<&RealView> {
-        self.settings.extensions.source.real_view.as_deref()
-    }
-
-    /// Sets the [view](Self::real_view).
-    #[doc(hidden)]
-    pub fn set_real_view(&mut self, view: Option<RealView>) {
-        self.settings.extensions.source.real_view = view.map(Arc::new);
-    }
-
     /// Returns the value of a setting, or its default if the system does not declare it.
     pub fn setting(&self, setting: &Setting) -> SettingValue {
         let value = self.settings.get(&self.known, setting.name);
@@ -232,71 +211,4 @@ impl Scenario {
         own.map(|(_, value)| *value)
             .or_else(|| self.settings.get(&self.known, name))
     }
-}
-
-/// Sets each [edition](Setting::edition) that the `text` of a capsule's scenario does not name to the first,
-/// and each [date](Setting::date) to its old value.
-pub fn imply_first_editions(scenario: &mut Scenario, text: &str) {
-    for setting in scenario.known.settings {
-        if let Some(old) = setting.in_old_capsules
-            && !setting.is_named_in(text)
-        {
-            scenario.set(setting, old);
-        }
-    }
-}
-
-// The keys that are kept in `Extensions`.
-impl Scenario {
-    /// Returns `swarm.edition`: which generation of classes and rules a swarm draws by. A released edition never
-    /// changes, so a seed of the same text stays the same run. It is 1 without `[swarm]`, and once a seed has drawn.
-    pub fn swarm_edition(&self) -> u32 {
-        self.settings.extensions.swarm_edition
-    }
-
-    /// Returns `recovery.firm`: those of the [`DEADLINES`] that are never extended.
-    #[doc(hidden)]
-    pub fn firm_deadlines(&self) -> &[String] {
-        &self.settings.extensions.firm_deadlines
-    }
-
-    /// Returns `expect.known`: the signatures, or their first parts, of the failures that are accepted.
-    #[doc(hidden)]
-    pub fn known_failures(&self) -> &[String] {
-        &self.settings.extensions.known_failures
-    }
-
-    /// Returns what the scenario asks beyond the default.
-    #[doc(hidden)]
-    #[inline]
-    pub fn strictness(&self) -> Strictness {
-        self.settings.extensions.strictness
-    }
-
-    /// Returns `expect.generic`: the scenario was written for any system, and so cannot know which faults will hit.
-    #[doc(hidden)]
-    pub fn is_generic(&self) -> bool {
-        self.settings.extensions.is_generic
-    }
-
-    /// Returns `disk.kill`, `disk.phantom`, `disk.directory_sync`, and the keys for the files of programs.
-    pub fn disk_model(&self) -> DiskModel {
-        self.settings.extensions.disk_model
-    }
-
-    /// Sets the keys that [`disk_model`](Self::disk_model) returns.
-    #[doc(hidden)]
-    pub fn set_disk_model(&mut self, model: DiskModel) {
-        self.settings.extensions.disk_model = model;
-    }
-}
-
-/// Sets `workload.retry_pause`, in nanoseconds.
-pub fn set_retry_pause(scenario: &mut Scenario, pause_ns: u64) {
-    scenario.settings.extensions.strictness.retry_pause_ns = pause_ns;
-}
-
-/// Accepts the failures that `other` accepts, and no others.
-pub fn copy_known_failures(scenario: &mut Scenario, other: &Scenario) {
-    scenario.settings.extensions.known_failures = other.known_failures().to_vec();
 }

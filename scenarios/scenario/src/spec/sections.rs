@@ -2,11 +2,14 @@
 //! million and sizes in bytes.
 
 use crate::spec::links::Links;
+use crate::spec::progress::ProgressDemand;
 use crate::spec::range::{Choice, DurationRange};
 use crate::spec::rate::Expected;
+use simulator::DiskModel;
 
 /// `[recovery]`: the second phase of a run, after the faults have ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Recovery {
     /// `lasting`: a failure from which some nodes never return; default `none`. Each seed draws the nodes, always
     /// leaving a quorum.
@@ -24,6 +27,8 @@ pub struct Recovery {
     pub serve: u32,
     /// `durable`: the deadline for reading every key back, in election timeouts; default 60.
     pub durable: u32,
+    /// `firm`: the paths of the deadlines that are never extended, such as `time.settle`; default none.
+    pub firm_deadlines: Vec<String>,
 }
 
 /// A failure that persists on some nodes after the fault phase ends.
@@ -41,17 +46,21 @@ pub enum PermanentLoss {
 
 /// `[swarm]`: controls which fault classes each seed enables.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Swarm {
     /// `share`: the probability that each fault class is enabled (ppm); 1 ppm to 100%; default 40%.
     pub share_ppm: u32,
-    /// `classes`: the classes that may be enabled. The default, `None`, allows all in a pairwise swarm, and all
-    /// except the opt-in classes otherwise.
+    /// `classes`: the classes that may be enabled. The default, `None`, allows all that suit the system.
     pub classes: Option<Vec<String>>,
     /// `pairwise`: whether seeds follow a covering design, in which every two features or classes meet; default false.
     /// `share` then applies only to what `favour` names.
     pub pairwise: bool,
     /// `favour`: the classes and settings that a pairwise swarm also enables at random; default none.
     pub favour: Vec<String>,
+    /// `turnover`: the share of seeds (ppm) in which leaders change all the time; default 0.
+    pub turnover_ppm: u32,
+    /// `beyond_assumptions`: whether seeds may draw what the system does not claim to survive; default false.
+    pub is_beyond_assumptions: bool,
     /// The overrides passed to [`parse`](crate::format::parse), except those for `[swarm]`. They apply to the drawn
     /// scenario.
     pub overrides: Vec<(String, String)>,
@@ -60,6 +69,7 @@ pub struct Swarm {
 /// `[cluster]`: the nodes and the settings common to all systems. System-specific ones are in
 /// [`Scenario::settings`](crate::format::Scenario::settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Cluster {
     /// `nodes`: the number of initial voters, 1 to 64; default 3. Their IDs start at 0.
     pub nodes: Choice<u32>,
@@ -78,6 +88,7 @@ pub struct Cluster {
 
 /// `[time]`: the two phases of a run, in true (virtual) time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Timing {
     /// `chaos`: the length of the fault phase, which starts the run and injects faults while clients work; 100 ms to 1
     /// h; default 20 s.
@@ -91,6 +102,8 @@ pub struct Timing {
     /// `max_time`: the true time after which a run is aborted as inconclusive, whatever it is waiting for; 1 s to 24 h;
     /// default 4 h.
     pub max_time_ns: u64,
+    /// `heal_majority`: when a majority that the seed chooses is healed; default `None` ("off").
+    pub heal_majority_ns: Option<u64>,
 }
 
 impl Timing {
@@ -106,6 +119,7 @@ impl Timing {
 
 /// `[network]`: message delivery between nodes, and between nodes and clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Network {
     /// `latency`: the usual one-way delay between nodes, drawn for each message; up to 1 min; default 1 ms to 10 ms.
     pub latency: DurationRange,
@@ -133,10 +147,13 @@ pub struct Network {
     pub client_connections: bool,
     /// Per-link variation, capacity and corruption.
     pub links: Links,
+    /// `infer_leader`: whether faults find the leader by its messages while no node reports its role; default false.
+    pub infers_leader: bool,
 }
 
 /// `[disk]`: the disk of each node. Writes are volatile until a sync has completed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Disk {
     /// `sync`: how long a sync takes, drawn for each; up to 10 s; default 0 to 1 ms.
     pub sync: DurationRange,
@@ -166,11 +183,16 @@ pub struct Disk {
     /// `distrust`: whether nodes within the damage budget (see `[budget]`) assume after any restart that their disk may
     /// have lost synced data, and therefore never vote again; default false.
     pub distrust: bool,
+    /// `wipe_notice`: whether a node is told of a wipe only until its first successful sync; default false.
+    pub is_wipe_said_once: bool,
+    /// `kill`, `phantom`, `directory_sync`, and the keys for the files of programs.
+    pub model: DiskModel,
 }
 
 /// `[budget]`: how much of the cluster's durable data the faults may destroy: by lying syncs, rot and misdirected
 /// writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Budget {
     /// `damage`: the nodes that may lose data; default `minority`.
     pub damage: Damage,
@@ -187,6 +209,7 @@ pub enum Damage {
 
 /// `[clock]`: how the nodes' clocks differ from true time from the start of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Clock {
     /// `offset`: each node's clock starts ahead by a random amount up to this; up to 1 h; default 0.
     pub offset_max_ns: u64,
@@ -196,6 +219,7 @@ pub struct Clock {
 
 /// `[workload]`: what the clients do, and how long they wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Workload {
     /// `model`: the service that clients use and the specification their history is checked against; default `kv`.
     pub model: Model,
@@ -217,10 +241,32 @@ pub struct Workload {
     /// `sticky`: whether a client stays with the node that it started with instead of following redirects to the
     /// leader; default false.
     pub sticky: Choice<bool>,
+    /// `refusals`: whether a client gives up an operation whose only attempt is refused, which must then have no
+    /// effect; default false.
+    pub is_refusal_final: bool,
+    /// `late_requests`: the share of requests (ppm) that stall; default 0.
+    pub late_requests_ppm: u32,
+    /// `edge_values`: the share of values (ppm) that are zero, empty or repeated; default 0.
+    pub edge_values_ppm: u32,
+    /// `chained`: whether updates are compare-and-sets from the latest value that any client has seen; default false.
+    pub is_chained: bool,
+    /// `aimed`: the time within which requests follow a change of leader; default 0, meaning that they do not.
+    pub aimed_ns: u64,
+    /// `retry_pause`: how long a client may wait before it tries again, if longer than usual; default 0.
+    pub retry_pause_ns: u64,
+}
+
+impl Workload {
+    /// Returns whether requests are aimed at leaders.
+    #[inline]
+    pub fn is_aimed(&self) -> bool {
+        self.aimed_ns > 0
+    }
 }
 
 /// The service under test and the sequential specification that it is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Model {
     /// `kv`: a map from keys to strings, with read, write, compare-and-set and append.
     Kv,
@@ -317,6 +363,7 @@ impl Mix {
 /// `[operator]`: a sequence of random commands during `time.chaos`, modelling an administrator or tool working on a
 /// live cluster. Without this section, none are issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Operator {
     /// `every`: the interval before each command, including the first; 1 ms to 1 h, with a minimum below `time.chaos`;
     /// default 1 s to 3 s.
@@ -335,6 +382,7 @@ pub struct Operator {
 /// ends. A transfer to the node that already leads has succeeded. Each command has its own operator, so simultaneous
 /// commands race.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ScriptedOrder {
     /// `at`: the time of the first attempt (ns); less than `time.chaos`.
     pub at_ns: u64,
@@ -411,6 +459,7 @@ impl OrderMix {
 
 /// `[expect]`: what a run, or a sweep of runs, must show.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Expect {
     /// `properties`: names of the properties to check, in the order written; default: all that the caller knows.
     /// Those that `skip` names are left out.
@@ -432,10 +481,23 @@ pub struct Expect {
     /// `online`: whether client responses are checked during the run, stopping it at the first inconsistent one;
     /// default true. Otherwise they are checked at the end.
     pub online: bool,
+    /// `known`: the signatures, or their first parts, of the failures that are accepted; default none.
+    pub known_failures: Vec<String>,
+    /// `generic`: whether the scenario is for any system, and so cannot know which faults will hit; default false.
+    pub is_generic: bool,
+    /// `bounded`: whether logs and disks must shrink after recovery to what the system promises; default false.
+    pub is_growth_bounded: bool,
+    /// `steady`: whether the system must be as steady as it promises until the first fault; default false.
+    pub is_steady: bool,
+    /// `progress`: how long writes may fail while a healthy, connected majority exists; default `off`.
+    pub progress: ProgressDemand,
+    /// `catch_up`: how long a follower may lag after its link could have brought it up to date; default `off`.
+    pub catch_up: ProgressDemand,
 }
 
 /// How a run is expected to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Verdict {
     /// `pass`: every property holds and the cluster recovers.
     Pass,

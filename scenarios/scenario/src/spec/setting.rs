@@ -26,11 +26,8 @@ pub struct Setting {
     in_cluster: Option<u32>,
     cluster_wide: bool,
     is_fixed: bool,
-    is_late: bool,
     is_noise: bool,
-    /// The value in a capsule that does not name the setting. If there is one, every new capsule names the setting.
-    pub(crate) in_old_capsules: Option<SettingValue>,
-    /// The default under which earlier releases left the setting out of every stored text.
+    /// The value in a stored text that does not name the setting.
     pub(crate) former_default: Option<SettingValue>,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
     option: Option<&'static str>,
@@ -97,8 +94,7 @@ impl Setting {
         "lists such as 'batch=64,1,4 snapshot=1000,5'; each seed draws the value that replaces {batch} in the \
          arguments",
     )
-    .fixed()
-    .added_later();
+    .fixed();
 
     /// `system.boot`, for a system whose runs can share the boot of their cluster. With it, the
     /// [choices](Self::CHOICES) and all that is [drawn at the boot](Self::drawn_at_boot) follow from that number.
@@ -109,8 +105,7 @@ impl Setting {
         SettingValue::Off,
         "the number that decides all up to a run's first event; seeds that lie close together draw the same",
     )
-    .fixed()
-    .added_later();
+    .fixed();
 
     const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
         Self {
@@ -122,9 +117,7 @@ impl Setting {
             in_cluster: None,
             cluster_wide: false,
             is_fixed: false,
-            is_late: false,
             is_noise: false,
-            in_old_capsules: None,
             former_default: None,
             option: None,
         }
@@ -140,7 +133,7 @@ impl Setting {
     #[doc(hidden)]
     pub const fn flag_or(name: &'static str, words: &'static [&'static str], about: &'static str) -> Self {
         let setting = Self::of(name, SettingKind::FlagOr(words), SettingValue::Off, about);
-        setting.fixed().added_later()
+        setting.fixed()
     }
 
     /// Declares a setting that takes one of `words`. The first is the default.
@@ -177,25 +170,16 @@ impl Setting {
         )
     }
 
-    /// Declares a count from 1 to `newest` that says by which rules a host simulates. A scenario that does not name it
-    /// gets the newest. A capsule always names it, so one that does not is older than the setting, and gets the first.
+    /// Declares a count from 1 to `newest` that says by which rules a host simulates.
     #[doc(hidden)]
     pub const fn edition(name: &'static str, newest: u32, about: &'static str) -> Self {
-        Self {
-            in_old_capsules: Some(SettingValue::Number(1)),
-            ..Self::count(name, newest, (1, newest), about).fixed().added_later()
-        }
+        Self::count(name, newest, (1, newest), about).fixed()
     }
 
-    /// Declares a [fixed](Self::fixed) date. A capsule always names it, so one that does not is older than the setting,
-    /// and gets the date `old`.
+    /// Declares a [fixed](Self::fixed) date.
     #[doc(hidden)]
-    pub const fn date(name: &'static str, default: &'static str, old: &'static str, about: &'static str) -> Self {
-        let setting = Self::of(name, SettingKind::Date, SettingValue::Word(default), about);
-        Self {
-            in_old_capsules: Some(SettingValue::Word(old)),
-            ..setting.fixed().added_later()
-        }
+    pub const fn date(name: &'static str, default: &'static str, about: &'static str) -> Self {
+        Self::of(name, SettingKind::Date, SettingValue::Word(default), about).fixed()
     }
 
     /// Returns the time since 1970 that the value of a [date](Self::date) stands for, or `None` if it is no date.
@@ -304,16 +288,8 @@ impl Setting {
         }
     }
 
-    /// Declares that the setting is newer than stored results. A scenario's text leaves it out at its default, so that
-    /// the hashes in those results still fit.
-    #[must_use]
-    pub const fn added_later(self) -> Self {
-        Self { is_late: true, ..self }
-    }
-
-    /// Declares that the default used to be `value`. A scenario's text now always names the setting, so a stored run
-    /// that does not name it is older than the change, and keeps `value`. This replaces
-    /// [`added_later`](Self::added_later).
+    /// Declares the value that the setting has in a stored run that is older than it, and so does not name it. Without
+    /// this, such a run gets the default.
     #[must_use]
     pub const fn formerly(self, value: SettingValue) -> Self {
         Self {
@@ -322,15 +298,10 @@ impl Setting {
         }
     }
 
-    /// Returns whether a scenario's text leaves out the setting with this `value`.
-    pub(crate) fn is_implied(&self, value: SettingValue) -> bool {
-        self.is_late && self.former_default.is_none() && value == self.default
-    }
-
-    /// Returns whether a scenario's `text` has a line that sets this setting.
-    pub(crate) fn is_named_in(&self, text: &str) -> bool {
-        let mut assignments = text.lines().filter_map(|line| line.split_once('='));
-        assignments.any(|(key, _)| key.trim() == self.name)
+    /// Returns whether a scenario's text can have this `value`. Some settings are off only by being left out.
+    pub(crate) fn can_write(&self, value: SettingValue) -> bool {
+        value != SettingValue::Off
+            || matches!(self.form, SettingKind::NumberOrOff(unit, ..) if unit != SettingUnit::Items)
     }
 
     /// Declares that the setting says what is tested, or by which rule: it is the same on all nodes, the shrinker

@@ -9,7 +9,7 @@ use crate::spec::scenario::Scenario;
 use crate::spec::sections::Swarm;
 use crate::swarm::design;
 use crate::swarm::draws::Draws;
-use crate::swarm::editions;
+use crate::swarm::suited;
 
 /// A feature or a fault class.
 #[derive(Clone, Debug)]
@@ -64,7 +64,7 @@ pub fn all(scenario: &Scenario, swarm: &Swarm) -> Vec<Ingredient> {
         name: feature.name(),
         feature: Some(feature),
     });
-    let classes = editions::list_classes(scenario, swarm)
+    let classes = suited::list_classes(scenario, swarm)
         .into_iter()
         .map(|(_, class)| Ingredient {
             name: class.name.to_owned(),
@@ -100,6 +100,7 @@ pub fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usiz
     chosen
 }
 
+/// Returns whether one of the `chosen` ingredients has one of these names.
 pub fn has_any(chosen: &[&Ingredient], names: &[&str]) -> bool {
     chosen.iter().any(|one| names.contains(&one.name.as_str()))
 }

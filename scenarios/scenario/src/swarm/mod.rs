@@ -9,7 +9,7 @@
 //! A *pairwise* swarm does not leave combinations to chance. Its seeds go through a covering `design` of features and
 //! classes (`ingredients`, `pairwise`), and its faults follow the protocol's time `scales`.
 //!
-//! Which classes there are depends on the swarm's edition (`editions`).
+//! A seed draws from every class that is `suited` to the system.
 //!
 //! Bugs that need several changes of leader in a row are rare in such a mix. So some seeds are drawn for a high
 //! `turnover` of leaders instead, at a pace that a `probe` of the system has measured.
@@ -21,14 +21,12 @@
 mod classes;
 mod design;
 mod draws;
-mod editions;
-#[doc(hidden)]
 pub mod ingredients;
 mod masks;
 mod pairwise;
 pub(crate) mod probe;
-#[doc(hidden)]
 pub mod scales;
+mod suited;
 mod turnover;
 mod within;
 
@@ -65,7 +63,6 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
 
 /// Returns the features and fault classes that [`resolve_with`] gives a seed of a pairwise swarm, as numbers that are
 /// the same for all its seeds. Other scenarios have none.
-#[doc(hidden)]
 pub fn ingredients_of(scenario: &Scenario, seed: u64, added: &[usize]) -> Vec<usize> {
     let Some(swarm) = scenario.swarm.as_ref().filter(|swarm| swarm.pairwise) else {
         return Vec::new();
@@ -78,7 +75,6 @@ pub fn ingredients_of(scenario: &Scenario, seed: u64, added: &[usize]) -> Vec<us
 }
 
 /// Like [`resolve`], but a pairwise swarm has the `added` ingredients too, as far as they go together.
-#[doc(hidden)]
 pub fn resolve_with<'a>(
     scenario: &'a Scenario,
     seed: u64,
@@ -88,7 +84,6 @@ pub fn resolve_with<'a>(
 }
 
 /// Fails as [`resolve`] does, but runs none of the system's code, which might hang or abort.
-#[doc(hidden)]
 pub fn check_overrides(scenario: &Scenario, seed: u64) -> Result<(), ScenarioError> {
     resolve_at_pace(scenario, seed, &[], probe::assume).map(drop)
 }
@@ -127,7 +122,7 @@ fn resolve_unmixed<'a>(
         drawn.expect.properties.retain(|property| property != RECOVERS);
     }
     within::withdraw_idle_triggers(&mut drawn);
-    if !scenario.settings.extensions.is_swarm_unbounded {
+    if !swarm.is_beyond_assumptions {
         within::cut_back(&mut drawn, &chosen, seed);
     }
     raise_bounds(&mut drawn);
@@ -192,7 +187,7 @@ fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario,
     drawn
         .retain_faults(|_, fault| !matches!(fault.when, When::Reached(trigger) if !known.can_await(trigger.situation)));
     // A drawn `workload.refusals` yields to clients that may be given datagrams.
-    drawn.settings.extensions.strictness.is_refusal_final &= !is_set(swarm, "network.clients");
+    drawn.workload.is_refusal_final &= !is_set(swarm, "network.clients");
     // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
     // the last instant of the phase.
     let last = drawn.time.chaos_ns - 1;
@@ -228,7 +223,7 @@ fn keep_check_quorum(drawn: &mut Scenario, overrides: &[(String, String)]) {
 fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize], find_pace: FindPace) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
-    if Stream::new(seed, "swarm-turnover", 0).chance(Ratio::from_ppm(scenario.settings.extensions.turnover_ppm)) {
+    if Stream::new(seed, "swarm-turnover", 0).chance(Ratio::from_ppm(swarm.turnover_ppm)) {
         turnover::draw(&mut drawn, swarm, seed, find_pace(scenario));
     } else if swarm.pairwise {
         pairwise::draw(&mut drawn, swarm, seed, added);
@@ -241,23 +236,17 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize], find_pac
         !apart.nodes.is_empty()
     });
     within::protect_leases(&mut drawn);
-    if scenario.swarm_edition() > 1 {
-        drawn.settings.extensions.strictness.is_growth_bounded = true;
-        // With a large `share`, there can be more faults than a file may have.
-        drawn.retain_faults(|index, _| index < MAX_FAULTS);
-    }
-    // The classes have read these keys of `[swarm]`, which the drawn scenario does not have.
-    drawn.settings.extensions.is_swarm_unbounded = false;
-    drawn.settings.extensions.swarm_edition = 1;
-    drawn.settings.extensions.turnover_ppm = 0;
-    drawn.settings.extensions.failover_ns = None;
+    drawn.expect.is_growth_bounded = true;
+    // With a large `share`, there can be more faults than a file may have.
+    drawn.retain_faults(|index, _| index < MAX_FAULTS);
+    drawn.failover_ns = None;
     drawn
 }
 
 /// Draws each class and each setting regardless of the others.
 fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
     let mut on: Vec<&str> = Vec::new();
-    for (index, class) in editions::list_classes(drawn, swarm) {
+    for (index, class) in suited::list_classes(drawn, swarm) {
         if Stream::new(seed, "swarm-class", index as u64).chance(Ratio::from_ppm(swarm.share_ppm)) {
             on.push(class.name);
         }

@@ -5,10 +5,11 @@
 //! seed and no planted bug, so the same code always has the same pace. Its verdict is ignored.
 
 use crate::spec::cue::Cue;
-use crate::spec::extensions::Strictness;
 use crate::spec::fault::FaultKind;
+use crate::spec::progress::ProgressDemand;
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
+use crate::spec::sections::Workload;
 use crate::spec::target::Target;
 use crate::swarm::classes::cued::{add_after, at_cue, end_last};
 use crate::swarm::scales::{Scales, around, within};
@@ -128,10 +129,21 @@ fn write_probe(scenario: &Scenario, nodes: u32, length: u64) -> Scenario {
     // Some protocols elect only when a client waits.
     probe.workload.clients = Choice::one(3);
     probe.workload.think = around(length / 12);
-    probe.settings.extensions.strictness = Strictness {
-        infers_leader: true,
-        ..Strictness::default()
+    // Unusual requests would blur the pace, and a demand that fails would cut the probe short.
+    probe.workload = Workload {
+        is_refusal_final: false,
+        late_requests_ppm: 0,
+        edge_values_ppm: 0,
+        is_chained: false,
+        aimed_ns: 0,
+        retry_pause_ns: 0,
+        ..probe.workload
     };
+    probe.expect.is_growth_bounded = false;
+    probe.expect.is_steady = false;
+    probe.expect.progress = ProgressDemand::Off;
+    probe.expect.catch_up = ProgressDemand::Off;
+    probe.network.infers_leader = true;
     let cut = FaultKind::Isolate {
         target: Target::Observed,
         lasts: around(2 * length),

@@ -12,6 +12,7 @@ use crate::syntax::units::MILLISECOND;
 pub struct Scales {
     /// A request, a sync and the answer.
     pub round_trip: u64,
+    /// The interval between two heartbeats.
     pub heartbeat: u64,
     /// The shortest election timeout.
     pub timeout: u64,
@@ -22,9 +23,10 @@ pub struct Scales {
 }
 
 impl Scales {
+    /// Derives the times from the scenario, and from the system's own election timeout if it declares one.
     pub fn of(scenario: &Scenario) -> Self {
         let round_trip = (2 * scenario.network.latency.max_ns + scenario.disk.sync.max_ns).max(MILLISECOND);
-        if let Some(failover) = scenario.settings.extensions.failover_ns {
+        if let Some(failover) = scenario.failover_ns {
             return Self {
                 round_trip,
                 heartbeat: failover / 6,
@@ -33,9 +35,7 @@ impl Scales {
                 chaos: scenario.time.chaos_ns,
             };
         }
-        // Edition 1 does not know that a system may have an election timeout of its own.
-        let find_own = || Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
-        let own = (scenario.swarm_edition() > 1).then(find_own).flatten();
+        let own = Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
         let timeouts = own.unwrap_or(scenario.cluster.election);
         Self {
             round_trip,

@@ -11,7 +11,7 @@ use crate::spec::flips::Flip;
 use crate::spec::log;
 use crate::spec::scenario::Scenario;
 use crate::spec::setting::SettingValue;
-use crate::swarm::editions;
+use crate::swarm::suited;
 
 /// The drawn values that an assumption may be about, apart from the system's settings. Each function puts back the
 /// file's value.
@@ -19,7 +19,7 @@ const RESTORERS: [fn(&mut Scenario, &Scenario); 7] = [
     |drawn, given| drawn.network.duplicate_ppm = given.network.duplicate_ppm,
     |drawn, given| drawn.clock.drift_max_ppm = given.clock.drift_max_ppm,
     |drawn, given| drawn.disk.distrust = given.disk.distrust,
-    |drawn, given| drawn.set_disk_model(given.disk_model()),
+    |drawn, given| drawn.disk.model = given.disk.model,
     |drawn, given| drawn.workload.value_bytes = given.workload.value_bytes.clone(),
     |drawn, given| {
         drawn.network.latency = given.network.latency;
@@ -75,7 +75,7 @@ pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
 /// Takes back as much of `drawn` as breaks an assumption. `given` is the scenario that it was drawn from.
 pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
     let mut shape = drawn.system_shape();
-    if editions::rules_out_restarts(given) {
+    if suited::rules_out_restarts(given) {
         shape = shape.volatile();
     }
     if shape.is_diskless() {

@@ -12,7 +12,6 @@ const COMBINATIONS_MAX: usize = 4_096;
 /// Names, each with at least one value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct NamedChoices {
     lists: Vec<(&'static str, Vec<&'static str>)>,
 }

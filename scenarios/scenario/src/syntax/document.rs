@@ -290,7 +290,6 @@ fn node(source: &Spanned<DeValue<'_>>, within: Option<SourceMark>) -> TomlNode {
 }
 
 /// Returns the 1-based line of the key at a dotted path, or of the closest section around it that the text has.
-#[doc(hidden)]
 pub fn line_of(text: &str, path: &str) -> Option<usize> {
     match mark_of(text, &[], path) {
         SourceMark::Text { start, .. } => Some(text.get(..start)?.matches('\n').count() + 1),
@@ -299,7 +298,6 @@ pub fn line_of(text: &str, path: &str) -> Option<usize> {
 }
 
 /// Returns whether a text has a value at a dotted path.
-#[doc(hidden)]
 pub fn has_key(text: &str, path: &str) -> bool {
     read(text).is_ok_and(|mut document| find(&mut document, path).is_some())
 }

@@ -234,7 +234,6 @@ pub(crate) enum SourceMark {
 }
 
 /// The path of an override that adds its value to `expect.skip`, whereas one of `expect.skip` replaces the file's list.
-#[doc(hidden)]
 pub const SKIP_ALSO: &str = "expect.skip+";
 
 pub(crate) type Result<T, E = ReadError> = std::result::Result<T, E>;

@@ -20,7 +20,7 @@ impl Scenario {
     pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
         // Real servers get few seeds, and the shapes of `kills` and `deploys` each take a value from several lists.
         let has_stop = || (0..self.faults.len()).any(|index| self.extras(index).stop.is_some());
-        let takes_turns = self.settings.extensions.is_generic && has_stop();
+        let takes_turns = self.expect.is_generic && has_stop();
         let draw = |list: &Alternatives| {
             if takes_turns && (list.path == "time.chaos" || list.path.starts_with("fault.")) {
                 return (seed % list.options.len() as u64) as usize;
@@ -118,9 +118,7 @@ impl Scenario {
             let swarm = chosen.swarm.take();
             chosen = reread(name, &chosen, &drawn)?;
             chosen.swarm = swarm;
-            chosen.settings.extensions.is_swarm_unbounded = self.settings.extensions.is_swarm_unbounded;
-            chosen.settings.extensions.swarm_edition = self.settings.extensions.swarm_edition;
-            chosen.settings.extensions.turnover_ppm = self.settings.extensions.turnover_ppm;
+            chosen.overrides = self.overrides.clone();
         }
         for list in of_system {
             let settings = self.known.settings;

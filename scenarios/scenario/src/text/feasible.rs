@@ -1,11 +1,11 @@
 //! Checks between sections. They reject a scenario whose runs would fail whatever the code under test does, such as
 //! one in which Raft itself does not guarantee progress. What is merely tight is left to the run.
 
-use crate::spec::extensions::ProgressDemand;
 use crate::spec::fault::{Fault, FaultKind};
 use crate::spec::flips::Flip;
 use crate::spec::log::LogRules;
 use crate::spec::pace::{CHANCE_MIN, Pace};
+use crate::spec::progress::ProgressDemand;
 use crate::spec::progress::ProgressTimes;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::{Cluster, Operator, Order, Verdict};
@@ -170,7 +170,7 @@ pub(crate) fn check_lease(section: &Section<'_>, rules: LogRules) -> Result<()> 
 
 /// Rejects final refusals for clients without connections.
 pub(crate) fn check_refusals(top: &Section<'_>, scenario: &Scenario) -> Result<()> {
-    if scenario.strictness().is_refusal_final && !scenario.network.client_connections {
+    if scenario.workload.is_refusal_final && !scenario.network.client_connections {
         let workload = top.child("workload", "workload.", "[workload]")?;
         return Err(ReadError::unfit(
             workload.mark_of(&["refusals"]),
@@ -183,7 +183,7 @@ pub(crate) fn check_refusals(top: &Section<'_>, scenario: &Scenario) -> Result<(
 
 /// Rejects a bound on progress that the scenario's timeouts and latencies cannot meet.
 pub(crate) fn check_progress(top: &Section<'_>, scenario: &Scenario) -> Result<()> {
-    let ProgressDemand::Within(bound_ns) = scenario.strictness().progress else {
+    let ProgressDemand::Within(bound_ns) = scenario.expect.progress else {
         return Ok(());
     };
     let times = ProgressTimes::new(scenario, scenario.cluster.election);

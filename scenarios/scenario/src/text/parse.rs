@@ -1,8 +1,9 @@
 //! From a text and its overrides to a scenario.
 
+use crate::keys::former::{Stored, restore_former_values};
 use crate::spec::known::KnownNames;
 use crate::spec::limits::MAX_TEXT;
-use crate::spec::scenario::Scenario;
+use crate::spec::scenario::{GivenOverrides, Scenario};
 use crate::syntax::document;
 use crate::syntax::error::{Problem, ReadError, Result, ScenarioError, SourceMark};
 use crate::syntax::section::Section;
@@ -25,24 +26,10 @@ use crate::text::skip;
 ///
 /// ```
 /// # extern crate squall_scenario as squall;
-/// use squall::scenario::{KnownNames, Model, parse};
+/// use squall::scenario::{KnownNames, parse};
 ///
-/// let known = KnownNames {
-///     system: "mine",
-///     systems: |_| None,
-///     models: &[Model::Kv],
-///     properties: &["linearizable"],
-///     fault_classes: &["crash"],
-///     situations: &[],
-///     swarm_classes: &[],
-///     message_kinds: &[],
-///     settings: &[],
-///     system_keys: &["name"],
-///     cluster_keys: &["nodes", "spares", "election", "heartbeat", "apply"],
-///     node_keys: &["nodes"],
-///     client_connections: true,
-///     has_files: false,
-/// };
+/// // A registered system has its names in `Info::known`.
+/// let known = KnownNames::new("mine");
 /// let overrides = [("cluster.nodes".to_owned(), "5".to_owned())];
 /// let text = "schema = \"squall-scenario/1\"\nname = \"calm\"\n";
 /// let scenario = parse("calm", text, &overrides, &known)?;
@@ -59,28 +46,34 @@ pub fn parse(
 }
 
 /// Like [`parse`], for a text that Squall has stored with a run: in a capsule, a trace, a finding or a journal. A
-/// setting whose [default has changed](crate::format::Setting::formerly) since keeps the value that the run had.
+/// key whose default has changed since keeps the value that the run had.
 ///
 /// # Errors
 ///
 /// As for [`parse`].
-#[doc(hidden)]
 pub fn parse_stored(
     source_name: &str,
     text: &str,
     overrides: &[(String, String)],
     known: &KnownNames,
 ) -> Result<Scenario, ScenarioError> {
-    let mut scenario = parse(source_name, text, overrides, known)?;
-    for setting in scenario.known.settings {
-        // The overrides need no look, since a stored text has them applied.
-        if let Some(former) = setting.former_default
-            && !document::has_key(text, &setting.path())
-        {
-            scenario.set(setting, former);
-        }
-    }
-    scenario.imply_old_disk(text);
+    read_stored(text, overrides, known, Stored::Other)
+        .map_err(|error| ScenarioError::new(source_name, text, overrides, error))
+}
+
+/// Like [`parse_stored`], for the scenario of a capsule's own run.
+///
+/// # Errors
+///
+/// As for [`parse`].
+pub fn parse_of_capsule(source_name: &str, text: &str, known: &KnownNames) -> Result<Scenario, ScenarioError> {
+    read_stored(text, &[], known, Stored::Capsule).map_err(|error| ScenarioError::new(source_name, text, &[], error))
+}
+
+fn read_stored(text: &str, overrides: &[(String, String)], known: &KnownNames, stored: Stored) -> Result<Scenario> {
+    let mut scenario = read_text(text, overrides, known)?;
+    // The overrides need no look, since a stored text has them applied.
+    restore_former_values(&mut scenario, document::read(text)?, stored);
     Ok(scenario)
 }
 
@@ -104,19 +97,13 @@ fn read_text(text: &str, overrides: &[(String, String)], known: &KnownNames) -> 
         }
     }
     let mut scenario = alternatives::read(&mut document, known)?;
-    scenario.settings.extensions.source.overrides = overrides.into();
+    scenario.overrides = GivenOverrides(overrides.into());
     // Whoever adds an expectation to a generic scenario knows the system, and wants it met.
     if overrides
         .iter()
         .any(|(path, _)| path == "expect.fired" || path == "expect.reach" || path.ends_with(".fires"))
     {
-        scenario.settings.extensions.is_generic = false;
-    }
-    // Likewise, whoever lists classes in an override wants them drawn, whatever the system claims. Edition 2 does that,
-    // and gives such a command line the runs that it had before the built-in swarm moved to edition 3.
-    let is_set = |key: &str| overrides.iter().any(|(path, _)| path == key);
-    if scenario.swarm_edition() == 3 && is_set("swarm.classes") && !is_set("swarm.edition") {
-        scenario.settings.extensions.swarm_edition = 2;
+        scenario.expect.is_generic = false;
     }
     if let Some(swarm) = &mut scenario.swarm {
         let last = overrides.iter().filter(|(path, _)| !is_of_swarm(path));

@@ -6,9 +6,7 @@ use crate::keys::fault::read_fault;
 use crate::keys::operator::{is_scripted, read_command, read_operator};
 use crate::keys::pass::Keys;
 use crate::keys::retired::list_retired;
-use crate::keys::sections::{
-    BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, READ_LAST, RECOVERY, SWARM, TIME, WORKLOAD,
-};
+use crate::keys::sections::{BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, RECOVERY, SWARM, TIME, WORKLOAD};
 use crate::keys::system::{declare_nodes, declare_system_name, read_setting};
 use crate::keys::time::latest_start;
 use crate::keys::top::declare_top;
@@ -57,9 +55,6 @@ pub(super) fn read_scenario(document: &TomlTable, known: &KnownNames) -> Result<
         section.read(&top, &mut scenario)?;
     }
     scenario.swarm = read_swarm(&top, &scenario.known)?;
-    for (section, declare) in &READ_LAST {
-        section.read_part(&top, *declare, &mut scenario)?;
-    }
     feasible::check_refusals(&top, &scenario)?;
     feasible::check_progress(&top, &scenario)?;
     Ok(scenario)

@@ -7,9 +7,7 @@ use crate::keys::fault::kinds::KINDS;
 use crate::keys::form::{Form, SchemaKey};
 use crate::keys::operator::{describe_commands, describe_operator};
 use crate::keys::pass::{Described, Keys};
-use crate::keys::sections::{
-    BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, READ_LAST, RECOVERY, SWARM, TIME, WORKLOAD,
-};
+use crate::keys::sections::{BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, RECOVERY, SWARM, TIME, WORKLOAD};
 use crate::keys::system::{declare_nodes, declare_setting, declare_system_name};
 use crate::keys::top::declare_top;
 use crate::spec::known::KnownNames;
@@ -88,14 +86,11 @@ pub fn keys(known: &KnownNames) -> Vec<SchemaKey> {
         all.push(describe_setting(prefix, setting));
     }
     for section in &[&CLUSTER, &NETWORK, &DISK, &TIME] {
-        all.extend(section.describe_part(section.declare, blank));
+        all.extend(section.describe(blank));
     }
     all.extend(describe_operator());
     for section in &[&EXPECT, &BUDGET, &CLOCK, &WORKLOAD, &RECOVERY, &SWARM] {
-        all.extend(section.describe_part(section.declare, blank));
-    }
-    for (section, declare) in &READ_LAST {
-        all.extend(section.describe_part(*declare, blank));
+        all.extend(section.describe(blank));
     }
     all.extend(describe_node(blank));
     all.extend(describe_commands(SCRIPTED, &blank.cluster));

@@ -4,7 +4,6 @@
 
 use crate::keys::fault::declare_fault;
 use crate::keys::operator::{declare_command, declare_operator};
-use crate::keys::order::{AS_DECLARED, fault_in_files, put_first};
 use crate::keys::pass::{Declarations, Keys};
 use crate::keys::sections::{
     BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, RECOVERY, SWARM, SectionKeys, TIME, WORKLOAD,
@@ -23,16 +22,14 @@ pub(crate) fn write_every_key(scenario: &Scenario) -> String {
     };
     // A declaration borrows its field mutably, since the reader uses it too. So the writer gives it a copy.
     let copy = &mut scenario.clone();
-    out.lines("", AS_DECLARED, &mut |keys| declare_top(keys, copy));
+    out.lines("", &mut |keys| declare_top(keys, copy));
     out.heading("[system]");
-    out.lines("system.", AS_DECLARED, &mut |keys| {
+    out.lines("system.", &mut |keys| {
         declare_system_name(keys, &mut copy.known)?;
         declare_settings(keys, scenario, false)
     });
     out.section(&CLUSTER, copy);
-    out.lines("cluster.", AS_DECLARED, &mut |keys| {
-        declare_settings(keys, scenario, true)
-    });
+    out.lines("cluster.", &mut |keys| declare_settings(keys, scenario, true));
     out.nodes(scenario);
     for section in &[&TIME, &NETWORK, &DISK, &BUDGET, &CLOCK, &WORKLOAD] {
         out.section(section, copy);
@@ -40,7 +37,7 @@ pub(crate) fn write_every_key(scenario: &Scenario) -> String {
     out.operators(scenario);
     for (index, fault) in copy.faults.iter_mut().enumerate() {
         out.heading("[[fault]]");
-        out.lines(&format!("fault.{index}."), &fault_in_files(&fault.kind), &mut |keys| {
+        out.lines(&format!("fault.{index}."), &mut |keys| {
             declare_fault(keys, fault, &mut scenario.extras(index), scenario, u64::MAX)
         });
     }
@@ -59,7 +56,7 @@ fn declare_settings(keys: &mut Keys<'_>, scenario: &Scenario, in_cluster: bool) 
             .alternatives
             .iter()
             .any(|list| list.path.ends_with(setting.name));
-        if setting.is_in_cluster() == in_cluster && (has_list || !setting.is_implied(value)) {
+        if setting.is_in_cluster() == in_cluster && (has_list || setting.can_write(value)) {
             declare_setting(keys, setting, value)?;
         }
     }
@@ -76,10 +73,9 @@ impl Writer<'_> {
         self.text.extend(["\n", title, "\n"]);
     }
 
-    /// Writes the keys that `declare` declares, beginning with those in `first`. Their paths start with `prefix`.
-    fn lines(&mut self, prefix: &str, first: &[&str], declare: &mut Declarations<'_>) {
-        let mut lines = Keys::write(prefix, self.lists, declare);
-        put_first(&mut lines, first);
+    /// Writes the keys that `declare` declares. Their paths start with `prefix`.
+    fn lines(&mut self, prefix: &str, declare: &mut Declarations<'_>) {
+        let lines = Keys::write(prefix, self.lists, declare);
         for (name, value) in &lines {
             self.text.extend([name, " = ", value]);
             self.text.push('\n');
@@ -88,15 +84,13 @@ impl Writer<'_> {
 
     fn section(&mut self, section: &SectionKeys, scenario: &mut Scenario) {
         self.heading(&section.title());
-        self.lines(&section.prefix(), section.order_in_files, &mut |keys| {
-            section.declare_all(keys, scenario)
-        });
+        self.lines(&section.prefix(), &mut |keys| (section.declare)(keys, scenario));
     }
 
     fn nodes(&mut self, scenario: &Scenario) {
         for (index, overrides) in scenario.apart.iter().enumerate() {
             self.heading("[[node]]");
-            self.lines(&format!("node.{index}."), AS_DECLARED, &mut |keys| {
+            self.lines(&format!("node.{index}."), &mut |keys| {
                 declare_nodes(keys, &mut overrides.nodes.clone(), scenario)?;
                 for (at, value) in &overrides.values {
                     declare_setting(keys, &scenario.known.settings[*at], *value)?;
@@ -113,11 +107,11 @@ impl Writer<'_> {
             let is_numbered = has_numbered_lists || !scenario.orders.is_empty();
             self.heading(if is_numbered { "[[operator]]" } else { "[operator]" });
             let prefix = if is_numbered { "operator.0." } else { "operator." };
-            self.lines(prefix, AS_DECLARED, &mut |keys| declare_operator(keys, &mut operator));
+            self.lines(prefix, &mut |keys| declare_operator(keys, &mut operator));
         }
         for (index, command) in scenario.orders.iter().enumerate() {
             self.heading("[[operator]]");
-            self.lines(&format!("{}.", order_path(scenario, index)), AS_DECLARED, &mut |keys| {
+            self.lines(&format!("{}.", order_path(scenario, index)), &mut |keys| {
                 declare_command(keys, &mut command.clone(), &scenario.cluster, u64::MAX)
             });
         }

@@ -17,6 +17,7 @@ use squall_base::file_error::FileError;
 use squall_base::json_log::{Durability, JsonLog, line_of};
 use squall_base::notices::Notices;
 use squall_base::{TOOL, atomic_file, program};
+use squall_scenario::harness::find_successor;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -47,18 +48,6 @@ struct TrialsHeader {
     first_range: u64,
 }
 
-/// Returns whether `scenario` has this `hash`, or had it in an earlier build. The hash covers the properties that are
-/// checked. New properties of logs are added at the end of their list, so this takes them off from there, one by one.
-fn had_hash(scenario: &squall_engine::scenario::Scenario, hash: &str) -> bool {
-    let mut earlier = scenario.clone();
-    let mut added = squall_engine::system::of(scenario).log_properties.iter().rev();
-    while header::hash(earlier.to_toml().as_bytes()) != hash {
-        let Some(last) = added.next() else { return false };
-        earlier.expect.properties.retain(|name| name != last);
-    }
-    true
-}
-
 impl TrialsHeader {
     fn new(plan: &Plan<'_>) -> Self {
         let scenarios = plan.scenarios.iter().map(|scenario| {
@@ -81,7 +70,8 @@ impl TrialsHeader {
     }
 
     fn scenario_names(&self) -> impl Iterator<Item = &str> {
-        self.scenarios.iter().map(|(name, _)| name.as_str())
+        let names = self.scenarios.iter().map(|(name, _)| name.as_str());
+        names.map(|name| find_successor(name).unwrap_or(name))
     }
 
     /// Describes the first difference between two measurements, if there is one.
@@ -121,7 +111,7 @@ fn is_complete(plan: &Plan<'_>, known: &[FinishedTrial]) -> bool {
 /// Warns of each of the plan's scenarios whose text differs from the one that the `stored` measurement ran.
 fn warn_of_changed_scenarios(plan: &Plan<'_>, stored: &TrialsHeader, notices: &dyn Notices) {
     for (scenario, (name, hash)) in plan.scenarios.iter().zip(&stored.scenarios) {
-        if !had_hash(scenario, hash) {
+        if header::hash(scenario.to_toml().as_bytes()) != *hash {
             notices.warn(&format_args!(
                 "the scenario {name} had another text when these trials were made"
             ));
@@ -176,7 +166,7 @@ impl Trials {
         // Another build may write the same scenario with other words or keys, so its hashes prove nothing. Its trials
         // are only reported, never added to, so equal names are enough.
         if stored.build != ours.build && stored.scenario_names().eq(ours.scenario_names()) {
-            // Adopt the stored hashes, so that the comparison below passes over them.
+            // Adopt the stored names and hashes, so that the comparison below passes over them.
             ours.scenarios.clone_from(&stored.scenarios);
         }
         if let Some(difference) = ours.difference(&stored) {

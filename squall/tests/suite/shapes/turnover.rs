@@ -84,7 +84,7 @@ fn a_longer_pause_after_refusals_saves_events() {
 fn the_swarm_aims_requests_only_if_it_has_seen_leaders() {
     let aims = [Kind::Elects, Kind::Cache].map(|kind| {
         let swarm = load(kind, "swarm", &[("swarm.turnover", "100%")]);
-        squall::swarm::resolve(&swarm, 0).unwrap().strictness().is_aimed()
+        squall::swarm::resolve(&swarm, 0).unwrap().workload.is_aimed()
     });
     assert_eq!(aims, [true, false]);
 }

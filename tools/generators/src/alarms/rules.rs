@@ -67,7 +67,6 @@ const RULES: &[(&str, u64, Value)] = &[
     ("system.max_entry_bytes", 5, Amount(8, 4_096, "B")),
     ("system.session_lifetime", 10, Count(0, 100)),
     ("system.driver", 30, OfSchema),
-    ("system.lease_votes", 50, OfSchema),
     ("system.core_options", 30, OfSchema),
     ("system.flow_control", 30, OfSchema),
     ("system.liberties", 20, OfSchema),
@@ -194,7 +193,6 @@ const RULES: &[(&str, u64, Value)] = &[
     ("swarm.pairwise", 50, OfSchema),
     ("swarm.beyond_assumptions", 15, OfSchema),
     ("swarm.turnover", 30, Amount(5, 100, "%")),
-    ("swarm.edition", 60, Count(2, 2)),
     ("swarm.favour", 25, Value::SwarmClasses(5)),
 
     ("expect.properties", 4, Value::Properties),

@@ -17,28 +17,6 @@ pub struct Class {
     pub(super) apply: fn(&mut Scenario, &mut Draws),
 }
 
-impl Class {
-    /// Returns whether a swarm of edition 1 draws this class only if it is pairwise or lists the class.
-    pub fn is_opt_in(&self) -> bool {
-        ONLY_NAMED.contains(&self.name)
-    }
-}
-
-/// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling
-/// them by default would change existing seeds.
-const ONLY_NAMED: &[&str] = &[
-    "impair",
-    "late-messages",
-    "late-copies",
-    "overtaken",
-    "short-lives",
-    "short-reigns",
-    "duel",
-    "fresh-write",
-    "tail-rot",
-    "ambush",
-];
-
 pub(super) fn crash(draws: &mut Draws, targets: &[Target]) -> FaultKind {
     FaultKind::Crash {
         target: draws.of(targets),

@@ -105,9 +105,7 @@ pub(super) const KILL: Class = Class {
     name: "kill",
     about: "processes are killed with unsynced writes in the page cache, and the power is cut soon after they restart",
     apply: |scenario, draws| {
-        let mut model = scenario.disk_model();
-        model.kill = Ratio::from_ppm(draws.of(&[500_000, 700_000, 900_000]));
-        scenario.set_disk_model(model);
+        scenario.disk.model.kill = Ratio::from_ppm(draws.of(&[500_000, 700_000, 900_000]));
         // A kill leaves something in the cache only while a sync is under way.
         scenario.disk.sync.max_ns = scenario.disk.sync.max_ns.max(draws.log_uniform(5, 30) * MILLISECOND);
         scenario.disk.slow_max_ns = scenario.disk.slow_max_ns.max(scenario.disk.sync.max_ns);
@@ -121,9 +119,7 @@ pub(super) const PHANTOM: Class = Class {
     name: "phantom",
     about: "syncs fail and leave their writes readable, and the power is cut after a restart",
     apply: |scenario, draws| {
-        let mut model = scenario.disk_model();
-        model.phantom = Ratio::from_ppm(draws.of(&[500_000, 1_000_000]));
-        scenario.set_disk_model(model);
+        scenario.disk.model.phantom = Ratio::from_ppm(draws.of(&[500_000, 1_000_000]));
         scenario.disk.error_ppm = scenario.disk.error_ppm.max(draws.ppm(1_000, 10_000));
         cut_power_after_restarts(scenario, draws);
     },
@@ -133,9 +129,7 @@ pub(super) const DIRECTORY_SYNC: Class = Class {
     name: "directory-sync",
     about: "names of files are durable only after a sync of the directory, and nodes crash",
     apply: |scenario, draws| {
-        let mut model = scenario.disk_model();
-        model.directory_sync = true;
-        scenario.set_disk_model(model);
+        scenario.disk.model.directory_sync = true;
         let kind = crash(draws, &TARGETS);
         add_repeating(scenario, draws, kind);
     },

@@ -20,8 +20,8 @@ use crate::swarm::draws::{Draws, SwarmMask};
 use crate::syntax::units::MILLISECOND;
 use class::{Class, add_repeating, crash, order, when};
 
-/// All fault classes. Append new ones, so that existing classes keep their random streams, and name them in
-/// `editions.rs`, so that existing swarms do not draw them.
+/// All fault classes. Append new ones, so that existing classes keep their random streams. `suited.rs` has what a
+/// class needs of a system.
 pub const CLASSES: &[Class] = &[
     Class {
         name: "loss",

@@ -66,7 +66,7 @@ pub(super) const WIPE: Class = Class {
         }
         let lasts = draws.lasts();
         add_repeating(scenario, draws, FaultKind::Wipe { lasts, identity });
-        scenario.settings.extensions.strictness.is_wipe_said_once |= scenario.swarm_edition() > 1;
+        scenario.disk.is_wipe_said_once = true;
     },
 };
 

@@ -98,7 +98,7 @@ pub(super) const AFTER_WIPE: Class = Class {
             follow",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
-        scenario.settings.extensions.strictness.is_wipe_said_once = true;
+        scenario.disk.is_wipe_said_once = true;
         let wipe = FaultKind::Wipe {
             lasts: around(draws.of(&[scales.round_trip, scales.timeout])),
             identity: Identity::Old,
@@ -148,7 +148,7 @@ pub(super) const FINAL_REFUSALS: Class = Class {
     about: "leaders change, and clients never retry a refused operation, which must have no effect",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
-        scenario.settings.extensions.strictness.is_refusal_final = true;
+        scenario.workload.is_refusal_final = true;
         scenario.network.client_connections = true;
         let when = When::Every(scales.interval(draws));
         let kind = depose(scales, draws);

@@ -59,7 +59,7 @@ impl Turnover<'_> {
         }
         let think = 2 * self.pace.failover * u64::from(clients) / load.operations_per_failover;
         // Otherwise most events of a slow system would be requests that it refuses for want of a leader.
-        self.scenario.settings.extensions.strictness.retry_pause_ns = self.time(20);
+        self.scenario.workload.retry_pause_ns = self.time(20);
 
         let workload = &mut self.scenario.workload;
         workload.clients = Choice::one(clients);
@@ -73,13 +73,13 @@ impl Turnover<'_> {
             timeout.max(workload.timeout_ns)
         };
         if self.is_in_theme_or_drawn(matches!(self.theme.links, Links::Lossy)) {
-            self.scenario.settings.extensions.strictness.late_requests_ppm = self.draws.of(&[5, 20]) * PERCENT;
+            self.scenario.workload.late_requests_ppm = self.draws.of(&[5, 20]) * PERCENT;
         }
     }
 
     /// Turns on `workload.aimed`.
     fn aim_requests(&mut self) {
-        self.scenario.settings.extensions.strictness.aimed_ns = self.draw_time(&[15, 30, 30]);
+        self.scenario.workload.aimed_ns = self.draw_time(&[15, 30, 30]);
         // A leader that falls as it answers must do so before its followers have heard of the commit.
         let latency = &mut self.scenario.network.client_latency;
         latency.max_ns = latency.min_ns;
@@ -90,7 +90,7 @@ impl Turnover<'_> {
 
     /// Turns on `workload.chained`, and weights the kinds of operation that the scenario has.
     fn chain_updates(&mut self, read_percent: u32) {
-        self.scenario.settings.extensions.strictness.is_chained = true;
+        self.scenario.workload.is_chained = true;
         let mix = &mut self.scenario.workload.mix;
         mix.read = mix.read.min(1) * read_percent;
         // Writes are only needed to begin the chains.
@@ -103,13 +103,12 @@ impl Turnover<'_> {
         // A repeated value can hide a stale read. An empty one is most at risk in a snapshot.
         let is_in_theme = matches!(self.theme.pattern, Pattern::Laggards) && self.theme.load.chains.is_none();
         // With repeated values, the many open operations of aimed clients could take long to check.
-        let must_be_unique =
-            self.scenario.system_shape().needs_unique_values() || self.scenario.strictness().is_aimed();
+        let must_be_unique = self.scenario.system_shape().needs_unique_values() || self.scenario.workload.is_aimed();
         if !self.is_in_theme_or_drawn(is_in_theme) || must_be_unique {
             return;
         }
-        self.scenario.settings.extensions.strictness.edge_values_ppm = 20 * PERCENT;
-        let is_chained = self.scenario.strictness().is_chained;
+        self.scenario.workload.edge_values_ppm = 20 * PERCENT;
+        let is_chained = self.scenario.workload.is_chained;
         // Only a workload without compare-and-sets has empty values.
         let workload = &mut self.scenario.workload;
         if workload.model == Model::Kv && workload.mix.write > 0 && !is_chained && self.draws.flag() {

@@ -18,38 +18,33 @@ use crate::spec::scenario::Scenario;
 use crate::spec::sections::{PermanentLoss, Swarm};
 use crate::swarm::classes::apply_classes;
 use crate::swarm::draws::{Draws, SwarmMask};
-use crate::swarm::editions;
 use crate::swarm::masks::{self, draw_own_settings};
 use crate::swarm::probe::SystemPace;
 use crate::swarm::scales::Scales;
+use crate::swarm::suited;
 use crate::syntax::units::SECOND;
 use themes::{Pattern, Theme};
 
 const PERCENT: u32 = 10_000;
 
 /// The classes that go well with changes of leader, each with the percentage of seeds that have it.
-const COMPANIONS: [(&str, u32); 4] = [
+const COMPANIONS: [(&str, u32); 14] = [
     ("old-messages", 15),
     ("power-loss", 10),
     ("pause", 5),
     ("torn-writes", 20),
+    // No pattern has these faults, and at the rate of the other classes two of them would meet once in 10,000 seeds.
+    ("crash-at-disk", 10),
+    ("reordered-writes", 10),
+    ("slow-disk", 10),
+    ("disk-stall", 10),
+    ("sync-error", 10),
+    ("kill", 10),
+    ("phantom", 10),
+    ("directory-sync", 10),
+    ("cut-clients", 10),
+    ("clock-step", 10),
 ];
-
-/// The further companions in edition 3. No pattern has these faults, and at the rate of the other classes two of them
-/// would meet once in 10,000 seeds.
-const LATER_COMPANIONS: [&str; 10] = [
-    "crash-at-disk",
-    "reordered-writes",
-    "slow-disk",
-    "disk-stall",
-    "sync-error",
-    "kill",
-    "phantom",
-    "directory-sync",
-    "cut-clients",
-    "clock-step",
-];
-const LATER_COMPANION_PERCENT: u32 = 10;
 
 /// The percentage of seeds that have any one other class. More would often leave the cluster without any leader.
 const OTHERS: u32 = 1;
@@ -57,7 +52,7 @@ const OTHERS: u32 = 1;
 /// Draws the scenario of one seed.
 pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: SystemPace) {
     let given = scenario.clone();
-    let allowed: Vec<&str> = editions::list_classes(scenario, swarm)
+    let allowed: Vec<&str> = suited::list_classes(scenario, swarm)
         .iter()
         .map(|(_, class)| class.name)
         .collect();
@@ -68,7 +63,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     let theme = own_theme.unwrap_or_else(|| Theme::draw_mixture(&mut draws));
     pace.failover = pace.failover.max(theme.seconds_min * SECOND);
     let mut classes = allowed.clone();
-    classes.retain(|class| draws.chance(find_percentage(class, given.swarm_edition()) * PERCENT));
+    classes.retain(|class| draws.chance(find_percentage(class) * PERCENT));
 
     // The settings of the cluster are drawn as for any seed. Its size and its clients are not.
     let mask = masks::apply(scenario, &classes, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
@@ -90,8 +85,8 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     if given.faults.is_empty() && given.orders.is_empty() && given.operator.is_none() {
         scenario.time.chaos_ns = theme.load.failovers * pace.failover;
     }
-    scenario.settings.extensions.failover_ns = Some(pace.failover);
-    scenario.settings.extensions.strictness.infers_leader = true;
+    scenario.failover_ns = Some(pace.failover);
+    scenario.network.infers_leader = true;
     let scales = Some(Scales::of(scenario));
     apply_classes(scenario, &classes, SwarmMask { scales, ..mask }, seed);
     draw_own_settings(scenario, seed);
@@ -111,10 +106,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
 }
 
 /// Returns the percentage of seeds that have a class beside their pattern of faults.
-fn find_percentage(class: &str, edition: u32) -> u32 {
-    if edition >= 3 && LATER_COMPANIONS.contains(&class) {
-        return LATER_COMPANION_PERCENT;
-    }
+fn find_percentage(class: &str) -> u32 {
     let companion = COMPANIONS.iter().find(|(name, _)| *name == class);
     companion.map_or(OTHERS, |(_, percent)| *percent)
 }

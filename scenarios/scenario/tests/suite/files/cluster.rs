@@ -3,7 +3,7 @@
 use super::errors::{HEAD, refused, says};
 use super::{KNOWN, MS, read};
 use squall_engine::scenario::SettingValue::{Flag, Number, Off};
-use squall_engine::scenario::{Choice, DurationRange, Operator, OrderMix, log, parse};
+use squall_engine::scenario::{Choice, DurationRange, OrderMix, log, parse};
 
 #[test]
 fn by_default_nothing_changes_the_cluster() {
@@ -38,23 +38,22 @@ fn a_cluster_with_everything_is_read_and_written() {
 
 #[test]
 fn an_operator_has_defaults_and_a_mix_names_what_it_wants() {
-    let operator = |keys: &str| read(&format!("{HEAD}[operator]\n{keys}")).operator;
-    let usual = Operator {
-        every: DurationRange {
-            min_ns: 1_000 * MS,
-            max_ns: 3_000 * MS,
-        },
-        mix: OrderMix {
-            change: 3,
-            replace: 1,
-            transfer: 2,
-            campaign: 1,
-            single: 0,
-        },
-        min_voters: 1,
-        timeout_ns: 2_000 * MS,
+    let operator = |keys: &str| {
+        let operator = read(&format!("{HEAD}[operator]\n{keys}")).operator.unwrap();
+        (operator.every, operator.mix, operator.min_voters, operator.timeout_ns)
     };
-    assert_eq!(operator(""), Some(usual));
+    let every = DurationRange {
+        min_ns: 1_000 * MS,
+        max_ns: 3_000 * MS,
+    };
+    let mix = OrderMix {
+        change: 3,
+        replace: 1,
+        transfer: 2,
+        campaign: 1,
+        single: 0,
+    };
+    assert_eq!(operator(""), (every, mix, 1, 2_000 * MS));
     let keys = "every = \"300ms\"\nmix = { replace = 2 }\nmin_voters = 3\ntimeout = \"1s\"\n";
     let every = DurationRange {
         min_ns: 300 * MS,
@@ -67,14 +66,7 @@ fn an_operator_has_defaults_and_a_mix_names_what_it_wants() {
         campaign: 0,
         single: 0,
     };
-    let timeout_ns = 1_000 * MS;
-    let wanted = Operator {
-        every,
-        mix,
-        min_voters: 3,
-        timeout_ns,
-    };
-    assert_eq!(operator(keys), Some(wanted));
+    assert_eq!(operator(keys), (every, mix, 3, 1_000 * MS));
     let scenario = read(&format!("{HEAD}[operator]\n{keys}"));
     assert_eq!(read(&scenario.to_toml()), scenario);
 }

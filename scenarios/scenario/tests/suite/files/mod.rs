@@ -6,9 +6,9 @@ mod cluster;
 mod contradictions;
 mod errors;
 mod faults;
-mod later_settings;
 mod node_overrides;
 mod removals;
+mod stored;
 
 use proptest::prelude::*;
 use raft_kv::{builtin, find};
@@ -45,6 +45,7 @@ pub(super) const KNOWN: KnownNames = KnownNames {
     ],
     client_connections: false,
     has_files: false,
+    processes: None,
     properties: &["election-safety", "log-matching", "linearizable"],
     fault_classes: &[
         "loss",
@@ -108,14 +109,11 @@ fn two_lines_are_a_scenario_and_the_rest_is_default() {
         scenario.setting(&log::MAX_BYTES_PER_APPEND),
         SettingValue::Number(65_536)
     );
+    let time = scenario.time;
+    assert_eq!((time.chaos_ns, time.settle_ns), (20_000 * MS, 10_000 * MS));
     assert_eq!(
-        scenario.time,
-        Timing {
-            chaos_ns: 20_000 * MS,
-            settle_ns: 10_000 * MS,
-            max_events: Timing::MAX_EVENTS,
-            max_time_ns: Timing::MAX_TIME_NS,
-        }
+        (time.max_events, time.max_time_ns),
+        (Timing::MAX_EVENTS, Timing::MAX_TIME_NS)
     );
     assert_eq!(scenario.network.tail_max_ns, 100 * MS);
     assert_eq!(scenario.disk.lost_ppm, 500_000);
@@ -327,7 +325,7 @@ fn every_builtin_scenario_is_valid_and_named_after_its_file() {
         let unhurried = scenario.workload.think.min_ns >= 100_000_000;
         let longest = if unhurried { 180 } else { 25 };
         // A swarm may draw many short runs instead, and a run without faults waits for nothing rare.
-        let is_brief = scenario.swarm.is_some() || scenario.strictness().is_steady;
+        let is_brief = scenario.swarm.is_some() || scenario.expect.is_steady;
         let shortest = if is_brief { 3 } else { 5 };
         assert!(
             (shortest..=longest).contains(&chaos),

@@ -1,9 +1,8 @@
-//! Which classes a swarm draws from, by its edition and its system.
+//! Which classes suit a system.
 //!
-//! Edition 1 draws the same classes for every system, and takes back what does not fit afterwards (`within`). For a
-//! system that is not like Raft, that leaves many seeds with few faults. Edition 2 has more classes, and leaves out
-//! beforehand those that the system has no use for. Edition 3 does so even if the file lists its classes, so that one
-//! file suits both the systems that recover from their disks and those that do not.
+//! A class that the system has no use for, or does not claim to survive, is left out before a seed draws. To take it
+//! back afterwards, as `within` does with the rest, would leave many seeds with few faults. That holds for the list in
+//! a file too, so that one file suits both the systems that recover from their disks and those that do not.
 
 use crate::assumptions::{Assumptions, DataLoss};
 use crate::parameters::Parameters;
@@ -14,29 +13,6 @@ use crate::spec::setting::Setting;
 use crate::swarm::classes::CLASSES;
 use crate::swarm::classes::class::Class;
 use std::sync::LazyLock;
-
-/// The classes that came with edition 2. A swarm of edition 1 draws one only if it lists it.
-const OF_THE_SECOND: &[&str] = &[
-    "past-restart",
-    "past-leader",
-    "past-exchange",
-    "past-transfer",
-    "past-snapshot",
-    "past-members",
-    "mid-exchange",
-    "unaware-leader",
-    "lease-restart",
-    "lease-transfer",
-    "after-wipe",
-    "after-rot",
-    "cue-ambush",
-    "final-refusals",
-    "kill",
-    "phantom",
-    "directory-sync",
-    "aimed-rot",
-    "aimed-lie",
-];
 
 /// The plain restarts and faults of disks. Other classes restart nodes among other things, which `within` takes back.
 const OF_RECOVERY: &[&str] = &[
@@ -99,45 +75,35 @@ const NEEDS: &[(&[&str], Need)] = &[
     (&["directory-sync"], Need::Disk(Assumptions::survives_directory_sync)),
 ];
 
-impl Class {
-    /// Returns the first `swarm.edition` that draws this class without being told to.
-    pub fn edition(&self) -> u32 {
-        if OF_THE_SECOND.contains(&self.name) { 2 } else { 1 }
-    }
-}
-
 /// Returns the classes that a seed may enable, each with its position in [`CLASSES`].
 pub(super) fn list_classes(scenario: &Scenario, swarm: &Swarm) -> Vec<(usize, &'static Class)> {
     let mut classes: Vec<(usize, &Class)> = CLASSES.iter().enumerate().collect();
     if let Some(listed) = &swarm.classes {
         classes.retain(|(_, class)| listed.iter().any(|name| name == class.name));
-    } else if scenario.swarm_edition() == 1 {
-        classes.retain(|(_, class)| class.edition() == 1 && (swarm.pairwise || !class.is_opt_in()));
     }
-    let follows_claims = match scenario.swarm_edition() {
-        1 => false,
-        2 => swarm.classes.is_none(),
-        _ => true,
-    };
-    if follows_claims {
-        let assumptions = find_assumptions(scenario);
-        let mut is_unsuited = vec![false; CLASSES.len()];
-        for (index, need) in &*NEEDS_BY_INDEX {
-            is_unsuited[*index] |= !need.is_met(scenario, &assumptions);
-        }
-        classes.retain(|(index, _)| !is_unsuited[*index]);
+    if are_classes_demanded(scenario) {
+        return classes;
     }
-    if rules_out_restarts(scenario) {
+    let assumptions = find_assumptions(scenario);
+    let mut is_unsuited = vec![false; CLASSES.len()];
+    for (index, need) in &*NEEDS_BY_INDEX {
+        is_unsuited[*index] |= !need.is_met(scenario, swarm, &assumptions);
+    }
+    classes.retain(|(index, _)| !is_unsuited[*index]);
+    if !swarm.is_beyond_assumptions && !assumptions.claims_recovery() {
         classes.retain(|(_, class)| !OF_RECOVERY.contains(&class.name));
     }
     classes
 }
 
-/// Returns whether the swarm's edition restarts no node, because the system has not claimed to recover.
+/// Returns whether no drawn fault may restart a node, because the system has not claimed to recover.
 pub(super) fn rules_out_restarts(scenario: &Scenario) -> bool {
-    scenario.swarm_edition() >= 3
-        && !scenario.settings.extensions.is_swarm_unbounded
-        && !find_assumptions(scenario).claims_recovery()
+    !are_classes_demanded(scenario) && !find_assumptions(scenario).claims_recovery()
+}
+
+/// Whoever lists classes in an override knows the system, and wants them drawn.
+fn are_classes_demanded(scenario: &Scenario) -> bool {
+    scenario.overrides.has("swarm.classes")
 }
 
 fn find_assumptions(scenario: &Scenario) -> Assumptions {
@@ -157,15 +123,16 @@ static NEEDS_BY_INDEX: LazyLock<Vec<(usize, Need)>> = LazyLock::new(|| {
 });
 
 impl Need {
-    fn is_met(self, scenario: &Scenario, assumptions: &Assumptions) -> bool {
+    fn is_met(self, scenario: &Scenario, swarm: &Swarm, assumptions: &Assumptions) -> bool {
+        let known = &scenario.known;
         match self {
-            Self::Situation(name) => scenario.known.situations.contains(&name),
-            Self::Setting(setting) => scenario.known.settings.iter().any(|own| own.name == setting.name),
-            Self::Disk(is_survived) => scenario.settings.extensions.is_swarm_unbounded || is_survived(assumptions),
-            Self::Loss(losses) => {
-                scenario.settings.extensions.is_swarm_unbounded
-                    || losses.iter().any(|loss| assumptions.may_survive(*loss))
-            }
+            // These only guess what the system can do, and the author of a list knows better.
+            Self::Situation(_) | Self::Setting(_) if swarm.classes.is_some() => true,
+            Self::Situation(name) => known.situations.contains(&name),
+            Self::Setting(setting) => known.settings.iter().any(|own| own.name == setting.name),
+            Self::Disk(_) | Self::Loss(_) if swarm.is_beyond_assumptions => true,
+            Self::Disk(is_survived) => is_survived(assumptions),
+            Self::Loss(losses) => losses.iter().any(|loss| assumptions.may_survive(*loss)),
         }
     }
 }

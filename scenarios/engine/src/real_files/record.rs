@@ -1,24 +1,7 @@
-//! What a capsule records beside its run: the scenario from which that was drawn, and the real files that it read.
-//!
-//! A capsule's own scenario has every choice fixed and no faults, so it gives no other run. To look for the capsule's
-//! bug in other seeds, a retry needs the scenario as the user had it.
+//! What a capsule records of the real machine.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::Arc;
-
-/// A scenario as text, which is read only if a retry needs it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct ScenarioSource {
-    /// The scenario as TOML, with the overrides applied.
-    pub scenario: String,
-    /// The overrides of a swarm or a mixed scenario. They must also win over what each seed draws, so the text cannot
-    /// express them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub set: Vec<(String, String)>,
-}
 
 /// A file of the real machine, as it was when a run read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,22 +66,3 @@ pub enum Found {
     /// A regular file.
     File,
 }
-
-/// Where a scenario keeps these, and what has been overridden. They take no part in comparisons, since a scenario
-/// that is written as TOML and read again has lost them.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct SourceSlot {
-    pub scenario: Option<Arc<ScenarioSource>>,
-    pub real_files: Option<Arc<[RealFile]>>,
-    pub real_view: Option<Arc<RealView>>,
-    /// The overrides with which it was read.
-    pub overrides: Arc<[(String, String)]>,
-}
-
-impl PartialEq for SourceSlot {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for SourceSlot {}

@@ -1,4 +1,4 @@
-//! The swarms of edition 2, which every system gets.
+//! The classes that a swarm draws for each system.
 
 use super::assumptions::write;
 use squall::capsule::Capsule;
@@ -23,7 +23,7 @@ fn draw(scenario: &Scenario, seed: u64) -> Scenario {
 fn what_a_seed_draws_can_be_written_and_read_again() {
     let mut swarms = list_swarms();
     assert_eq!(swarms.len(), 6);
-    swarms.push(write("raft-kv", "[swarm]\nedition = 2\nshare = \"100%\"", &[]));
+    swarms.push(write("raft-kv", "[swarm]\nshare = \"100%\"", &[]));
     for scenario in swarms {
         assert_eq!(
             parse("again", &scenario.to_toml(), &[], &scenario.known).as_ref(),
@@ -57,26 +57,34 @@ fn a_system_that_is_not_raft_gets_cues_and_nothing_that_only_raft_has() {
 }
 
 #[test]
-fn only_the_second_edition_draws_its_classes_unasked() {
-    for edition in [1, 2] {
-        let scenario = write(
-            "raft-kv",
-            &format!("[swarm]\npairwise = true\nedition = {edition}"),
-            &[],
-        );
-        let all = ingredients::all(&scenario, scenario.swarm.as_ref().unwrap());
-        for class in CLASSES.iter().filter(|class| class.edition() == 2) {
-            let is_drawn = all.iter().any(|one| one.name == class.name);
-            assert_eq!(is_drawn, edition == 2, "{}", class.name);
-        }
+fn a_bare_swarm_of_raft_draws_every_class_whatever_edition_it_names() {
+    let bare = write("raft-kv", "[swarm]", &[]);
+    let all = ingredients::all(&bare, bare.swarm.as_ref().unwrap());
+    for class in CLASSES {
+        assert!(all.iter().any(|one| one.name == class.name), "{}", class.name);
+    }
+    assert_eq!(write("raft-kv", "[swarm]\nedition = 1", &[]), bare);
+}
+
+#[test]
+fn a_listed_class_is_drawn_although_the_system_names_none_of_its_situations() {
+    let listed = write("abd-register", "[swarm]\nclasses = [\"transfer\"]", &[]);
+    let all = ingredients::all(&listed, listed.swarm.as_ref().unwrap());
+    assert!(all.iter().any(|one| one.name == "transfer"));
+}
+
+#[test]
+fn the_names_in_stored_results_still_give_a_scenario() {
+    for (retired, successor) in [("swarm-2", "swarm"), ("pairwise-2", "pairwise")] {
+        assert_eq!(raft_kv::info().scenario(retired).unwrap().name, successor);
     }
 }
 
 #[test]
-fn each_new_class_passes_and_its_capsule_is_the_same_run() {
-    for (seed, class) in (0..).zip(CLASSES.iter().filter(|class| class.edition() == 2)) {
+fn each_class_of_cues_and_files_passes_and_its_capsule_is_the_same_run() {
+    for (seed, class) in (0..).zip(CLASSES.iter().skip_while(|class| class.name != "past-restart")) {
         let sections = format!(
-            "[time]\nchaos = \"1500ms\"\n[swarm]\nedition = 2\nshare = \"100%\"\nclasses = [\"{}\"]",
+            "[time]\nchaos = \"1500ms\"\n[swarm]\nshare = \"100%\"\nclasses = [\"{}\"]",
             class.name
         );
         let scenario = write("raft-kv", &sections, &[("cluster.nodes", "3")]);
