@@ -370,7 +370,9 @@ fn describe_differences(capsule: &Capsule, is_run_same: Option<bool>) -> Vec<Str
     if capsule.real_view.is_some() && is_run_same == Some(false) {
         (_, files_read) = real_files::collect(|| capsule.run(RunOptions::default()));
     }
-    real_files::find_differences(capsule, &files_read, is_run_same == Some(true)).describe()
+    capsule
+        .find_differences(&files_read, is_run_same == Some(true))
+        .describe()
 }
 
 /// Returns how a capsule has missed what it expects. With `same`, its events must also be the recorded ones.

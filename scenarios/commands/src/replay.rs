@@ -225,7 +225,7 @@ fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Glo
     let outputs = args.prepare_outputs();
     let (replay, files_read) = real_files::collect(|| one_run::replay_and_record(capsule, file, &outputs, global));
     let is_run_same = replay.as_ref().is_ok_and(|(comparison, _)| !comparison.stale);
-    let differences = real_files::find_differences(&capsule, &files_read, is_run_same);
+    let differences = capsule.find_differences(&files_read, is_run_same);
     if replay.is_err() {
         // A run that is stuck has no result in which to name them.
         for line in differences.describe() {

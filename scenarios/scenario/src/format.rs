@@ -30,6 +30,7 @@ pub use crate::assumptions::shape::SystemShape;
 pub use crate::assumptions::{Assumptions, DataLoss};
 pub use crate::ineffective::{Ineffective, idle};
 pub use crate::keys::form::{Form, SchemaKey};
+pub use crate::keys::retired::find_successor;
 pub use crate::spec::cue::Cue;
 pub use crate::spec::disk_fault::{DiskKind, RotForm};
 pub use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Identity, Split, Thaw, Trigger, When};
@@ -42,13 +43,12 @@ pub use crate::spec::log;
 pub use crate::spec::log::LogRules;
 pub use crate::spec::named::{Groups, NamedLinks};
 pub use crate::spec::pace::Pace;
-pub use crate::spec::progress::ProgressDemand;
 pub use crate::spec::range::{Choice, DurationRange, OffsetRange};
 pub use crate::spec::rate::{Expected, Rate};
 pub use crate::spec::scenario::{Alternatives, DEADLINES, Scenario};
 pub use crate::spec::sections::{
     Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, Order, OrderMix, PermanentLoss,
-    Recovery, ScriptedOrder, Swarm, Timing, Verdict, Workload,
+    ProgressDemand, Recovery, ScriptedOrder, Swarm, Timing, Verdict, Workload,
 };
 pub use crate::spec::setting::{Setting, SettingValue};
 pub use crate::spec::settings::{NodeOverrides, Settings};

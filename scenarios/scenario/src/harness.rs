@@ -3,7 +3,6 @@
 pub use crate::assumptions::breach::Breach;
 pub use crate::assumptions::register_assumptions;
 pub use crate::ineffective::idle_after_runs;
-pub use crate::keys::retired::find_successor;
 pub use crate::source::{ScenarioSource, to_source};
 pub use crate::spec::cue::Kinds;
 pub use crate::spec::disk_defaults::DiskDefaults;
@@ -13,7 +12,8 @@ pub use crate::spec::group::NodeGroup;
 pub use crate::spec::late::order_path;
 pub use crate::spec::limits::small;
 pub use crate::spec::processes::HostedProcess;
-pub use crate::spec::progress::{ProgressDemand, ProgressTimes, WORKING_LOSS_MAX_PPM, raise_progress_bound};
+pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, raise_progress_bound};
+pub use crate::spec::sections::ProgressDemand;
 pub use crate::swarm::probe::{Prober, install as install_prober};
 pub use crate::syntax::section::numbered;
 pub use crate::text::catalog::FOR_CLAIMED_PROGRESS;

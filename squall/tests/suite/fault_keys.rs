@@ -82,7 +82,11 @@ fn a_swarm_waits_only_for_situations_of_its_system_and_what_it_drew_can_be_read(
         let drawn = swarm::resolve(&scenario, seed).unwrap();
         for fault in &drawn.faults {
             if let When::Reached(trigger) = fault.when {
-                assert!(drawn.known.situations.contains(&trigger.situation), "{trigger:?}");
+                let is_cue = squall::scenario::Cue::from_name(trigger.situation).is_some();
+                assert!(
+                    is_cue || drawn.known.situations.contains(&trigger.situation),
+                    "{trigger:?}"
+                );
             }
         }
         assert_eq!(read_again(&drawn).to_toml(), drawn.to_toml());

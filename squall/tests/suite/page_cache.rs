@@ -73,13 +73,7 @@ fn each_part_of_the_model_exposes_a_bug_that_is_hidden_without_it() {
 }
 
 #[test]
-fn the_keys_are_written_only_if_they_are_used_and_read_back_the_same() {
-    let plain = write("raft-kv", "", &[]).to_toml();
-    assert!(
-        ["kill", "phantom", "directory_sync"]
-            .iter()
-            .all(|key| !plain.contains(key))
-    );
+fn the_keys_are_read_back_the_same() {
     let sections = r#"
         disk = { kill = ["0%", "30%"], phantom = "5%", directory_sync = [false, true] }
         fault = [
@@ -114,21 +108,9 @@ fn only_a_system_that_syncs_its_directory_gets_that_from_a_swarm_and_without_a_w
     for (system, is_ready) in [("raft-kv", true), ("paxos", false)] {
         let warned = list_warned_keys(&write(system, "disk.directory_sync = true", &[]));
         assert_eq!(warned.contains(&"disk.directory_sync".to_owned()), !is_ready);
-        let list_models = |edition| {
-            let swarm = write(
-                system,
-                &format!("swarm = {{ edition = {edition}, share = \"30%\" }}"),
-                &[],
-            );
-            let draw = |seed| squall::swarm::resolve(&swarm, seed).unwrap().disk.model;
-            (0..20).map(draw).collect::<Vec<_>>()
-        };
-        assert!(
-            list_models(1)
-                .iter()
-                .all(|model| *model == simulator::DiskModel::default())
-        );
-        let models = list_models(2);
+        let swarm = write(system, "swarm = { share = \"30%\" }", &[]);
+        let draw = |seed| squall::swarm::resolve(&swarm, seed).unwrap().disk.model;
+        let models: Vec<_> = (0..20).map(draw).collect();
         assert!(models.iter().any(|model| !model.kill.is_zero()));
         assert!(models.iter().any(|model| !model.phantom.is_zero()));
         assert_eq!(models.iter().any(|model| model.directory_sync), is_ready);

@@ -60,7 +60,8 @@ fn a_system_that_is_not_raft_gets_cues_and_nothing_that_only_raft_has() {
 fn a_bare_swarm_of_raft_draws_every_class_whatever_edition_it_names() {
     let bare = write("raft-kv", "[swarm]", &[]);
     let all = ingredients::all(&bare, bare.swarm.as_ref().unwrap());
-    for class in CLASSES {
+    // Among the ingredients, the codec is a setting.
+    for class in CLASSES.iter().filter(|class| class.name != "codec") {
         assert!(all.iter().any(|one| one.name == class.name), "{}", class.name);
     }
     assert_eq!(write("raft-kv", "[swarm]\nedition = 1", &[]), bare);

@@ -4,11 +4,13 @@
 //! identical up to their last common mark.
 
 use super::{Capsule, Recorded, is_same_digest};
-use crate::real_files;
+use crate::real_files::{self, Differences, FilesRead};
 use serde::{Deserialize, Serialize};
 use simulator::{EventLine, TraceSink};
+use squall_run::binding::find_declaration;
 use squall_run::run::{RunOptions, RunReport};
 use squall_run::watchdog;
+use squall_scenario::scenario::SettingValue;
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -124,6 +126,24 @@ impl Capsule {
         self.real_files = files_read.hash().into();
         self.real_view = files_read.hash_view().map(Into::into);
         Ok(())
+    }
+
+    /// Compares what a replay has `read` of the real machine with what the capsule has recorded.
+    pub fn find_differences(&self, read: &FilesRead, is_run_same: bool) -> Differences {
+        let mut differences =
+            real_files::find_differences(&self.real_files, self.real_view.as_deref(), read, is_run_same);
+        differences.changed_declaration = self.find_changed_declaration();
+        differences
+    }
+
+    fn find_changed_declaration(&self) -> Option<&'static str> {
+        let known = &self.scenario.known;
+        let declaration = find_declaration(known.system)?;
+        // A capsule's scenario gets today's hash when it is read. Its source keeps the recorded one.
+        let SettingValue::Word(hash) = self.scenario.settings.get(known, "file")? else {
+            return None;
+        };
+        (!self.source.as_ref()?.scenario.contains(hash)).then_some(&declaration.path)
     }
 
     /// Records that the capsule's bug is fixed: its run must pass from now on, and today's events are the recorded

@@ -7,11 +7,8 @@ use super::FilesRead;
 use super::hashes::{Change, ChangedFile, find_changes, weigh};
 use super::record::{Found, RealFile, RealView, SeenPath};
 use super::view::NotedView;
-use crate::capsule::Capsule;
 use serde::Serialize;
 use squall_base::plain;
-use squall_run::binding::find_declaration;
-use squall_scenario::scenario::SettingValue;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -29,7 +26,7 @@ pub struct Differences {
     changed_files: Vec<ChangedFile>,
     /// The path of the file that describes the system, if that has another text now.
     #[serde(skip)]
-    changed_declaration: Option<&'static str>,
+    pub(crate) changed_declaration: Option<&'static str>,
     /// Whether the recorded run saw its files at their real paths, and the replay at fixed ones.
     #[serde(skip)]
     predates_fixed_paths: bool,
@@ -51,34 +48,28 @@ struct Replaced {
     now: String,
 }
 
-/// Compares what a replay has `read` with the record in its capsule.
-pub fn find_differences(recorded: &Capsule, read: &FilesRead, is_run_same: bool) -> Differences {
+/// Compares what a replay has `read` with the `files` and the `view` that its capsule has recorded.
+pub(crate) fn find_differences(
+    files: &[RealFile],
+    view: Option<&RealView>,
+    read: &FilesRead,
+    is_run_same: bool,
+) -> Differences {
     let mut differences = Differences {
-        changed_declaration: find_changed_declaration(recorded),
         is_run_same,
         ..Differences::default()
     };
-    match (&recorded.real_view, &read.view, read.hash_view()) {
-        (Some(recorded), Some(noted), Some(now)) => differences.compare_views(recorded, &now, noted),
-        (view, ..) => {
-            differences.changed_files = compare_files(&recorded.real_files, &read.hash());
-            differences.predates_fixed_paths = view.is_none() && read.view.is_some() && !recorded.real_files.is_empty();
-            // A run that is stuck has not said what it read, so a file may only have moved.
-            if view.is_some() {
-                differences.changed_files.retain(|file| file.change != Change::Gone);
-            }
-        }
+    if let (Some(recorded), Some(noted), Some(now)) = (view, &read.view, read.hash_view()) {
+        differences.compare_views(recorded, &now, noted);
+        return differences;
+    }
+    differences.changed_files = compare_files(files, &read.hash());
+    differences.predates_fixed_paths = view.is_none() && read.view.is_some() && !files.is_empty();
+    // A run that is stuck has not said what it read, so a file may only have moved.
+    if view.is_some() {
+        differences.changed_files.retain(|file| file.change != Change::Gone);
     }
     differences
-}
-
-fn find_changed_declaration(recorded: &Capsule) -> Option<&'static str> {
-    let declaration = find_declaration(recorded.scenario.known.system)?;
-    // A capsule's scenario gets today's hash when it is read. Its source keeps the recorded one.
-    let SettingValue::Word(hash) = recorded.scenario.settings.get(&recorded.scenario.known, "file")? else {
-        return None;
-    };
-    (!recorded.source.as_ref()?.scenario.contains(hash)).then_some(&declaration.path)
 }
 
 impl Differences {

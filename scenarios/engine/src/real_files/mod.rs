@@ -11,7 +11,8 @@ mod hashes;
 mod record;
 mod view;
 
-pub use differences::{Differences, find_differences};
+pub use differences::Differences;
+pub(crate) use differences::find_differences;
 pub use hashes::{Change, ChangedFile, find_changes};
 pub use record::{Found, RealFile, RealView};
 pub use view::{NotedPath, NotedView};

@@ -3,12 +3,11 @@
 use crate::spec::extensions::Extensions;
 use crate::spec::known::KnownNames;
 use crate::spec::links::{Links, Shape};
-use crate::spec::progress::ProgressDemand;
 use crate::spec::range::{Choice, NO_TIME};
 use crate::spec::scenario::{GivenOverrides, Scenario};
 use crate::spec::sections::{
-    Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, OrderMix, PermanentLoss, Recovery,
-    Swarm, Timing, Verdict, Workload,
+    Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, OrderMix, PermanentLoss,
+    ProgressDemand, Recovery, Swarm, Timing, Verdict, Workload,
 };
 use crate::spec::settings::Settings;
 use simulator::DiskModel;

@@ -3,9 +3,8 @@
 use crate::keys::form::Form;
 use crate::keys::pass::{Keys, Pass};
 use crate::spec::fault::{Fault, When};
-use crate::spec::progress::ProgressDemand;
 use crate::spec::scenario::Scenario;
-use crate::spec::sections::{Expect, Verdict};
+use crate::spec::sections::{Expect, ProgressDemand, Verdict};
 use crate::syntax::document::TomlNode;
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::quantity::{DURATION, duration};

@@ -1,5 +1,5 @@
-//! A scenario as plain data. `scenario` has the whole, `sections` and `fault` its parts. `setting` and `log` are for the
-//! keys that systems bring.
+//! A scenario as plain data. `scenario` has the whole, and `sections` and `fault` its parts. `setting` and `log` are
+//! for the keys that systems bring.
 
 pub(crate) mod cue;
 pub(crate) mod disk_defaults;

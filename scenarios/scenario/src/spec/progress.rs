@@ -4,22 +4,10 @@
 use crate::spec::pace::Pace;
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
+use crate::spec::sections::ProgressDemand;
 
 /// The most that a link may lose and still count as working, in parts per million.
 pub const WORKING_LOSS_MAX_PPM: u64 = 50_000;
-
-/// The value of `expect.progress` or `expect.catch_up`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ProgressDemand {
-    /// `off`: nothing is demanded.
-    #[default]
-    Off,
-    /// `auto`: the bound follows from the scenario's timeouts.
-    Auto,
-    /// A bound in nanoseconds.
-    Within(u64),
-}
 
 /// The times on which a demand for progress rests, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

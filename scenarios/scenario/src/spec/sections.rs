@@ -2,7 +2,6 @@
 //! million and sizes in bytes.
 
 use crate::spec::links::Links;
-use crate::spec::progress::ProgressDemand;
 use crate::spec::range::{Choice, DurationRange};
 use crate::spec::rate::Expected;
 use simulator::DiskModel;
@@ -493,6 +492,19 @@ pub struct Expect {
     pub progress: ProgressDemand,
     /// `catch_up`: how long a follower may lag after its link could have brought it up to date; default `off`.
     pub catch_up: ProgressDemand,
+}
+
+/// The value of `expect.progress` or `expect.catch_up`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ProgressDemand {
+    /// `off`: nothing is demanded.
+    #[default]
+    Off,
+    /// `auto`: the bound follows from the scenario's timeouts.
+    Auto,
+    /// A bound in nanoseconds.
+    Within(u64),
 }
 
 /// How a run is expected to end.

@@ -300,6 +300,7 @@ fn describe_lines(lines: Vec<(&str, &str)>) -> Vec<String> {
             FAULT if line.starts_with("kind") => said.push(format!("fault {line}")),
             // It only makes up for the faults that were taken back.
             FAULT if line.starts_with("stream") => {}
+            FAULT if UNREMARKABLE.contains(&line) => {}
             FAULT => {
                 if let Some(last) = said.last_mut() {
                     last.push_str(", ");
@@ -340,6 +341,14 @@ fn drawn_from_lists(before: &str, after: &str) -> Vec<String> {
 }
 
 const FAULT: &str = "[[fault]]";
+
+/// The lines of a fault that only say that it lacks a rare feature.
+const UNREMARKABLE: [&str; 4] = [
+    "around_observed = false",
+    "exclusive = false",
+    "region = \"any\"",
+    "until_on_target = false",
+];
 
 /// Each line of a scenario's file with its section.
 fn lines(text: &str) -> Vec<(&str, &str)> {

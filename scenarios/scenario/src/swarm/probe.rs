@@ -6,10 +6,9 @@
 
 use crate::spec::cue::Cue;
 use crate::spec::fault::FaultKind;
-use crate::spec::progress::ProgressDemand;
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
-use crate::spec::sections::Workload;
+use crate::spec::sections::{ProgressDemand, Workload};
 use crate::spec::target::Target;
 use crate::swarm::classes::cued::{add_after, at_cue, end_last};
 use crate::swarm::scales::{Scales, around, within};
