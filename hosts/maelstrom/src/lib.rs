@@ -197,7 +197,7 @@ impl HostHooks<Node> for Program {
     }
 
     fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-        let is_built_in = origin == Origin::Scenario && scenario.name == "crashes" && scenario.is_generic();
+        let is_built_in = origin == Origin::Scenario && scenario.name == "crashes" && scenario.expect.is_generic;
         if is_built_in && Durability::of(scenario) == Durability::Kill {
             scenario.retain_faults(|_, fault| Durability::needed_for(&fault.kind) <= Some(Durability::Kill));
             workload::keep_page_cache(scenario);

@@ -32,7 +32,6 @@ const NATIVE: Setting = Setting::flag(
     "run the program, which may be any executable, on the simulated Linux",
 )
 .fixed()
-.added_later()
 .with_option("");
 /// A scenario has it only so that its replay lines do. Whether a node is confined depends on the command line alone.
 const UNCONFINED: Setting = Setting::flag(
@@ -41,7 +40,6 @@ const UNCONFINED: Setting = Setting::flag(
     "let the program use your real files, sockets and variables; with --native, only read your files",
 )
 .fixed()
-.added_later()
 .with_option("");
 const WORKLOAD: Setting = workload::settings::WORKLOAD.with_option("NAME");
 const SHA256: Setting = Setting::text("sha256", "the hash of the program's files, which Squall fills in");
@@ -65,15 +63,13 @@ const STRICT: Setting = Setting::flag(
     false,
     "whether messages with which a test fails in Maelstrom fail the run, instead of drawing a warning",
 )
-.fixed()
-.added_later();
+.fixed();
 const SERVICES: Setting = Setting::word(
     "services",
     &["auto", "far", "near"],
     "whether services are as `far` as other nodes, which `auto` chooses for a new run, or as `near` as the clients",
 )
-.fixed()
-.added_later();
+.fixed();
 
 /// The built-in scenarios name a later date. A file that names none keeps that of the releases, and so its seeds.
 const DATE: Setting = machine::date("2025-01-01");
@@ -85,24 +81,21 @@ const MACHINE_EDITION: Setting = Setting::count(
     "1 gives nodes the uptime, process IDs and input of release 4 (ea309e0); 0 means 2 in a new run, and 1 in a \
      stored one",
 )
-.fixed()
-.added_later();
+.fixed();
 
 const AVAILABILITY: Setting = Setting::ratio_or_off(
     "availability",
     (0, 1_000_000),
     "the share of requests that must succeed, of those that no fault kept from their node",
 )
-.fixed()
-.added_later();
+.fixed();
 const MESSAGES_PER_OP: Setting = Setting::count(
     "messages_per_op",
     0,
     (0, 1_000_000),
     "the messages of nodes and services for each operation must be fewer than this; 0 for no threshold",
 )
-.fixed()
-.added_later();
+.fixed();
 const LATENCY_MEDIAN: Setting = threshold("latency_median", "the median time until a result must be below this");
 const LATENCY_MAX: Setting = threshold("latency_max", "the longest time until a result must be below this");
 const STABLE_MEDIAN: Setting = threshold(
@@ -115,7 +108,7 @@ const STABLE_MAX: Setting = threshold(
 );
 
 const fn threshold(name: &'static str, about: &'static str) -> Setting {
-    Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
+    Setting::duration_or_off(name, (1, HOUR), about).fixed()
 }
 
 pub(crate) const ALL: [Setting; 27] = [

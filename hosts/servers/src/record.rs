@@ -112,7 +112,7 @@ impl Record {
     pub(crate) fn fail(&mut self, mut failure: Failure, scenario: &Scenario) -> bool {
         // A signature has a program's own words, and ends up in the names of folders.
         failure.signature = secrets::mask(&failure.signature).into_owned();
-        if self.incidents.admit(&failure, scenario.known_failures()) {
+        if self.incidents.admit(&failure, &scenario.expect.known_failures) {
             return true;
         }
         match PROPERTIES.into_iter().find(|name| *name == failure.property) {

@@ -89,7 +89,9 @@ impl Run {
             let mut record = self.setup.record();
             record.looping.extend(loops::list_lasting(&machine.kernel));
             if let Some(failure) = loops::find_unanswered(&machine.kernel, machine.me)
-                && !record.incidents.admit(&failure, self.setup.scenario.known_failures())
+                && !record
+                    .incidents
+                    .admit(&failure, &self.setup.scenario.expect.known_failures)
             {
                 record.doubt = Some(failure);
             }

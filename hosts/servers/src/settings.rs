@@ -3,12 +3,11 @@
 use simulator::{DiskEffect, FaultClass};
 use squall_engine::capsule::system_text;
 use squall_engine::scenario::SettingValue::{self, Number};
-use squall_engine::scenario::{CLUSTER_KEYS, KnownNames, Model, Scenario, Setting};
+use squall_engine::scenario::{KnownNames, Scenario, Setting};
 use squall_engine::situations::Situation;
 use squall_engine::{machine, swarm};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, SOAK, TASK_DELAYS};
 use squall_hosting::workload::{self, Durability};
-use squall_scenario::harness::register_processes;
 use std::sync::LazyLock;
 
 /// A stored run has this, so that a replay can say whether the file has changed.
@@ -21,15 +20,13 @@ pub(crate) const FILE: Setting = Setting::text(
 pub(crate) const IMAGES: Setting = Setting::text(
     "images",
     "the digests of the container images of the system file, which Squall fills in",
-)
-.added_later();
+);
 
 /// The same for the overrides with which the file was read, so that a replay or a worker reads it alike.
 pub(crate) const OVERRIDES: Setting = Setting::text(
     "overrides",
     "the values of `--set` that count as a part of the system file, which Squall fills in",
-)
-.added_later();
+);
 
 /// Linux cuts a small write short only when its buffer is full, and some servers take that for a broken connection. So
 /// only a scenario that asks for it has them.
@@ -53,8 +50,7 @@ pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
     "whether the run and its faults begin with the very first start of the servers, as in `first-boot`. \
      A system file that says false is swept without that scenario",
 )
-.fixed()
-.added_later();
+.fixed();
 
 pub(crate) const HOLDS: Setting = Setting::flag(
     "holds",
@@ -63,8 +59,7 @@ pub(crate) const HOLDS: Setting = Setting::flag(
      swept without that scenario, and its programs get no breakpoint",
 )
 .noise()
-.fixed()
-.added_later();
+.fixed();
 
 const OF_MACHINES: [Setting; 17] = [
     FILE,
@@ -96,24 +91,18 @@ pub(crate) static KNOWN: LazyLock<KnownNames> = LazyLock::new(|| {
     let settings: &[Setting] = list().leak();
     let system_keys = ["name"].into_iter().chain(settings.iter().map(|setting| setting.name));
     let of_disk = DiskEffect::ALL.iter().map(|effect| effect.name());
-    // No file can have this name. The built-in scenarios have stops, but name no process.
-    let system = "real servers";
-    register_processes(system, &[]);
     KnownNames {
-        system,
-        systems: |_| None,
-        models: &[Model::Kv],
-        properties: &[],
         fault_classes: Vec::from_iter(FaultClass::ALL.iter().map(|class| class.name())).leak(),
         situations: Vec::from_iter(Situation::NAMES.into_iter().chain(of_disk)).leak(),
         swarm_classes: Vec::from_iter(swarm::CLASSES.iter().map(|class| class.name)).leak(),
         message_kinds: &squall_net::packet::KINDS,
         settings,
         system_keys: Vec::from_iter(system_keys).leak(),
-        cluster_keys: &CLUSTER_KEYS,
-        node_keys: &["nodes"],
-        client_connections: true,
         has_files: true,
+        // The built-in scenarios have stops, but name no process.
+        processes: Some(&[]),
+        // No file can have this name.
+        ..KnownNames::new("real servers")
     }
 });
 

@@ -88,7 +88,13 @@ impl Setup {
     /// `longest`. No deadline of the recovery may pass for that.
     pub(crate) fn find_time_to_watch(&self, now: Time, longest: Duration) -> Duration {
         let time = &self.scenario.time;
-        if self.scenario.firm_deadlines().iter().any(|key| key != "time.settle") {
+        if self
+            .scenario
+            .recovery
+            .firm_deadlines
+            .iter()
+            .any(|key| key != "time.settle")
+        {
             return Duration::ZERO;
         }
         longest.min(Duration((time.chaos_ns + time.settle_ns).saturating_sub(now.0) / 4))

@@ -17,7 +17,7 @@ use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, Description, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Durability, Workload};
-use squall_scenario::harness::{HostedProcess, register_processes};
+use squall_scenario::harness::HostedProcess;
 use squall_scenario::mixing::register_mixer;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -73,7 +73,6 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
             stray_names: file.list_stray_names(),
         },
     );
-    register_processes(&file.name, list_processes(file).leak());
     let described = Described {
         variants,
         description: Description {
@@ -103,7 +102,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     }
 }
 
-fn describe_traits(file: &File, declaration: Declaration) -> Traits {
+fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     let mut traits = Traits::WITH_FILES;
     traits.declaration = Some(declaration);
     traits.default_runs = Some(RUNS);
@@ -122,7 +121,7 @@ fn describe_traits(file: &File, declaration: Declaration) -> Traits {
     traits.declares_durability = true;
     traits.must_survive_any_disk = true;
     traits.has_logs = true;
-    traits.names_processes = true;
+    traits.processes = Some(list_processes(file).leak());
     traits.has_work_of_fixed_length = file.tests.iter().any(|it| it.phase == Phase::Faults && !it.repeats);
     traits.can_be_dumped = true;
     traits

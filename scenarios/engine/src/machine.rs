@@ -18,15 +18,12 @@ pub const fn date(default: &'static str) -> Setting {
     Setting::date(
         "date",
         default,
-        "2025-01-01",
         "what the wall clocks read when a run begins, in UTC: a day, or a time such as 2027-03-01T12:00:00Z",
     )
 }
 
 /// `system.cores`.
-pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of cores that each node sees")
-    .fixed()
-    .added_later();
+pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of cores that each node sees").fixed();
 
 /// `system.machine_edition`.
 pub const EDITION: Setting = Setting::edition(

@@ -7,7 +7,6 @@
 pub use crate::system::hooks::{Declaration, Origin, Traits};
 
 use crate::run::registry::{self, Info};
-use squall_scenario::harness::find_processes;
 use squall_scenario::scenario::{Scenario, SettingValue};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -134,7 +133,7 @@ pub fn list_options(scenario: &Scenario) -> impl Iterator<Item = (&'static str, 
 /// Returns the names of the processes on each node, if the scenario's system has any.
 pub fn list_processes(scenario: &Scenario) -> BTreeMap<String, Vec<String>> {
     let mut names: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for process in find_processes(scenario).unwrap_or_default() {
+    for process in scenario.known.processes.unwrap_or_default() {
         for node in process.nodes {
             names.entry(node.to_string()).or_default().push(process.name.to_owned());
         }

@@ -101,7 +101,7 @@ pub fn world<S: System>(
             actor.set_own_client(client);
         }
     }
-    let mut world = World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)?;
+    let mut world = World::with_disk_model(config, scenario.disk.model, nodes, actors, sink)?;
     hooks.boot_cluster(&mut world);
     Ok(world)
 }
@@ -252,7 +252,7 @@ fn client_config(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
     let from = &scenario.workload;
     let mix = &scenario.workload.mix;
     let timeout = Duration(from.timeout_ns);
-    let weights = if scenario.strictness().is_chained && mix.cas > 0 {
+    let weights = if scenario.workload.is_chained && mix.cas > 0 {
         [mix.read, 0, mix.write + mix.cas, mix.append]
     } else {
         [mix.read, mix.write, mix.cas, mix.append]

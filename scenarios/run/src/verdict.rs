@@ -160,7 +160,7 @@ impl Failure {
     /// without a verdict has not shown that there is no other.
     #[doc(hidden)]
     pub fn is_known(&self, scenario: &Scenario) -> bool {
-        self.is_among(scenario.known_failures())
+        self.is_among(&scenario.expect.known_failures)
     }
 
     /// Like [`Self::is_known`], given only the value of `expect.known`.

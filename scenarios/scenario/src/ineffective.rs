@@ -164,7 +164,7 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
             });
         }
     }
-    let model = scenario.disk_model();
+    let model = scenario.disk.model;
     let mut kinds = scenario.faults.iter().map(|fault| fault.kind);
     let has_errors =
         scenario.disk.error_ppm > 0 || kinds.any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Error { .. })));

@@ -193,7 +193,7 @@ impl Loader<'_> {
         let counts_text = binding::find_declaration(self.system.name).is_some() && self.system.scenario(name).is_err();
         let is_given =
             |key: &str| self.set.iter().any(|(path, _)| path == key) || counts_text && scenario::has_key(text, key);
-        let before = scenario.firm_deadlines();
+        let before = &scenario.recovery.firm_deadlines;
         let mut firm = scenario::DEADLINES.to_vec();
         firm.retain(|key| is_given(key) || before.iter().any(|known| known == key));
         (firm.len() > before.len() && !is_given(FIRM)).then(|| format!("{firm:?}"))

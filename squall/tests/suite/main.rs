@@ -12,7 +12,6 @@ mod claims;
 mod cues;
 mod disks;
 mod documented_names;
-mod editions;
 #[path = "../support/environment.rs"]
 mod environment;
 mod fault_keys;
@@ -31,6 +30,7 @@ mod scripted;
 mod shapes;
 mod single_store;
 mod strictness;
+mod swarm_classes;
 mod triggers;
 mod verdicts;
 #[cfg(feature = "bugs")]

@@ -66,7 +66,7 @@ pub struct Workload {
 impl Workload {
     /// Returns the workload of a run of `scenario`.
     pub fn new(settings: Settings, scenario: &Scenario) -> Self {
-        let edge_values_ppm = match scenario.strictness().edge_values_ppm {
+        let edge_values_ppm = match scenario.workload.edge_values_ppm {
             // A scenario with a rate imitates Maelstrom, whose registers hold small numbers that repeat, 0 among them.
             0 if settings.rate.is_some() && settings.service == Service::LinKv => 200_000,
             ppm => ppm,
@@ -74,7 +74,7 @@ impl Workload {
         let mix = scenario.workload.mix;
         let total = u64::from(mix.read) + u64::from(mix.write) + u64::from(mix.cas) + u64::from(mix.append);
         let reads = Ratio::from_ppm((1_000_000 * u64::from(mix.read) / total.max(1)) as u32);
-        let is_chained = scenario.strictness().is_chained && settings.has_cas;
+        let is_chained = scenario.workload.is_chained && settings.has_cas;
         Self {
             settings,
             is_for_program: false,

@@ -147,7 +147,7 @@ impl NodeConfig {
             shared: Arc::new(Mutex::new(shared)),
             delays,
             starter: native::Starter::default(),
-            known_failures: cluster.scenario.known_failures().into(),
+            known_failures: cluster.scenario.expect.known_failures.as_slice().into(),
         }
     }
 

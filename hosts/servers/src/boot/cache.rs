@@ -101,11 +101,11 @@ impl Key {
             loops: loops::list(scenario),
             stuck_after: watchdog::limit(),
             settings: settings.map(|setting| scenario.setting(&setting)),
-            has_ordered_listings: scenario.disk_model().ordered_listings,
+            has_ordered_listings: scenario.disk.model.ordered_listings,
             patience: scenario.time.settle_ns,
             offsets: offsets.to_vec(),
             properties: scenario.expect.properties.clone(),
-            known: scenario.known_failures().to_vec(),
+            known: scenario.expect.known_failures.clone(),
             never: scenario
                 .expect
                 .never

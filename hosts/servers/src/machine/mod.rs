@@ -96,7 +96,7 @@ impl Machine {
         let index = u64::from(number) << 32 | u64::from(boots);
         let mut disk = IdealDisk::new(
             &start.volume,
-            setup.scenario.disk_model(),
+            setup.scenario.disk.model,
             Stream::new(start.seed, "server-disk", index),
         );
         // The kernel keeps the folders of `/dev/shm` on the disk, but a real one starts empty. If a crash has damaged
@@ -181,7 +181,7 @@ impl Machine {
         self.kernel.rewire(wiring, delays);
         // A server that makes no claim about restarts is not failed for the lack of `SO_REUSEADDR`, unless the user's
         // own scenario asks for them.
-        if cluster.scenario.is_generic() && !is_durable(cluster.scenario) {
+        if cluster.scenario.expect.is_generic && !is_durable(cluster.scenario) {
             self.kernel.free_lingering_ports();
         }
         if races::are_drawn(self.setup.file, cluster.scenario) {

@@ -110,7 +110,7 @@ impl Check {
             let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
             // The test's own scenario says what must hold today. The recorded one may have faults that the user has
             // since ruled out, and its seeds would then fail on correct code.
-            capsule.scenario.set_source(Some(to_source(&self.scenario)));
+            capsule.source = Some(to_source(&self.scenario).into());
             let mut finding = Finding::of_capsule(capsule).map_err(|error| format!("{shown}: {error}"))?;
             finding.skip_properties_like(&self.scenario);
             findings.push((path, finding));
@@ -151,7 +151,7 @@ fn describe_changed_files(path: &Path, attempt: &Attempt, replay: &EndedAttempt)
         return text;
     };
     let is_run_same = is_same_digest(&replay.digest, &capsule.outcome.digest);
-    for file in real_files::find_changes(capsule.scenario.real_files()) {
+    for file in real_files::find_changes(&capsule.real_files) {
         text += &format!("\nsquall: {}: {}", path.display(), file.describe(is_run_same));
     }
     text

@@ -113,8 +113,8 @@ fn mentions(text: &str, rule: FileRule) -> bool {
 }
 
 fn turn_off(mut capsule: Capsule, rule: FileRule) -> Capsule {
-    let mut model = capsule.scenario.disk_model();
     let disk = &mut capsule.scenario.disk;
+    let model = &mut disk.model;
     match rule {
         FileRule::TornSector => model.tear_sectors = false,
         FileRule::OwnSync => model.directory_sync = false,
@@ -132,7 +132,6 @@ fn turn_off(mut capsule: Capsule, rule: FileRule) -> Capsule {
         }
         FileRule::NoSpace => shorten_faults(&mut capsule, |fault| matches!(fault, DiskFault::Full { .. })),
     }
-    capsule.scenario.set_disk_model(model);
     capsule
 }
 

@@ -7,7 +7,7 @@ use super::change::span_of;
 use crate::capsule::{Capsule, ends_a_fault};
 use simulator::supervisor::{Order, ThreadHold};
 use simulator::{DiskFault, Duration, Endpoint, FaultAction, NodeId, Target};
-use squall_scenario::harness::{find_processes, name_fault};
+use squall_scenario::harness::name_fault;
 use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// A sort of fault, such as `crash`. Faults of one sort differ only in their time, their length and their target.
@@ -152,7 +152,7 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
 pub(super) fn is_source_of(scenario: &Scenario, index: usize, sort: Sort) -> bool {
     let kind = &scenario.faults[index].kind;
     match kind {
-        FaultKind::RollingRestart { .. } if find_processes(scenario).is_some() => sort == "stop",
+        FaultKind::RollingRestart { .. } if scenario.known.processes.is_some() => sort == "stop",
         FaultKind::Partition { clients, .. } => sort == "cut" || *clients && sort == "cut-clients",
         FaultKind::CutLinks { .. } => sort == "cut",
         FaultKind::OneWay { .. } => sort == "isolate",

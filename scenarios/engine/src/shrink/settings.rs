@@ -6,7 +6,7 @@
 
 use super::change::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
-use squall_scenario::harness::{raise_progress_bound, set_retry_pause};
+use squall_scenario::harness::raise_progress_bound;
 use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
@@ -53,11 +53,11 @@ const LONG_RETRY_PAUSE: u64 = 250_000_000;
 
 /// Lets refused clients wait longer before they try again. The pauses are decisions, so this needs fresh ones.
 pub fn quieter(capsule: &Capsule) -> Vec<Capsule> {
-    if capsule.scenario.strictness().retry_pause_ns >= LONG_RETRY_PAUSE {
+    if capsule.scenario.workload.retry_pause_ns >= LONG_RETRY_PAUSE {
         return Vec::new();
     }
     vec![changed(capsule, |capsule| {
-        set_retry_pause(&mut capsule.scenario, LONG_RETRY_PAUSE);
+        capsule.scenario.workload.retry_pause_ns = LONG_RETRY_PAUSE;
     })]
 }
 

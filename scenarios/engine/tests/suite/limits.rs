@@ -149,7 +149,7 @@ fn check_effects(scenario: &Scenario, report: &RunReport, plan: &RunPlan) {
             _ => {}
         }
     }
-    if scenario.disk_model().kill.ppm() == WHOLE {
+    if scenario.disk.model.kill.ppm() == WHOLE {
         assert!(
             kills >= report.exposure.count(FaultClass::Crash),
             "a crash has cut the power"

@@ -322,7 +322,7 @@ impl SweepResult {
         let earlier_warnings = subjects.iter().flat_map(|subject| &subject.warnings);
         let rows = subjects.iter().zip(&report.scenarios);
         let musts = |subject: &Subject| {
-            if subject.scenario.is_generic() {
+            if subject.scenario.expect.is_generic {
                 return Vec::new();
             }
             let expect = &subject.scenario.expect;

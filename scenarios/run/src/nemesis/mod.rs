@@ -29,7 +29,7 @@ pub use trigger::{PendingAction, Triggers};
 use checker::sort;
 use lasting::Lasting;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::{FaultExtras, HostedProcess, find_processes};
+use squall_scenario::harness::{FaultExtras, HostedProcess};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 
@@ -99,7 +99,7 @@ impl<'a> Planner<'a> {
             next_cut: 0,
             rates: Vec::new(),
             version: 0,
-            processes: find_processes(scenario),
+            processes: scenario.known.processes,
             first_victim: None,
         };
         planner.start_clocks(scenario.clock.drift_max_ppm);

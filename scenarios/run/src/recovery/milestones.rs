@@ -155,7 +155,7 @@ impl RecoveryProgress {
         let clients = world.clients().filter_map(|id| world.client(id).client());
         let asked_from = faults_end + clients.map(Client::wait_before_last).max().unwrap_or(Duration::ZERO);
         let find_firm = |name: &str, length: u64| {
-            let is_firm = scenario.firm_deadlines().iter().any(|key| key.ends_with(name));
+            let is_firm = scenario.recovery.firm_deadlines.iter().any(|key| key.ends_with(name));
             if is_firm {
                 asked_from + Duration(length)
             } else {

@@ -86,7 +86,7 @@ impl<S: System> Run<'_, S> {
     /// Returns whether a generic scenario has restarted a node of a system that shows no sign of using its disks.
     fn may_be_volatile(&self) -> bool {
         let exposure = self.world.exposure();
-        self.scenario.is_generic()
+        self.scenario.expect.is_generic
             && !self.system.shape().is_diskless()
             && !self.system.host_hooks().traits().declares_durability
             && exposure.count(FaultClass::Restart) > 0

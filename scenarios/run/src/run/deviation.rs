@@ -8,8 +8,8 @@ use crate::system::System;
 use serde::Serialize;
 use simulator::NodeId;
 use simulator::{Duration, SkipReason};
+use squall_scenario::harness::name_fault;
 use squall_scenario::harness::order_path;
-use squall_scenario::harness::{find_processes, name_fault};
 use squall_scenario::scenario::{DiskKind, FaultKind, Fires, Order, When};
 use std::fmt;
 
@@ -153,7 +153,7 @@ impl<S: System> Run<'_, S> {
             return None;
         }
         let mut nodes = usize::from(self.draw.all_nodes());
-        if let (FaultKind::Upgrade { .. }, Some(processes)) = (fault.kind, find_processes(self.scenario)) {
+        if let (FaultKind::Upgrade { .. }, Some(processes)) = (fault.kind, self.scenario.known.processes) {
             let is_upgraded = |node: &NodeId| processes.iter().any(|it| it.has_upgrade && it.nodes.contains(node));
             nodes = self.world.nodes().filter(is_upgraded).count();
         }

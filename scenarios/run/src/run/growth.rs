@@ -16,7 +16,7 @@ const BOUNDED: &str = "bounded";
 impl<S: System> Run<'_, S> {
     /// Runs on until every node is within its footprint, or fails if that takes longer than `time.settle`.
     pub(super) fn wait_for_bounds(&mut self) -> Checked {
-        if !self.scenario.strictness().is_growth_bounded {
+        if !self.scenario.expect.is_growth_bounded {
             return Ok(());
         }
         // A clock that was set back holds up its node's timers, so the wait begins once all clocks have caught up.

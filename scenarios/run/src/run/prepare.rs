@@ -74,8 +74,8 @@ pub(super) fn prepare<'a, S: System>(
     // Cues are events, such as a restart, that faults wait for.
     let mut wanted = triggers.list_cues();
     // The leader is guessed only to aim faults and requests. A replay's plan already has their nodes and times.
-    let aims_requests = scenario.strictness().is_aimed() && run_plan.is_none();
-    let needs_guess = scenario.strictness().infers_leader || aims_requests || wanted.contains(&Cue::Candidate);
+    let aims_requests = scenario.workload.is_aimed() && run_plan.is_none();
+    let needs_guess = scenario.network.infers_leader || aims_requests || wanted.contains(&Cue::Candidate);
     let infers_leader = needs_guess && run_plan.is_none();
     // The guess is updated only while some cue is wanted.
     if infers_leader {
@@ -153,7 +153,7 @@ fn watch_progress<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Pr
 /// Returns the watch of `expect.catch_up`, if the scenario has that key.
 fn watch_catching_up<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<CatchUpWatch>> {
     let Cluster { scenario, draw, .. } = *cluster;
-    if scenario.strictness().catch_up == ProgressDemand::Off {
+    if scenario.expect.catch_up == ProgressDemand::Off {
         return None;
     }
     let own_election = system.assumptions(cluster).election();
@@ -166,7 +166,7 @@ pub(super) fn checks_online(scenario: &Scenario) -> bool {
         return false;
     }
     // The online check cannot take back an operation that turns out to be refused.
-    let is_refusal_final = scenario.strictness().is_refusal_final || registry::find_own_workload(scenario).is_some();
+    let is_refusal_final = scenario.workload.is_refusal_final || registry::find_own_workload(scenario).is_some();
     !is_refusal_final
 }
 

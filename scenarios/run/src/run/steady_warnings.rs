@@ -12,7 +12,7 @@ const SEEDS: u64 = 16;
 /// promise anything.
 #[doc(hidden)]
 pub fn find_steady_warnings(scenario: &Scenario, is_chosen: bool) -> Vec<Warning> {
-    if !scenario.strictness().is_steady {
+    if !scenario.expect.is_steady {
         return Vec::new();
     }
     let list = |seed| match squall_scenario::swarm::resolve(scenario, seed) {

@@ -138,8 +138,8 @@ impl<S: System> Run<'_, S> {
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
             self.check_reply(client, step)?;
-            let strictness = self.scenario.strictness();
-            if strictness.is_chained || strictness.is_aimed() {
+            let workload = &self.scenario.workload;
+            if workload.is_chained || workload.is_aimed() {
                 self.share_results(client);
             }
             // A sweep checks the history only at the end of a run.
@@ -176,7 +176,7 @@ impl<S: System> Run<'_, S> {
             }
             StepKind::Restarted => self.restarted(node),
             // With this setting, a node is told that its disk was wiped only until its first successful sync.
-            StepKind::Synced { .. } if self.scenario.strictness().is_wipe_said_once => self.world.forget_wipe(node),
+            StepKind::Synced { .. } if self.scenario.disk.is_wipe_said_once => self.world.forget_wipe(node),
             // Fails if the node's timer fires over and over while hardly any time passes.
             StepKind::Timer => self.spins[node.index()].count(step)?,
             StepKind::Request { from } => {

@@ -4,6 +4,7 @@
 //! these in, and nothing has to ask which kind it is.
 
 use super::shorthands::Overrides;
+use squall_scenario::harness::HostedProcess;
 use squall_scenario::scenario::Scenario;
 
 /// The traits of one system. [`Traits::USUAL`] has those of a state machine in Rust.
@@ -34,8 +35,8 @@ pub struct Traits {
     pub must_survive_any_disk: bool,
     /// Whether its situations are lines in its logs, which the user has chosen.
     pub has_logs: bool,
-    /// Whether its signatures name a process. Those of release be3b190 did not.
-    pub names_processes: bool,
+    /// The processes on its nodes, if those are whole machines. Its signatures then name one.
+    pub processes: Option<&'static [HostedProcess]>,
     /// Whether `replay --dump` can write out the files and the memory of its nodes.
     pub can_be_dumped: bool,
     /// Whether it has a test that starts with the faults, and takes its own time however soon they end.
@@ -64,7 +65,7 @@ impl Traits {
         has_files: false,
         must_survive_any_disk: false,
         has_logs: false,
-        names_processes: false,
+        processes: None,
         can_be_dumped: false,
         has_work_of_fixed_length: false,
     };

@@ -35,8 +35,7 @@ pub const DECIDED_BY_TIMER: &str = "A real timer has decided this verdict";
 pub const LOOPS: Setting = Setting::text(
     "loops",
     "the places of the programs' spin loops, as a report prints them. Without them, a real timer must find each loop",
-)
-.added_later();
+);
 /// The default of [`limit`]. An event takes microseconds, even in an unoptimised build.
 pub const LIMIT_DEFAULT: Duration = Duration::from_secs(10);
 /// A run that has stood still this long when time runs out may well be stuck, so the whole is no pass.

@@ -281,16 +281,13 @@ impl Client {
 
     /// Takes over the keys of `[workload]` that [`ClientConfig`] has no fields for.
     pub(crate) fn configure(&mut self, scenario: &Scenario) {
-        self.is_refusal_final = scenario.strictness().is_refusal_final;
-        self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
+        self.is_refusal_final = scenario.workload.is_refusal_final;
+        self.late_requests = Ratio::from_ppm(scenario.workload.late_requests_ppm);
         // The deadlines of recovery allow a quarter of the timeout for each attempt.
-        self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
-        self.aimed = scenario
-            .strictness()
-            .is_aimed()
-            .then(|| Box::new(aimed::AimedPart::NEW));
+        self.retry_pause = Duration(scenario.workload.retry_pause_ns.min(self.config.timeout.0 / 4));
+        self.aimed = scenario.workload.is_aimed().then(|| Box::new(aimed::AimedPart::NEW));
         self.edge_values = EdgeValues::new(scenario);
-        if scenario.strictness().is_chained {
+        if scenario.workload.is_chained {
             self.chains = Some(Chains::new(scenario.workload.mix.write > 0));
         }
     }

@@ -190,6 +190,7 @@ pub fn judge(model: Model, seen: &ClientHistory, options: &Options) -> Result<Re
         Model::Bank => bank().check(history, options, guide),
         Model::Lock => Lock.check(history, options, guide),
         Model::Orders => Orders::default().check(history, options, guide),
+        _ => unreachable!("the model `{}` has no specification", model.name()),
     }
 }
 

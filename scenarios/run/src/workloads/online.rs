@@ -170,6 +170,7 @@ impl Online {
             scenario::Model::Bank => check_in_log_order(bank()),
             scenario::Model::Lock => check_in_log_order(Lock),
             scenario::Model::Orders => check_in_log_order(Orders::default()),
+            _ => unreachable!("the model `{}` has no specification", model.name()),
         };
         Self {
             checker,

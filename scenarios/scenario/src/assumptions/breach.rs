@@ -360,7 +360,7 @@ impl<'a> Check<'a> {
             let remedy = "change `cluster.nodes`, or the sizes in the system's `shape`";
             breaches.push(self.breach("cluster.nodes", &assumption, remedy));
         }
-        if shape.needs_unique_values() && self.scenario.strictness().edge_values_ppm > 0 {
+        if shape.needs_unique_values() && self.scenario.workload.edge_values_ppm > 0 {
             let assumption = "no value is zero, empty or repeated";
             breaches.push(self.breach("workload.edge_values", assumption, "remove `workload.edge_values`"));
         }
@@ -368,7 +368,7 @@ impl<'a> Check<'a> {
     }
 
     fn disk_model(&self) -> Vec<Breach> {
-        let model = self.scenario.disk_model();
+        let model = self.scenario.disk.model;
         let mut breaches = Vec::new();
         let of_cache = [
             ("disk.kill", model.kill, 0),

@@ -5,7 +5,6 @@ use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind};
 use crate::spec::group::NodeGroup;
 use crate::spec::limits::small;
-use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::PermanentLoss;
 use crate::spec::target::Target;
@@ -188,11 +187,11 @@ pub fn find_aim(scenario: &Scenario, index: usize) -> FaultAim {
     match kind {
         Some(FaultKind::Crash { max_down, .. }) if let Some(stop) = extras.stop => {
             // A stopped dependency does not count against the limit, so its stop needs no room.
-            let mut processes = find_processes(scenario).unwrap_or_default().iter();
+            let mut processes = scenario.known.processes.unwrap_or_default().iter();
             let is_of_dependency = processes.any(|it| it.is_dependency && stop.process == Some(it.name));
             aim.max_stopped = max_down.filter(|_| !is_of_dependency).map(small);
         }
-        Some(FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }) if find_processes(scenario).is_some() => {
+        Some(FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }) if scenario.known.processes.is_some() => {
             // Nobody knows beforehand how long a process takes to shut down.
             aim.max_stopped = Some(small(extras.max_down.unwrap_or(1)));
             aim.waits_for_room = true;

@@ -59,7 +59,7 @@ fn warn_of_breaches(scenario: &Scenario, variants: &[Scenario]) -> Vec<Warning> 
         let breaches = Assumptions::find(variant, &parameters).find_breaches(variant, &parameters);
         add_new(&mut all, breaches.iter().map(|breach| breach.warning().clone()));
     }
-    if scenario.swarm.is_some() && scenario.settings.extensions.is_swarm_unbounded && !expects_failure(scenario) {
+    if scenario.swarm.as_ref().is_some_and(|swarm| swarm.is_beyond_assumptions) && !expects_failure(scenario) {
         let what = format!(
             "the swarm may draw what {} does not claim to survive",
             scenario.known.system
@@ -100,10 +100,7 @@ fn list_variants(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
 
 /// Warns of classes that `[swarm]` lists and that no seed draws, because the system does not survive them.
 fn find_undrawn_classes(scenario: &Scenario) -> Option<Warning> {
-    let swarm = scenario
-        .swarm
-        .as_ref()
-        .filter(|_| !scenario.settings.extensions.is_swarm_unbounded)?;
+    let swarm = scenario.swarm.as_ref().filter(|swarm| !swarm.is_beyond_assumptions)?;
     let listed = swarm.classes.as_ref()?;
     // A swarm itself sets `disk.distrust` with `disk-lie`, and turns leases off with the clock faults.
     let mut drawn = scenario.clone();

@@ -3,9 +3,9 @@
 
 use crate::assumptions::Assumptions;
 use crate::parameters::Parameters;
-use crate::spec::extensions::ProgressDemand;
 use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM};
 use crate::spec::scenario::Scenario;
+use crate::spec::sections::ProgressDemand;
 use crate::syntax::quantity::{duration, ratio};
 use crate::syntax::warning::Warning;
 
@@ -27,10 +27,10 @@ pub fn find_untestable_progress(scenario: &Scenario) -> Option<Warning> {
 
 /// Returns why no run of a scenario can test its `expect.catch_up`, if the scenario alone shows that.
 pub fn find_untestable_catching_up(scenario: &Scenario) -> Option<Warning> {
-    if scenario.strictness().catch_up == ProgressDemand::Off {
+    if scenario.expect.catch_up == ProgressDemand::Off {
         return None;
     }
-    let bound_ns = find_times(scenario).find_bound(scenario.strictness().catch_up)?;
+    let bound_ns = find_times(scenario).find_bound(scenario.expect.catch_up)?;
     let first_fault_ns = scenario.faults.iter().map(|fault| fault.when.earliest().1).min();
     let needed_ns = bound_ns.saturating_add(first_fault_ns.unwrap_or(0));
     let (why, remedy) = if scenario.cluster.nodes.largest() < 3 {
@@ -87,7 +87,7 @@ fn find_obstacle(scenario: &Scenario) -> Option<(String, String)> {
         return Some(obstacle);
     }
     let times = find_times(scenario);
-    let bound_ns = times.find_bound(scenario.strictness().progress)?;
+    let bound_ns = times.find_bound(scenario.expect.progress)?;
     if scenario.workload.timeout_ns < times.write_ns {
         let write = duration(times.write_ns);
         return Some((
@@ -110,7 +110,7 @@ fn find_obstacle(scenario: &Scenario) -> Option<(String, String)> {
 
 /// Returns a warning if the majority is never healed, and otherwise one for each fault that comes after that.
 pub(crate) fn find_late_for_healing(scenario: &Scenario) -> Vec<Warning> {
-    let Some(healed_ns) = scenario.settings.extensions.majority_healed_ns else {
+    let Some(healed_ns) = scenario.time.heal_majority_ns else {
         return Vec::new();
     };
     let healed = duration(healed_ns);

@@ -149,7 +149,7 @@ impl Record {
             code: Some(identify_code([&subject.scenario])),
             declared: list_declared(subject),
             files: list_program_files(&ReplaySpec::of(subject).options),
-            toml: Some(subject.scenario.to_capsule_toml()),
+            toml: Some(subject.scenario.to_toml()),
             ..Self::bare(&failure.signature, ReplaySpec::of(subject), seed)
         }
     }
@@ -228,8 +228,8 @@ impl Record {
     /// Returns whether the scenario was recorded, and is not the `current` one.
     pub fn differs_from(&self, current: &Scenario) -> bool {
         let Some(toml) = &self.toml else { return false };
-        let hashed = system_text::replace_in_toml(toml, &self.run.set, current);
-        list_settings(hashed.as_ref().unwrap_or(toml)) != list_settings(&current.to_capsule_toml())
+        let hashed = system_text::rewrite_stored(toml, &self.run.set, current);
+        list_settings(hashed.as_ref().unwrap_or(toml)) != list_settings(&current.to_toml())
     }
 
     /// Loads the scenario as its file and the system file have it today.
@@ -243,8 +243,8 @@ impl Record {
     pub(super) fn find_edited_key(&self, current: &Scenario) -> Option<&'static str> {
         let declaration = binding::find_declaration(current.known.system)?;
         let toml = self.toml.as_ref()?;
-        let hashed = system_text::replace_in_toml(toml, &self.run.set, current);
-        let now = current.to_capsule_toml();
+        let hashed = system_text::rewrite_stored(toml, &self.run.set, current);
+        let now = current.to_toml();
         let differs = |path: &str| find_value(hashed.as_ref().unwrap_or(toml), path) != find_value(&now, path);
         // With the same file, the difference comes from the scenario or from another release.
         if !differs("system.file") {

@@ -325,7 +325,7 @@ fn load(stored: &StoredFinding, request: RetryRequest<'_>, notices: &dyn Notices
         if is_checked(&subject.scenario) && !is_checked(&current.scenario) {
             caveat = Some(format!("{} now skips its property", subject.name));
         }
-        let mut known = current.scenario.known_failures().iter();
+        let mut known = current.scenario.expect.known_failures.iter();
         if known.any(|it| signatures::accepts(it, &record.signature) || signatures::was_once(&record.signature, it)) {
             caveat = Some(format!(
                 "it passes only because {} has it in `expect.known`",

@@ -55,9 +55,9 @@ fn copy_without_source(capsule: &Path, folder: &Path) -> Result<PathBuf, FileErr
         // This build cannot read it, but those of other commits may.
         return Ok(capsule.to_owned());
     };
-    copy.scenario.set_source(None);
-    copy.scenario.set_real_files(Vec::new());
-    copy.scenario.set_real_view(None);
+    copy.source = None;
+    copy.real_files = [].into();
+    copy.real_view = None;
     Draft::create(&folder.join("capsule.json"))?.write_capsule(&copy)
 }
 

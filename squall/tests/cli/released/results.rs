@@ -18,8 +18,23 @@ const FACTS: [&str; 9] = [
     "same",
 ];
 
-/// Fields within those facts whose value was wrong: the default of `lease_votes` allowed stale reads.
-const CORRECTED: [&str; 1] = ["lease_votes"];
+/// Fields of `draw` that are gone. `draw.settings` has the settings that it repeated, and none has a retired key.
+const OF_DRAW: [&str; 14] = [
+    "draw.pre_vote",
+    "draw.max_entries_per_append",
+    "draw.max_bytes_per_append",
+    "draw.max_inflight",
+    "draw.check_quorum",
+    "draw.lease_drift_ppm",
+    "draw.priorities",
+    "draw.quiesce_ns",
+    "draw.follower_reads",
+    "draw.snapshot_threshold",
+    "draw.snapshot_tail",
+    "draw.snapshot_chunk_bytes",
+    "draw.codec",
+    "draw.settings.lease_votes",
+];
 
 /// Fields that went with a change of the schema's name: `with_news` counted for a search that `squall-explore/2` lacks.
 const OF_RETIRED_SCHEMAS: [&str; 1] = ["explore.with_news"];
@@ -27,7 +42,7 @@ const OF_RETIRED_SCHEMAS: [&str; 1] = ["explore.with_news"];
 /// Adds to `lost` each field of `then` that `now` lacks or has with another type, and each fact that changed.
 pub(super) fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mut Vec<String>) {
     match (then, now) {
-        (_, None) if OF_RETIRED_SCHEMAS.contains(&path) => {}
+        (_, None) if OF_RETIRED_SCHEMAS.contains(&path) || OF_DRAW.iter().any(|field| path.ends_with(field)) => {}
         (_, None) => lost.push(format!("{path} is gone")),
         (Value::Object(fields), Some(now)) => {
             for (name, value) in fields {
@@ -41,8 +56,7 @@ pub(super) fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mu
             }
         }
         (_, Some(now)) => {
-            let is_fact =
-                path.split('.').any(|name| FACTS.contains(&name)) && !CORRECTED.iter().any(|name| path.ends_with(name));
+            let is_fact = path.split('.').any(|name| FACTS.contains(&name));
             let is_retyped = !then.is_null() && std::mem::discriminant(then) != std::mem::discriminant(now);
             if is_retyped || is_fact && then != now {
                 lost.push(format!("{path} was {then} and is {now}"));
@@ -75,9 +89,10 @@ fn every_field_of_a_stored_result_is_still_written() {
 }
 
 #[test]
-fn the_log_settings_in_draw_keep_their_units() {
+fn draw_has_each_setting_once_as_a_scenario_writes_it() {
     let line = "run scenarios/small.toml --seed 1 --set cluster.lease=1% --set cluster.quiesce=2s";
     let draw = &Stored::copy(FIRST).ask(line, 0)["draw"];
-    assert_eq!(draw["lease_drift_ppm"], 10_000);
-    assert_eq!(draw["quiesce_ns"], 2_000_000_000);
+    assert_eq!(draw["settings"]["lease"], "1%");
+    assert_eq!(draw["settings"]["quiesce"], "2s");
+    assert_eq!(draw.get("quiesce_ns"), None);
 }

@@ -37,7 +37,7 @@ fn all_clocks_and_files_have_the_date_of_the_setting() {
     let later = nodes(&[("system.date", "2100-03-01")], "", tell_dates);
     assert_eq!(said(&pass(&later, 1)), [4_107_542_400_u64; 8]);
     assert_eq!(said(&pass(&nodes(&[], "", tell_dates), 1)), [1_735_689_600; 8]);
-    assert!(later.to_capsule_toml().contains("date = \"2100-03-01\""));
+    assert!(later.to_toml().contains("date = \"2100-03-01\""));
 }
 
 #[test]

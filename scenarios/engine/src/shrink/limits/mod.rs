@@ -80,7 +80,7 @@ impl Limits {
             nodes,
             down_max: count_most_down(&periods).max(budget.min(nodes.into()) as u16),
             breaches: count_breaches(given),
-            is_power_safe: given.scenario.disk_model().kill == Ratio::ONE && !has_power_loss(given),
+            is_power_safe: given.scenario.disk.model.kill == Ratio::ONE && !has_power_loss(given),
         }
     }
 

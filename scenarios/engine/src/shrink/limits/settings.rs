@@ -5,7 +5,7 @@
 
 use simulator::Ratio;
 use squall_run::binding::traits_of;
-use squall_scenario::harness::{raise_progress_bound, set_retry_pause};
+use squall_scenario::harness::raise_progress_bound;
 use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log};
 
 /// The longest `time.settle` that a scenario can have.
@@ -50,8 +50,8 @@ impl SettingLimits {
         expected.orders.clone_from(&candidate.orders);
         expected.operator = candidate.operator.filter(|_| limit.operator.is_some());
         // A client that waits longer before it tries again is no fault, and the deadlines of recovery allow for it.
-        let retry_pause_ns = candidate.strictness().retry_pause_ns;
-        set_retry_pause(&mut expected, retry_pause_ns.max(limit.strictness().retry_pause_ns));
+        let retry_pause_ns = candidate.workload.retry_pause_ns;
+        expected.workload.retry_pause_ns = retry_pause_ns.max(limit.workload.retry_pause_ns);
         // Slower settings may need a longer bound on progress.
         let mut candidate = candidate.clone();
         raise_progress_bound(&mut candidate);

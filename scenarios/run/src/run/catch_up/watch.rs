@@ -96,7 +96,7 @@ impl CatchUpWatch {
         let times = ProgressTimes::new(&draw.to_fixed(scenario), election);
         let links = &scenario.network.links;
         Some(Box::new(Self {
-            bound: Duration(times.find_bound(scenario.strictness().catch_up)?),
+            bound: Duration(times.find_bound(scenario.expect.catch_up)?),
             election,
             heartbeat: Duration(scenario.cluster.heartbeat_ns),
             write_time: Duration(times.write_ns),

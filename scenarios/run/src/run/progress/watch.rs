@@ -78,7 +78,7 @@ impl ProgressWatch {
         let nodes = usize::from(draw.all_nodes());
         let tolerance = Tolerance::new(Duration(election.min_ns), Duration(scenario.disk.sync.max_ns));
         Some(Box::new(Self {
-            bound: Duration(times.find_bound(scenario.strictness().progress)?),
+            bound: Duration(times.find_bound(scenario.expect.progress)?),
             write_time: Duration(times.write_ns),
             are_clients_patient: scenario.workload.timeout_ns >= times.write_ns,
             health: Health::new(nodes, draw.clients.into(), tolerance),

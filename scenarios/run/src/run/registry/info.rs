@@ -5,7 +5,7 @@ use crate::system::hooks::HostHooks;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
 use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
-    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, nearest,
+    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, find_successor, nearest,
 };
 
 /// The metadata of a registered system.
@@ -136,6 +136,7 @@ impl Info {
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
             client_connections: system.has_client_connections(),
             has_files: system.host_hooks().traits().has_files,
+            processes: system.host_hooks().traits().processes,
         };
         let mut scenarios = Vec::new();
         for (name, text) in list_scenarios(system) {
@@ -204,7 +205,8 @@ impl Info {
     /// # Errors
     /// Returns [`UnknownScenario`], with the closest match, if there is no such scenario.
     pub fn scenario(&self, name: &str) -> Result<&Builtin, UnknownScenario> {
-        let found = self.scenarios.iter().find(|builtin| builtin.name == name);
+        let find = |name: &str| self.scenarios.iter().find(|builtin| builtin.name == name);
+        let found = find(name).or_else(|| find(find_successor(name)?));
         found.ok_or_else(|| {
             let names: Vec<&'static str> = self.scenarios.iter().map(|builtin| builtin.name).collect();
             UnknownScenario {

@@ -41,7 +41,7 @@ impl SteadyWatch {
     /// Returns the watch of a run, or `None` if there is nothing to check.
     pub(super) fn new<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
         let scenario = cluster.scenario;
-        if !scenario.strictness().is_steady {
+        if !scenario.expect.is_steady {
             return None;
         }
         let CheckedPromises { promised, timeouts, .. } = gaps::find_checked_promises(system, cluster);

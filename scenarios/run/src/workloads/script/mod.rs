@@ -118,6 +118,7 @@ impl Script {
             Model::Bank => Self::Bank(bank::BankScript::new(keys)),
             Model::Lock => Self::Lock(lock::LockScript::new(keys)),
             Model::Orders => Self::Orders(orders::OrderScript::new(keys, settings.chaos)),
+            _ => unreachable!("the model `{}` has no script", settings.model.name()),
         }
     }
 

@@ -47,7 +47,6 @@ pub(super) fn declare_extras(
             "exclusive",
             "whether it takes turns with the other faults that have this key, so that one is in force at a time",
         )
-        .added_later()
         .flag(&mut extras.is_exclusive, false)?;
     }
     if extras.may_end_early(kind) {
@@ -62,7 +61,6 @@ pub(super) fn declare_extras(
             "until_on_target",
             "whether `until` counts only if it is observed on the node that the fault has hit",
         )
-        .added_later()
         .flag(&mut extras.is_until_on_target, false)?;
     }
     if keys.is_given("linger") {
@@ -79,7 +77,6 @@ pub(super) fn declare_extras(
             "region",
             "only syncs of a write into these bytes lie, such as \"0B..4KiB\" or \"90%..100%\" of the file",
         )
-        .added_later()
         .region(&mut extras.region)?;
     }
     if matches!(kind, FaultKind::Disk(DiskKind::Rot { .. })) {
@@ -90,7 +87,6 @@ pub(super) fn declare_extras(
             "region",
             "the bytes to hit, such as \"0B..4KiB\" or \"90%..100%\" of the file",
         )
-        .added_later()
         .region(&mut extras.region)?;
     }
     keys.key(
@@ -184,7 +180,7 @@ impl Key<'_, '_> {
             }
             Pass::Write => match field {
                 Some(region) => self.write(quoted(&region.to_string())),
-                None => self.write_unless_implied(quoted("any"), true),
+                None => self.write(quoted("any")),
             },
             Pass::Describe => self.describe(Form::WordOr(vec!["any"], REGION_EXAMPLE), "any"),
         }
@@ -252,7 +248,6 @@ fn declare_around_observed(keys: &mut Keys<'_>, is_around_observed: &mut bool, s
         KEY,
         "with `when` and an even or minority `split`, whether the observed node is in the smaller group",
     )
-    .added_later()
     .flag(is_around_observed, false)?;
     let fits = keys.is_given("when") && matches!(split, Split::Even | Split::Minority);
     if keys.is_given(KEY) && *is_around_observed && !fits {

@@ -2,7 +2,6 @@
 
 use crate::keys::pass::Keys;
 use crate::spec::fault::{Fault, FaultKind, When};
-use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, shown};
@@ -38,7 +37,7 @@ pub(super) fn declare_hold(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Sc
 /// Refuses a hold that does not wait for a situation of the system file. Nothing else says which thread is meant.
 fn check_schedule(section: &Section<'_>, when: When, scenario: &Scenario) -> Result<()> {
     let mut own: Vec<&str> = Vec::new();
-    for process in find_processes(scenario).unwrap_or_default() {
+    for process in scenario.known.processes.unwrap_or_default() {
         for name in process.situations {
             if !own.contains(name) {
                 own.push(name);

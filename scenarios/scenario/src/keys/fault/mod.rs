@@ -15,8 +15,8 @@
 //!    }
 //!    ```
 //!
-//!    `keys/key.rs` has the other types. A field that is no `Option` needs `.added_later()`, and 0 or `false` as its
-//!    default. Reading, writing, `--set`, lists of values, errors, the schema and `squall list settings` all follow.
+//!    `keys/key.rs` has the other types.
+//!    Reading, writing, `--set`, lists of values, errors, the schema and `squall list settings` all follow.
 //!    Add a key that every kind has to `UNLISTED` too, or the errors that list a kind's keys change.
 //! 3. Give the key its effect in `scenarios/run/src/nemesis`, which has each fault's extras from `Scenario::extras`.
 //!    Draw no random number unless the key is given, or the seeds of existing scenarios become other runs. Timed
@@ -35,12 +35,11 @@ mod shared;
 mod stop;
 
 use crate::keys::form::Form;
-use crate::keys::order::{FAULT_IN_ERRORS, list_names};
+use crate::keys::pass::list_names;
 use crate::keys::pass::{Described, Keys, Pass};
 use crate::keys::weights::NameCache;
 use crate::spec::extensions::FaultExtras;
 use crate::spec::fault::{Fault, FaultKind, Fires, When};
-use crate::spec::processes::find_processes;
 use crate::spec::rate::rate_or_off;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
@@ -128,7 +127,7 @@ fn declare_kind(
 
 /// Refuses a `kind` for a system without processes. That comes before all else, since any other error would mislead.
 fn require_processes(keys: &Keys<'_>, scenario: &Scenario, kind: &str, instead: &str) -> Result<()> {
-    let (Some(section), None) = (keys.reading(), find_processes(scenario)) else {
+    let (Some(section), None) = (keys.reading(), scenario.known.processes) else {
         return Ok(());
     };
     Err(ReadError::unfit(
@@ -203,7 +202,7 @@ fn find_kind(name: &str) -> Option<usize> {
 fn key_names(index: usize, scenario: &Scenario) -> &'static [&'static str] {
     static NAMES: [NameCache; KINDS.len()] = [const { NameCache::new() }; KINDS.len()];
     NAMES[index].get_or_init(|| {
-        let mut names = list_names(describe_fault(&KINDS[index], scenario), FAULT_IN_ERRORS);
+        let mut names = list_names(describe_fault(&KINDS[index], scenario));
         names.retain(|name| !UNLISTED.contains(name));
         names
     })

@@ -6,7 +6,7 @@ use crate::spec::extensions::StopExtras;
 use crate::spec::fault::FaultKind;
 use crate::spec::group::{NodeGroup, is_group};
 use crate::spec::limits::MAX_NODES;
-use crate::spec::processes::{HostedProcess, find_processes};
+use crate::spec::processes::HostedProcess;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
@@ -41,7 +41,7 @@ pub(super) fn declare_stop(
     else {
         unreachable!("extras are found by the kind of their fault");
     };
-    let processes = find_processes(scenario).unwrap_or_default();
+    let processes = scenario.known.processes.unwrap_or_default();
     let mut victim = Victim { stop, target, group };
     let key = keys
         .key(

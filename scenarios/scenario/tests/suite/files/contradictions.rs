@@ -14,7 +14,7 @@ mine.toml:7:1: `drift` does not belong to a fault of kind "crash"
   |
 7 | drift = "1%"
   | ^^^^^
-  = it belongs to clock-drift; the keys of "crash" are kind, at, every, for, target, max_down, until_on_target
+  = it belongs to clock-drift; the keys of "crash" are kind, at, target, for, max_down, until_on_target, every
 "#,
     );
     says(
@@ -24,7 +24,7 @@ mine.toml:7:1: the 1st [[fault]] has no key `form`
   |
 7 | form = "1s"
   | ^^^^
-  = did you mean `for`? the keys here are kind, at, every, for, target, max_down, until_on_target
+  = did you mean `for`? the keys here are kind, at, target, for, max_down, until_on_target, every
 "#,
     );
 }

@@ -240,7 +240,7 @@ impl OwnLife {
             if let Some(failure) = crashes::judge(crash, kernel, run, me, follows_disk_error, stop.is_some()) {
                 if !run
                     .incidents()
-                    .admit(&failure, run.cluster.as_cluster().scenario.known_failures())
+                    .admit(&failure, &run.cluster.as_cluster().scenario.expect.known_failures)
                 {
                     panics::raise(failure);
                 }
