@@ -22,9 +22,7 @@ pub const fn date(default: &'static str) -> Setting {
 }
 
 /// `system.cores`.
-pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of cores that each node sees")
-    .fixed()
-    .added_later();
+pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of cores that each node sees").fixed();
 
 /// Programs subtract from the monotonic clock, and expect that to work.
 const UPTIME_MIN: Duration = Duration::from_secs(30 * 86_400);

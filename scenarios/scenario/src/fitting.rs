@@ -63,9 +63,6 @@ impl Fitting {
         self.scenario.alternatives.retain(|list| list.path != path);
     }
 
-    /// Sets `swarm.edition`.
-    pub fn set_swarm_edition(&mut self, edition: u32) {
-        self.scenario.settings.extensions.swarm_edition = edition;
     }
 
     /// Returns the scenario's text, with `overrides` for some keys of its sections, such as `disk.sync`.

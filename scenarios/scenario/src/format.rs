@@ -30,7 +30,7 @@ pub use crate::assumptions::shape::SystemShape;
 pub use crate::assumptions::{Assumptions, DataLoss};
 pub use crate::ineffective::{Ineffective, idle};
 pub use crate::keys::form::{Form, SchemaKey};
-pub use crate::keys::world::CLUSTER_KEYS;
+pub use crate::keys::retired::find_successor;
 pub use crate::spec::cue::Cue;
 pub use crate::spec::fault::{
     Direction, Fault, FaultDescription, FaultKind, Fires, Identity, RotForm, Signalling, Split, Thaw, Trigger, When,
@@ -38,7 +38,7 @@ pub use crate::spec::fault::{
 pub use crate::spec::flips::{Flip, Flips};
 pub use crate::spec::group::NodeGroup;
 pub use crate::spec::impair::{Impaired, Impairment};
-pub use crate::spec::known::KnownNames;
+pub use crate::spec::known::{CLUSTER_KEYS, KnownNames};
 pub use crate::spec::limits::{MAX_FAULTS, MAX_NODES, MAX_ORDERS, MAX_TEXT, SCHEMA};
 pub use crate::spec::links::{Links, Shape};
 pub use crate::spec::log;
@@ -50,7 +50,7 @@ pub use crate::spec::rate::{Expected, Rate};
 pub use crate::spec::scenario::{Alternatives, DEADLINES, Scenario};
 pub use crate::spec::sections::{
     Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, Order, OrderMix, PermanentLoss,
-    Recovery, ScriptedOrder, Swarm, Timing, Verdict, Workload,
+    ProgressDemand, Recovery, ScriptedOrder, Swarm, Timing, Verdict, Workload,
 };
 pub use crate::spec::setting::{Setting, SettingValue};
 pub use crate::spec::settings::{NodeOverrides, Settings};

@@ -5,7 +5,6 @@
 
 use crate::capsule::{Capsule, ends_a_fault};
 use simulator::{Endpoint, FaultAction, NodeId};
-use squall_scenario::harness::find_processes;
 use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// A sort of fault, such as `crash`. Faults of one sort differ only in their time, their length and their target.
@@ -98,7 +97,7 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
 pub(super) fn is_source_of(scenario: &Scenario, index: usize, sort: Sort) -> bool {
     let kind = &scenario.faults[index].kind;
     match kind {
-        FaultKind::RollingRestart { .. } if find_processes(scenario).is_some() => sort == "stop",
+        FaultKind::RollingRestart { .. } if scenario.known.processes.is_some() => sort == "stop",
         FaultKind::Partition { clients, .. } => sort == "cut" || *clients && sort == "cut-clients",
         FaultKind::Impair { .. } if kind.target().is_some() => sort == "impair-around",
         _ => sort == kind.describe().sort.unwrap_or(kind.name()),

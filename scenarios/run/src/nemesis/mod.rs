@@ -30,7 +30,7 @@ use checker::sort;
 use lasting::Lasting;
 use simulator::exposure::Domain;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::{HostedProcess, find_processes};
+use squall_scenario::harness::{HostedProcess};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 
@@ -102,7 +102,7 @@ impl<'a> Planner<'a> {
             next_cut: 0,
             rates: Vec::new(),
             version: 0,
-            processes: find_processes(scenario),
+            processes: scenario.known.processes,
             first_victim: None,
         };
         planner.start_clocks(scenario.clock.drift_max_ppm);

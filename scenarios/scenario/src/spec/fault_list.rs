@@ -3,7 +3,6 @@
 use crate::spec::fault::description::{DownLimit, Field};
 use crate::spec::fault::{Fault, FaultKind};
 use crate::spec::limits::small;
-use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::PermanentLoss;
 use simulator::FaultAim;
@@ -89,12 +88,12 @@ pub fn find_aim(scenario: &Scenario, index: usize) -> FaultAim {
         FaultKind::PowerLoss { .. } => aim.cuts_power = true,
         FaultKind::Stop { target, max_down, .. } => {
             // A stopped dependency does not count against the limit, so its stop needs no room.
-            let mut processes = find_processes(scenario).unwrap_or_default().iter();
+            let mut processes = scenario.known.processes.unwrap_or_default().iter();
             let is_of_dependency = processes.any(|it| it.is_dependency && target.process == Some(it.name));
             aim.max_stopped = max_down.filter(|_| !is_of_dependency).map(small);
         }
         FaultKind::RollingRestart { max_down, .. } | FaultKind::Upgrade { max_down, .. }
-            if find_processes(scenario).is_some() =>
+            if scenario.known.processes.is_some() =>
         {
             // Nobody knows beforehand how long a process takes to shut down.
             aim.max_stopped = Some(small(max_down.unwrap_or(1)));

@@ -2,7 +2,6 @@
 
 use crate::keys::pass::Keys;
 use crate::spec::fault::When;
-use crate::spec::processes::find_processes;
 use crate::spec::scenario::Scenario;
 use crate::syntax::error::{ReadError, Result, shown};
 use crate::syntax::section::Section;
@@ -33,7 +32,7 @@ pub(super) fn declare_thread(keys: &mut Keys<'_>, when: When, scenario: &Scenari
 /// Refuses a hold that does not wait for a situation of the system file. Nothing else says which thread is meant.
 fn check_schedule(section: &Section<'_>, when: When, scenario: &Scenario) -> Result<()> {
     let mut own: Vec<&str> = Vec::new();
-    for process in find_processes(scenario).unwrap_or_default() {
+    for process in scenario.known.processes.unwrap_or_default() {
         for name in process.situations {
             if !own.contains(name) {
                 own.push(name);

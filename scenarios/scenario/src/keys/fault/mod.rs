@@ -12,11 +12,10 @@ mod shared;
 mod stop;
 
 use crate::keys::form::Form;
-use crate::keys::order::{FAULT_IN_ERRORS, list_names};
+use crate::keys::pass::list_names;
 use crate::keys::pass::{Described, Keys, Pass};
 use crate::keys::weights::NameCache;
 use crate::spec::fault::{Fault, FaultKind, Fires, When};
-use crate::spec::processes::find_processes;
 use crate::spec::rate::rate_or_off;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
@@ -92,7 +91,7 @@ fn declare_kind(keys: &mut Keys<'_>, kind: &mut FaultKind, scenario: &Scenario) 
 
 /// Refuses a `kind` for a system without processes. That comes before all else, since any other error would mislead.
 fn require_processes(keys: &Keys<'_>, scenario: &Scenario, kind: &str, instead: &str) -> Result<()> {
-    let (Some(section), None) = (keys.reading(), find_processes(scenario)) else {
+    let (Some(section), None) = (keys.reading(), scenario.known.processes) else {
         return Ok(());
     };
     Err(ReadError::unfit(
@@ -152,7 +151,7 @@ pub(crate) fn describe_fault(kind: &FaultKind, scenario: &Scenario) -> Vec<Descr
 fn key_names(index: usize, scenario: &Scenario) -> &'static [&'static str] {
     static NAMES: [NameCache; FaultKind::ALL.len()] = [const { NameCache::new() }; FaultKind::ALL.len()];
     NAMES[index].get_or_init(|| {
-        let mut names = list_names(describe_fault(&FaultKind::ALL[index], scenario), FAULT_IN_ERRORS);
+        let mut names = list_names(describe_fault(&FaultKind::ALL[index], scenario));
         names.retain(|name| !UNLISTED.contains(name));
         names
     })

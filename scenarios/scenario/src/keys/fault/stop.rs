@@ -4,7 +4,7 @@ use crate::keys::fault::shared::{is_role, parse_nodes};
 use crate::keys::pass::Keys;
 use crate::spec::fault::Signalling;
 use crate::spec::group::is_group;
-use crate::spec::processes::{HostedProcess, find_processes};
+use crate::spec::processes::{HostedProcess};
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
@@ -53,7 +53,7 @@ impl Signalling {
     }
 
     fn read(&mut self, text: &str, mark: SourceMark, path: &str, scenario: &Scenario) -> Result<()> {
-        let processes = find_processes(scenario).unwrap_or_default();
+        let processes = scenario.known.processes.unwrap_or_default();
         let of_child = text.strip_prefix(CHILD_OF);
         self.is_of_child = of_child.is_some();
         let text = of_child.unwrap_or(text);

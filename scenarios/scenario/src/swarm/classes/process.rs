@@ -77,7 +77,7 @@ pub(super) const WIPE: Class = Class {
                 max_down: None,
             },
         );
-        scenario.settings.extensions.strictness.is_wipe_said_once |= scenario.swarm_edition() > 1;
+        scenario.disk.is_wipe_said_once = true;
     },
 };
 
