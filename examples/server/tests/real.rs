@@ -3,8 +3,6 @@
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
 mod damage;
-#[path = "../../../systems/raft-server/src/directories.rs"]
-mod directories;
 #[path = "../../../squall/tests/support/environment.rs"]
 mod environment;
 mod in_process;
@@ -274,20 +272,4 @@ fn a_directory_serves_one_node_at_a_time() {
     cluster.assert_refuses("serve --id 3 --data other", "must be from 1 to 2");
     cluster.kill(1);
     cluster.assert_refuses("serve --id 2 --data 1", "no log of this node");
-}
-
-#[test]
-fn the_name_of_each_nested_directory_is_synced() {
-    let folder = tempfile::tempdir().unwrap();
-    let root = folder.path().canonicalize().unwrap();
-    let mut synced = Vec::new();
-    directories::create_with(&root.join("a/b/c"), |parent| {
-        synced.push(parent.to_owned());
-        Ok(())
-    })
-    .unwrap();
-    assert_eq!(synced[..3], [root.join("a/b"), root.join("a"), root.clone()]);
-    assert!(directories::create_with(&root, |_| Err(std::io::Error::other("the disk fails"))).is_err());
-    directories::create(&root.join("d/e")).unwrap();
-    assert!(root.join("d/e").is_dir());
 }

@@ -1,14 +1,9 @@
 //! How a connection between peers begins: one byte, and then the roster of each side as a line of JSON.
-//!
-//! A server from before greetings refuses that as a bad line of a client. It is then sent frames without a greeting,
-//! and may send such frames itself, so a cluster can be upgraded one node at a time.
 
 use crate::options::Addresses;
-use crate::protocol::{Response, read_line, write_line};
+use crate::protocol::{read_line, write_line};
 use crate::roster::{Handle, Roster};
 use raft_core::NodeId;
-use serde::Deserialize;
-use serde_json::Value;
 use std::io::{self, Error, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -23,33 +18,23 @@ const CONNECT_MAX: Duration = Duration::from_millis(500);
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// A peer of this cluster.
-pub(crate) struct Greeted {
-    pub(crate) id: NodeId,
-    /// Whether the connection carries sections (see `notes`), and not just frames.
-    pub(crate) knows_notes: bool,
-}
-
-/// Returns a connection to a node of this cluster, and whether that node knows notes.
-pub(crate) async fn connect(address: SocketAddr, roster: &Handle) -> io::Result<(TcpStream, bool)> {
+/// Returns a connection to a node of this cluster.
+pub(crate) async fn connect(address: SocketAddr, roster: &Handle) -> io::Result<TcpStream> {
     let mut stream = timeout(CONNECT_MAX, TcpStream::connect(address)).await??;
     stream.set_nodelay(true)?;
     let greeting = [&[FIRST_BYTE][..], &serde_json::to_vec(&*roster.current())?, b"\n"].concat();
     let exchange = async {
         stream.write_all(&greeting).await?;
         // The peer writes nothing after its line, so the buffer takes nothing away.
-        read_line::<Value>(BufReader::new(&mut stream)).await
+        read_line(BufReader::new(&mut stream)).await
     };
     let answer = timeout(ANSWER_MAX, exchange).await??.ok_or(ErrorKind::UnexpectedEof)?;
-    if let Ok(Response::Refused(_)) = Response::deserialize(&answer) {
-        return Ok((timeout(CONNECT_MAX, TcpStream::connect(address)).await??, false));
-    }
-    let greeted = meet(roster, Roster::deserialize(answer)?, address.ip()).await?;
-    Ok((stream, greeted.knows_notes))
+    meet(roster, answer, address.ip()).await?;
+    Ok(stream)
 }
 
-/// Answers the greeting with which `stream` begins. If this succeeds, its frames may be taken.
-pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, from: IpAddr, roster: &Handle) -> io::Result<Greeted> {
+/// Answers the greeting with which `stream` begins. Returns the peer, if it is of this cluster.
+pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, from: IpAddr, roster: &Handle) -> io::Result<NodeId> {
     stream.consume(1);
     let other = timeout(ANSWER_MAX, read_line(&mut *stream)).await??;
     // A node that is refused gets an answer too, since that is how it finds out why.
@@ -58,21 +43,18 @@ pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, from: IpAddr, rost
     meet(roster, other.ok_or(ErrorKind::UnexpectedEof)?, from).await
 }
 
-async fn meet(roster: &Handle, mut other: Roster, seen_at: IpAddr) -> io::Result<Greeted> {
+async fn meet(roster: &Handle, mut other: Roster, seen_at: IpAddr) -> io::Result<NodeId> {
     // A node that listens on 0.0.0.0 does not know where it is reached.
     if let Some(node) = other.nodes.get_mut(&other.id)
         && node.address.ip().is_unspecified()
     {
         node.address.set_ip(seen_at);
     }
-    let greeted = Greeted {
-        id: other.id,
-        knows_notes: other.cluster.is_some(),
-    };
+    let id = other.id;
     if !roster.meet(other).await? {
         return Err(Error::other("the peer is not trusted"));
     }
-    Ok(greeted)
+    Ok(id)
 }
 
 /// Greets each of the other nodes until it has answered. Raft sends nothing to a node that is no member yet, and

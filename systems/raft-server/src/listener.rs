@@ -75,7 +75,11 @@ async fn serve_connection<L: DeserializeOwned>(
     let Some(first) = peek(&mut stream, &place).await? else {
         return Ok(());
     };
-    if first != greeting::FIRST_BYTE && first != wire::VERSION {
+    if first == wire::VERSION {
+        let why = "it sends frames without a greeting, as servers before release 5 do: upgrade it";
+        return Err(Error::new(ErrorKind::InvalidData, why));
+    }
+    if first != greeting::FIRST_BYTE {
         if !place.become_client() {
             return Err(ErrorKind::QuotaExceeded.into());
         }
@@ -84,20 +88,13 @@ async fn serve_connection<L: DeserializeOwned>(
     if !place.become_peer() {
         return Err(Error::new(ErrorKind::InvalidData, "too many peers are connected"));
     }
+    let id = greeting::answer(&mut stream, from.ip(), &roster).await?;
     let mut peer = Peer {
         stream,
         decoder: Decoder::new(LIMITS),
-        is_greeted: first == greeting::FIRST_BYTE,
-        roster,
         events,
     };
-    if peer.is_greeted {
-        let greeted = greeting::answer(&mut peer.stream, from.ip(), &peer.roster).await?;
-        if greeted.knows_notes {
-            return peer.take_sections(greeted.id).await;
-        }
-    }
-    peer.take_frames(usize::MAX).await
+    peer.take_sections(id).await
 }
 
 /// Returns the first byte, and leaves it in the stream. There is none if the stream ends.
@@ -114,8 +111,6 @@ async fn peek(stream: &mut BufReader<TcpStream>, place: &Place) -> io::Result<Op
 struct Peer<L> {
     stream: BufReader<TcpStream>,
     decoder: Decoder,
-    is_greeted: bool,
-    roster: roster::Handle,
     events: mpsc::Sender<Event<L>>,
 }
 
@@ -154,11 +149,6 @@ impl<L> Peer<L> {
             left -= len;
             for message in self.decoder.by_ref() {
                 let message = message.map_err(|error| Error::new(ErrorKind::InvalidData, error))?;
-                // Only a server from before greetings sends none, and a node that has greeted once is no such server.
-                if !self.is_greeted && self.roster.current().nodes.contains_key(&message.from) {
-                    let why = format!("it calls itself {}, but does not greet as that node does", message.from);
-                    return Err(Error::new(ErrorKind::InvalidData, why));
-                }
                 Event::Message(message).send(&self.events).await?;
             }
         }

@@ -59,7 +59,7 @@ impl<M: Machine> MachineClient<M> {
     /// dropped asks for this too, but only once and without waiting.
     ///
     /// # Errors
-    /// If a member has a server of release 99978be. The session then expires in time.
+    /// If the leader refuses it. The session then expires in time.
     pub async fn close(&mut self) -> io::Result<()> {
         self.client.close().await
     }

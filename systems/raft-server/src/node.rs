@@ -135,10 +135,7 @@ fn restore<M: Machine>(options: &Options, found: &Found, founders: &[NodeId]) ->
             config.members.voters = founders.to_vec();
         }
     }
-    let mut raft = Raft::restore(config, found.state.clone(), Time(0)).map_err(Error::other)?;
-    if options.has_fresh_seed {
-        raft = raft.with_fresh_seed();
-    }
+    let raft = Raft::restore(config, found.state.clone(), Time(0)).map_err(Error::other)?;
     let explain = |error| Error::other(format!("{}: {error}", options.directory.display()));
     let replica = Replica::new(raft.with_options(options.core)).map_err(explain)?;
     replica.check_log().map_err(explain)?;

@@ -1,7 +1,7 @@
 //! What peers tell each other beside Raft. Like a message, a note may be lost.
 //!
-//! Between two servers that both know notes, a connection carries sections: a byte for the kind, the length in four
-//! bytes, and then either frames of Raft or one note in postcard.
+//! After the greeting, a connection carries sections: a byte for the kind, the length in four bytes, and then
+//! either frames of Raft or one note in postcard.
 
 use raft_core::replica::Unreadable;
 use raft_core::{Index, Term};

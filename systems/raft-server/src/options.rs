@@ -19,16 +19,12 @@ pub struct Options {
     pub raft: Config,
     /// The optional behaviour of the core.
     pub core: raft_core::Options,
-    /// Whether to promise the core that `raft.seed` is new at each start. Only simulations of old runs need that.
-    pub has_fresh_seed: bool,
     /// Where the nodes listen. This one must be among them. Nodes that join later tell it their addresses.
     pub addresses: Addresses,
     /// The directory of its files. It is created if its parent exists.
     pub directory: PathBuf,
     /// The most connections of clients that may be open at once. Peers have places of their own.
     pub connections_max: usize,
-    /// Has no effect: a node that did not greet its peers could not tell its own cluster from another.
-    pub greets_peers: bool,
     /// A snapshot is due once the entries since the last one have this many bytes, even if they are too few for
     /// `raft.snapshot_threshold`.
     pub snapshot_bytes: u64,
@@ -50,11 +46,9 @@ impl Options {
         Self {
             raft,
             core: raft_core::Options::default(),
-            has_fresh_seed: false,
             addresses,
             directory,
             connections_max: 512,
-            greets_peers: true,
             snapshot_bytes: SNAPSHOT_BYTES,
             version: None,
             mistake: None,

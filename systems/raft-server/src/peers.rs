@@ -90,8 +90,8 @@ async fn keep_sending(
 ) {
     let mut batch = Vec::new();
     while messages.recv_many(&mut batch, QUEUE_MAX).await > 0 {
-        if let Ok((stream, knows_notes)) = greeting::connect(address, &roster).await
-            && let Err(error) = send_all(stream, knows_notes, &mut batch, &mut messages).await
+        if let Ok(stream) = greeting::connect(address, &roster).await
+            && let Err(error) = send_all(stream, &mut batch, &mut messages).await
         {
             log::debug!("the connection to {address} has ended: {error}");
             if mistake == Some(Mistake::NoReconnect) {
@@ -108,7 +108,6 @@ async fn keep_sending(
 /// Sends `batch` and all later messages, until the connection fails.
 async fn send_all(
     mut stream: TcpStream,
-    knows_notes: bool,
     batch: &mut Vec<Outgoing>,
     messages: &mut mpsc::Receiver<Outgoing>,
 ) -> io::Result<()> {
@@ -121,7 +120,7 @@ async fn send_all(
     loop {
         bytes.clear();
         for outgoing in batch.drain(..) {
-            encode(&outgoing, knows_notes, &mut encoder, &mut bytes)?;
+            encode(&outgoing, &mut encoder, &mut bytes)?;
         }
         // A write that is cancelled leaves half a frame, so the connection ends with it.
         timeout(WRITE_MAX, stream.write_all(&bytes)).await??;
@@ -133,18 +132,14 @@ async fn send_all(
     }
 }
 
-fn encode(outgoing: &Outgoing, knows_notes: bool, encoder: &mut Encoder, bytes: &mut Vec<u8>) -> io::Result<()> {
+fn encode(outgoing: &Outgoing, encoder: &mut Encoder, bytes: &mut Vec<u8>) -> io::Result<()> {
     match outgoing {
-        Outgoing::Message(message) => {
-            let mut fill = |bytes: &mut Vec<u8>| encoder.encode(message, bytes).map_err(io::Error::other);
-            if knows_notes {
-                return add_section(bytes, notes::FRAMES, fill);
-            }
-            fill(bytes)
-        }
+        Outgoing::Message(message) => add_section(bytes, notes::FRAMES, |bytes| {
+            encoder.encode(message, bytes).map_err(io::Error::other)
+        }),
         Outgoing::Note(note) => {
             let note = postcard::to_allocvec(note).map_err(io::Error::other)?;
-            if !knows_notes || note.len() > NOTE_BYTES_MAX {
+            if note.len() > NOTE_BYTES_MAX {
                 return Ok(());
             }
             add_section(bytes, notes::NOTE, |bytes| io::Write::write_all(bytes, &note))

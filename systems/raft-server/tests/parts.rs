@@ -1,5 +1,7 @@
-//! The parts of the server that do no I/O. They are compiled in here, which is far cheaper than the whole crate.
+//! The parts of the server that need no cluster. They are compiled in here, which is far cheaper than the whole crate.
 
+#[path = "../src/directories.rs"]
+mod directories;
 #[path = "../src/places.rs"]
 mod places;
 #[path = "../src/disk/records.rs"]
@@ -80,4 +82,20 @@ fn a_client_tells_a_missing_address_from_other_refusals() {
     assert!(!UnknownAddress::has_caused(&refusal::decode(
         "name 1 to 64 voters".to_owned()
     )));
+}
+
+#[test]
+fn the_name_of_each_nested_directory_is_synced() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().canonicalize().unwrap();
+    let mut synced = Vec::new();
+    directories::create_with(&root.join("a/b/c"), |parent| {
+        synced.push(parent.to_owned());
+        Ok(())
+    })
+    .unwrap();
+    assert_eq!(synced[..3], [root.join("a/b"), root.join("a"), root.clone()]);
+    assert!(directories::create_with(&root, |_| Err(std::io::Error::other("the disk fails"))).is_err());
+    directories::create(&root.join("d/e")).unwrap();
+    assert!(root.join("d/e").is_dir());
 }

@@ -1,8 +1,8 @@
 //! A server within the test's process, whose machine misbehaves on request.
 
 use super::Cluster;
-use kv_server::{Machine, MachineClient, Options, serve_machine};
 use raft_core::NodeId;
+use raft_server::{Machine, MachineClient, Options, serve_machine};
 use serde::{Deserialize, Serialize, Serializer};
 use std::fs;
 use std::io::ErrorKind;
@@ -63,7 +63,7 @@ struct Served {
 fn serve() -> Served {
     let cluster = Cluster::new(1);
     let id = NodeId(1);
-    let addresses = kv_server::Addresses::from([(id, ([127, 0, 0, 1], cluster.ports[0]).into())]);
+    let addresses = raft_server::Addresses::from([(id, ([127, 0, 0, 1], cluster.ports[0]).into())]);
     let mut options = Options::new(id, vec![id], addresses.clone(), cluster.path("1"));
     options.snapshot_bytes = 1_000;
     let (publish, snapshots) = watch::channel(0);

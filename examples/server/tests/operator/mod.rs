@@ -190,24 +190,6 @@ fn status_shows_a_node_that_is_down_and_logs_have_times() {
 }
 
 #[test]
-fn new_nodes_leave_the_founding_to_an_older_server() {
-    let mut cluster = Cluster::new(3);
-    let older = TcpListener::bind(("127.0.0.1", cluster.ports[0])).unwrap();
-    let address = older.local_addr().unwrap();
-    std::thread::spawn(move || {
-        for stream in older.incoming() {
-            let mut stream = BufReader::new(stream.unwrap());
-            _ = stream.skip_until(b'\n');
-            let roster = format!(r#"{{"id":1,"nodes":{{"1":{{"address":"{address}","disk":7}}}}}}"#);
-            _ = writeln!(stream.get_mut(), "{roster}");
-        }
-    });
-    (2..=3).for_each(|id| cluster.start(id, ""));
-    let status = cluster.wait_for_status(|status| (1..3).all(|at| status["nodes"][at]["role"] == "follower"));
-    assert_eq!(status["nodes"][1]["member"], "no");
-}
-
-#[test]
 fn a_majority_on_empty_directories_serves_nothing_and_loses_nothing() {
     let mut cluster = start_three("");
     (1..=3).for_each(|id| cluster.kill(id));
@@ -256,7 +238,7 @@ fn a_founder_that_answers_but_stores_nothing_holds_up_the_founding() {
             _ = stream.skip_until(b'\n');
             let roster = serde_json::json!({
                 "id": 3,
-                "nodes": { "3": { "address": address, "disk": 7 } },
+                "nodes": { "3": { "address": address, "disk": 7, "version": "any" } },
                 "cluster": { "founders": [1, 2, 3], "is_founded": false, "is_inherited": false },
             });
             _ = writeln!(stream.get_mut(), "{roster}");

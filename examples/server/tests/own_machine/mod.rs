@@ -4,10 +4,10 @@
 mod office;
 
 use super::Cluster;
-use kv_server::MachineClient;
-use kv_server::drill::{self, Call, Request};
 use office::{Command, Office, Query, Reply};
 use raft_core::NodeId;
+use raft_server::MachineClient;
+use raft_server::drill::{self, Call, Request};
 use squall_engine::workload::{self, Commands, Verdict};
 use std::io::ErrorKind;
 use std::path::Path;

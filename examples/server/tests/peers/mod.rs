@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 
 /// Starts a node that is given only the first three addresses.
@@ -39,7 +39,12 @@ fn a_node_may_move_but_not_change_its_disk() {
     let mut cluster = super::start_one();
     let elsewhere = Cluster::new(3).ports.clone();
     let greet = |cluster: &Cluster, address: String, disk: u64| {
-        let roster = format!(r#"{{"id":9,"nodes":{{"9":{{"address":"{address}","disk":{disk}}}}}}}"#);
+        let roster = serde_json::json!({
+            "id": 9,
+            "nodes": { "9": { "address": address, "disk": disk, "version": "any" } },
+            "cluster": { "founders": [1], "is_founded": false, "is_inherited": false },
+        });
+        let roster = roster.to_string();
         cluster.send(&[b"\xFE", roster.as_bytes(), b"\n"].concat());
     };
     // One that listens on every interface is taken to be where it came from.
@@ -132,26 +137,17 @@ fn a_damaged_or_missing_roster_is_refused() {
 }
 
 #[test]
-fn a_server_from_before_greetings_is_sent_frames() {
-    let mut cluster = Cluster::new(2);
-    // Only a node that belongs to a cluster sends messages.
-    (1..=2).for_each(|id| cluster.start(id, ""));
-    cluster.ask("put a 1");
-    (1..=2).for_each(|id| cluster.kill(id));
-    let old = TcpListener::bind(("127.0.0.1", cluster.ports[1])).unwrap();
-    cluster.start(1, "");
-    // Each greeting is followed by one plain connection, and only the first pair is not for a message.
-    for stream in old.incoming().take(100) {
-        let mut stream = BufReader::new(stream.unwrap());
-        let mut first = [0];
-        _ = stream.read(&mut first);
-        if first == [raft_core::wire::VERSION] {
-            return;
-        }
-        _ = stream.skip_until(b'\n');
-        _ = writeln!(stream.get_mut(), r#"{{"refused":"not a line of this protocol"}}"#);
-    }
-    panic!("no frame has come");
+fn a_peer_of_release_5_or_earlier_is_refused_with_a_remedy() {
+    let mut cluster = super::start_one();
+    cluster.send(&[raft_core::wire::VERSION]);
+    cluster.assert_logged("without a greeting, as servers before release 5 do: upgrade it");
+    let roster = format!(
+        r#"{{"id":9,"nodes":{{"9":{{"address":"127.0.0.1:{}","disk":7}}}}}}"#,
+        cluster.ports[1]
+    );
+    cluster.send(&[b"\xFE", roster.as_bytes(), b"\n"].concat());
+    cluster.assert_logged("n9 is ignored: it runs release 5 of the server: upgrade it");
+    assert!(!fs::read_to_string(cluster.path("1/peers")).unwrap().contains(r#""9":"#));
 }
 
 impl Cluster {

@@ -12,8 +12,8 @@
 mod shop;
 
 use crate::Cluster;
-use kv_server::{Addresses, MachineClient, Options, serve_machine};
 use raft_core::NodeId;
+use raft_server::{Addresses, MachineClient, Options, serve_machine};
 use shop::{Command, Query, Reply, Shop};
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};

@@ -55,13 +55,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             }
             Ask::Members(members) => self.queue_change(id, members)?,
             Ask::Command(proposal) => self.propose(id, proposal),
-            Ask::Open => {
-                let session = (!self.has_unversioned_member()).then(draw_session);
-                self.propose(id, Proposal::open::<M>(session)?);
-            }
-            Ask::Close(_) if self.has_unversioned_member() => {
-                return Err("a member has an older server, which cannot close sessions".to_owned());
-            }
+            Ask::Open => self.propose(id, Proposal::open::<M>(Some(draw_session()))?),
             Ask::Close(session) => self.propose(id, Proposal::close::<M>(session)?),
         }
         Ok(())

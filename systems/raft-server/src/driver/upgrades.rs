@@ -39,27 +39,10 @@ struct Poll {
 }
 
 impl<M: Machine, L: Dialect<M>> Driver<M, L> {
-    /// Whether a node runs a server of release 99978be or earlier. It takes no questions, and no new kinds of entry.
-    fn is_unversioned(&self, node: NodeId) -> bool {
-        let roster = self.links.roster.current();
-        match roster.nodes.get(&node) {
-            Some(known) => known.version.is_none(),
-            // The earliest servers do not even greet.
-            None => self.heard.contains_key(&node) || roster.cluster.as_ref().is_some_and(|it| it.is_inherited),
-        }
-    }
-
-    pub(super) fn has_unversioned_member(&self) -> bool {
-        let (_, configuration) = self.raft().configuration();
-        configuration.members().any(|node| self.is_unversioned(node))
-    }
-
+    /// Returns whether a node runs another version than this one, or one that is not known yet.
     fn must_ask(&self, node: NodeId) -> bool {
-        let is_same = {
-            let roster = self.links.roster.current();
-            roster.nodes.get(&node).map(|it| &it.version) == roster.nodes.get(&roster.id).map(|it| &it.version)
-        };
-        !is_same && !self.is_unversioned(node)
+        let roster = self.links.roster.current();
+        roster.nodes.get(&node).map(|it| &it.version) != roster.nodes.get(&roster.id).map(|it| &it.version)
     }
 
     pub(super) fn propose(&mut self, request: RequestId, proposal: Proposal) {

@@ -19,6 +19,8 @@ pub(super) enum Verdict {
     Join,
     /// The same, the other way round. It will come again.
     Joins,
+    /// It runs release 5, which names neither its version nor its cluster.
+    Outdated,
     /// It is of another cluster.
     Foreign,
     /// This node counts the other among its founders, but that had a cluster already. Only earlier releases have
@@ -31,11 +33,15 @@ pub(super) enum Verdict {
 }
 
 pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
-    let is_founded = ours.cluster.as_ref().is_some_and(|cluster| cluster.is_founded);
+    if theirs.nodes.get(&theirs.id).is_some_and(|node| node.version.is_none()) {
+        return Verdict::Outdated;
+    }
+    let our = &ours.cluster;
+    let their = &theirs.cluster;
     let is_related = ours.nodes.keys().any(|node| agree(ours, theirs, *node) == Some(true));
     let is_disputed = ours.nodes.keys().any(|node| agree(ours, theirs, *node) == Some(false));
     let has_new_disk = theirs.id == ours.id || agree(ours, theirs, theirs.id) == Some(false);
-    if is_disputed && !is_related && is_founded && theirs.cluster.as_ref().is_some_and(|it| it.is_founded) {
+    if is_disputed && !is_related && our.is_founded && their.is_founded {
         return judge_other_cluster(ours, theirs);
     }
     // This comes before the next, so that a node that has lost its data cannot stop a healthy one.
@@ -43,17 +49,12 @@ pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
         return Verdict::LostItsData;
     }
     // Nor can a stranger stop a node that has a past.
-    if agree(ours, theirs, ours.id) == Some(false) && (is_related || !is_founded) {
+    if agree(ours, theirs, ours.id) == Some(false) && (is_related || !our.is_founded) {
         return Verdict::LostOwnData;
     }
     if is_disputed && !is_related {
         return Verdict::Foreign;
     }
-    let (Some(our), Some(their)) = (&ours.cluster, &theirs.cluster) else {
-        // An older server does not say whether it has a cluster. If it has none, it can found this one itself.
-        let might_have_one = !is_founded && ours.founders().contains(&theirs.id);
-        return if might_have_one { Verdict::Join } else { Verdict::Member };
-    };
     let may_have_guessed =
         (our.is_inherited && their.is_inherited) || is_related && (our.is_inherited || their.is_inherited);
     if our.founders == their.founders || (our.is_founded && their.is_founded && may_have_guessed) {
@@ -83,11 +84,8 @@ fn yields(cluster: &Cluster, to: &Cluster) -> bool {
     if cluster.is_founded {
         return false;
     }
-    if to.is_founded || *to == Cluster::of_older_server() {
+    if to.is_founded || cluster.founders.is_empty() {
         return true;
-    }
-    if cluster.founders.is_empty() {
-        return *cluster != Cluster::of_older_server();
     }
     // Of two nodes that have founded nothing, the one with fewer founders wins: it need not wait for the other.
     !to.founders.is_empty() && to.founders.iter().all(|node| cluster.founders.contains(node))

@@ -140,7 +140,7 @@ impl Keeper {
     }
 
     async fn bind(&mut self) -> io::Result<()> {
-        self.roster.cluster.get_or_insert_default().is_founded = true;
+        self.roster.cluster.is_founded = true;
         self.publish().await
     }
 
@@ -168,7 +168,7 @@ impl Keeper {
         // It is bound only once it has met that node again, and so knows the cluster's disks.
         Cluster {
             is_founded: false,
-            ..other.cluster.unwrap_or_else(Cluster::of_older_server)
+            ..other.cluster
         }
     }
 
@@ -188,6 +188,7 @@ impl Keeper {
                 )));
             }
             Verdict::LostItsData => "it has lost its data, or two nodes have that id".to_owned(),
+            Verdict::Outdated => "it runs release 5 of the server: upgrade it".to_owned(),
             Verdict::Foreign => format!(
                 "it is of the cluster {}, and this one is {}; check `--nodes` and `--data` of both",
                 other.name_cluster(),

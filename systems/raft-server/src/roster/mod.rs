@@ -33,8 +33,9 @@ pub(crate) struct Roster {
     pub(crate) id: NodeId,
     /// Includes that node itself.
     pub(crate) nodes: BTreeMap<NodeId, Node>,
-    /// Servers of release 99978be have none.
-    pub(crate) cluster: Option<Cluster>,
+    /// The files of release 5 have none.
+    #[serde(default)]
+    pub(crate) cluster: Cluster,
     /// That of the other files, once there are any.
     owner: Option<Owner>,
 }
@@ -43,7 +44,7 @@ pub(crate) struct Roster {
 pub(crate) struct Node {
     pub(crate) address: SocketAddr,
     disk: u64,
-    /// What it ran when it was last met. Servers of release 99978be have none.
+    /// What it ran when it was last met. Release 5 told and stored none.
     pub(crate) version: Option<String>,
 }
 
@@ -55,7 +56,7 @@ pub(crate) struct Cluster {
     /// From then on it joins no other.
     is_founded: bool,
     /// Whether the cluster is older than this record, so that its nodes may have guessed different founders.
-    pub(crate) is_inherited: bool,
+    is_inherited: bool,
 }
 
 impl Cluster {
@@ -65,14 +66,6 @@ impl Cluster {
         founders.sort();
         Self {
             founders,
-            ..Self::default()
-        }
-    }
-
-    /// Returns the cluster of a node that leaves it to a server of release 99978be to add it, or to found one.
-    fn of_older_server() -> Self {
-        Self {
-            is_inherited: true,
             ..Self::default()
         }
     }
@@ -119,13 +112,13 @@ impl Roster {
         own.address = address;
         own.version.clone_from(&options.version);
         // Until the cluster is founded, the operator may correct the founders.
-        if !roster.cluster.as_ref().is_some_and(|cluster| cluster.is_founded) {
+        if !roster.cluster.is_founded {
             let has_past = found.state.hard_state.term > 0;
-            roster.cluster = Some(if has_past {
+            roster.cluster = if has_past {
                 Cluster::inherit(&found.state, intended)
             } else {
                 intended
-            });
+            };
         }
         Ok(roster)
     }
@@ -139,7 +132,7 @@ impl Roster {
         Self {
             id,
             nodes: [(id, own)].into(),
-            cluster: None,
+            cluster: Cluster::default(),
             owner: None,
         }
     }
@@ -151,7 +144,7 @@ impl Roster {
             ..Cluster::intended(&[id])
         };
         Self {
-            cluster: Some(cluster),
+            cluster,
             ..Self::new(id, address)
         }
     }
@@ -163,7 +156,7 @@ impl Roster {
         let text = String::from_utf8_lossy(&bytes);
         let is_intact = |roster: &Self| match text.rsplit_once(CHECKSUM) {
             Some((fields, _)) => seal(fields) == text.trim_end(),
-            None => roster.cluster.is_none() && roster.owner.is_none(),
+            None => roster.cluster == Cluster::default() && roster.owner.is_none(),
         };
         match serde_json::from_str::<Self>(&text) {
             Ok(roster) if is_intact(&roster) && roster.id == id && roster.nodes.contains_key(&id) => Ok(Some(roster)),
@@ -181,13 +174,12 @@ impl Roster {
     }
 
     pub(crate) fn founders(&self) -> &[NodeId] {
-        self.cluster.as_ref().map_or(&[], |cluster| &cluster.founders)
+        &self.cluster.founders
     }
 
     /// Returns whether this node is a founder of a cluster that is not known to be founded yet.
     pub(crate) fn is_founding(&self) -> bool {
-        let is_founding = |cluster: &Cluster| !cluster.is_founded && cluster.founders.contains(&self.id);
-        self.cluster.as_ref().is_some_and(is_founding)
+        !self.cluster.is_founded && self.cluster.founders.contains(&self.id)
     }
 
     /// Says what keeps this node from serving, if its cluster is not founded yet.
@@ -207,7 +199,7 @@ impl Roster {
     /// Returns a name of the cluster, for people: the disk of the first node. No two clusters have the same.
     pub(crate) fn name_cluster(&self) -> String {
         let first = self.founders().iter().find_map(|id| self.nodes.get(id));
-        let first = first.filter(|_| self.cluster.as_ref().is_some_and(|it| !it.is_inherited));
+        let first = first.filter(|_| !self.cluster.is_inherited);
         let disk = first.or(self.nodes.values().next()).map_or(0, |node| node.disk);
         format!("{:08x}", disk as u32)
     }
@@ -226,10 +218,8 @@ impl Roster {
                 self.nodes.insert(*id, node.clone());
             }
         }
-        if let Some(ours) = &mut self.cluster {
-            ours.is_founded |= other.cluster.as_ref().is_some_and(|theirs| theirs.is_founded);
-            ours.is_inherited |= other.cluster.as_ref().is_none_or(|theirs| theirs.is_inherited);
-        }
+        self.cluster.is_founded |= other.cluster.is_founded;
+        self.cluster.is_inherited |= other.cluster.is_inherited;
     }
 }
 

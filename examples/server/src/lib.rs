@@ -1,3 +1,0 @@
-//! [`raft_server`], under the name that programs written against earlier releases use.
-
-pub use raft_server::*;
