@@ -4,7 +4,6 @@
 //! This module holds their names, [`mutate!`], and any buggy code that does not fit on one line. The harness's
 //! catalogue describes what each bug breaks, what exposes it and what hides it.
 
-use crate::raft::Raft;
 #[cfg(feature = "bugs")]
 use crate::{
     Configuration, DurableState, Role, Time,
@@ -14,7 +13,7 @@ use crate::{
     message::{Body, RequestStamp},
     progress::Progress,
     quorum::{self, Vote},
-    raft::RoleState,
+    raft::{Raft, RoleState},
     rounds::{Reader, Rounds},
     server::Server,
     types::{Content, Entry, Index, NodeId, RequestId, Term, WriteId},
@@ -63,31 +62,6 @@ pub(crate) struct Memory {
     pub(crate) missed: Option<NodeId>,
     /// `TermBumpWithoutStepDown`: the actual leader of the term that this leader has entered.
     pub(crate) successor: Option<NodeId>,
-    /// Whether the bug of [`Raft::with_early_votes`] is planted.
-    pub(crate) votes_early: bool,
-    /// Whether the bug of [`Raft::with_joined_snapshots`] is planted.
-    joins_snapshots: bool,
-}
-
-impl Raft {
-    /// Plants the bug `VoteDuringLease`: this node votes in a term that it learned from a reply, although a lease may
-    /// rest on its promise. That allows stale reads. The bug has a switch of its own because programs may match `Bug`
-    /// exhaustively, so that enum cannot grow.
-    #[cfg(feature = "bugs")]
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_early_votes(mut self, votes_early: bool) -> Self {
-        self.memory.votes_early = votes_early;
-        self
-    }
-
-    /// Does nothing: without the feature `bugs`, a node always keeps its promise to a leader with a lease.
-    #[cfg(not(feature = "bugs"))]
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_early_votes(self, _votes_early: bool) -> Self {
-        self
-    }
 }
 
 #[cfg(feature = "bugs")]
@@ -105,15 +79,6 @@ impl Raft {
         let mut raft = Self::restore_planted(config, durable, now, Planted { bug })?;
         mutate!(raft.server, ResumeLeaderAfterRestart, () => raft.resume_leadership());
         Ok(raft)
-    }
-
-    /// Plants the bug `SnapshotChunksJoined`: this node continues one leader's snapshot with the chunks of the next
-    /// leader's, if both end at the same entry and have the same size. The bug has a switch of its own, because [`Bug`]
-    /// cannot grow.
-    #[must_use]
-    pub fn with_joined_snapshots(mut self) -> Self {
-        self.memory.joins_snapshots = true;
-        self
     }
 
     /// Enables a bug in a running node. Bugs in the log, the storage and a follower's progress need
@@ -178,10 +143,8 @@ impl Raft {
     }
 
     /// `SnapshotChunksJoined`.
-    pub(crate) fn join_snapshots_if_planted(&mut self, term: Term) {
-        if self.memory.joins_snapshots
-            && let Some(incoming) = &mut self.server.storage.incoming
-        {
+    pub(crate) fn join_snapshots(&mut self, term: Term) {
+        if let Some(incoming) = &mut self.server.storage.incoming {
             incoming.attribute_to(term);
         }
     }
@@ -324,6 +287,7 @@ impl Configuration {
 /// A planted bug of the core.
 #[cfg(feature = "bugs")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+#[non_exhaustive]
 pub enum Bug {
     // Elections and terms.
     /// Votes are sent before the term and the vote are durable.
@@ -428,6 +392,9 @@ pub enum Bug {
     CompactBeforeSnapshotDurable,
     /// A leader ignores the acknowledgement that completes a snapshot transfer.
     SnapshotAckLost,
+    /// A node continues one leader's snapshot with the chunks of the next leader's, if both end at the same entry and
+    /// have the same size.
+    SnapshotChunksJoined,
     // Membership.
     /// In a joint configuration a majority of all voters decides, instead of one of each set.
     UnionQuorum,
@@ -470,6 +437,8 @@ pub enum Bug {
     TransferKeepsWriting,
     /// A leader transfers leadership immediately, however far behind the target is.
     TransferToLaggard,
+    /// A node votes in a term that it learned from a reply, although a lease may rest on its promise.
+    VoteDuringLease,
     // Applying and flow control.
     /// Entries are handed to the state machine as soon as they are appended.
     ApplyUncommitted,

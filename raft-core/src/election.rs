@@ -175,8 +175,7 @@ impl Raft {
     pub(crate) fn on_request_vote(&mut self, from: NodeId, last: EntryId, transfer: bool) {
         let is_open = self.leader().is_none() && self.server.storage.hard_state().voted_for.is_none();
         let must_wait = is_open && !transfer && self.may_support_lease();
-        #[cfg(feature = "bugs")]
-        let must_wait = must_wait && !self.memory.votes_early;
+        let must_wait = mutate!(self.server, VoteDuringLease, must_wait => false);
         let server = &mut self.server;
         let granted = !must_wait && server.storage.may_vote_for(from) && server.may_elect(last);
         if granted {

@@ -216,8 +216,7 @@ impl Raft {
                 self.hear_leader(from);
                 let stamp = self.server.storage.promises().echo(stamp);
                 let expected = Incoming::expected(term, last, *configuration, total);
-                #[cfg(feature = "bugs")]
-                self.join_snapshots_if_planted(term);
+                mutate!(self.server, SnapshotChunksJoined, () => self.join_snapshots(term));
                 self.server.on_install_snapshot(from, expected, offset, &chunk, stamp);
             }
             Body::SnapshotProgress { last, received, stamp } => {

@@ -57,7 +57,7 @@ impl Incoming {
         self.is_same_as(expected).then_some(&self.bytes)
     }
 
-    /// The planted bug of `Raft::with_joined_snapshots`: takes the bytes for those of the leader of `term`.
+    /// The planted bug `SnapshotChunksJoined`: takes the bytes for those of the leader of `term`.
     #[cfg(feature = "bugs")]
     pub(crate) fn attribute_to(&mut self, term: Term) {
         self.term = term;

@@ -7,7 +7,7 @@
 //! | module | owns |
 //! |---|---|
 //! | `config` | what a node boots with |
-//! | `protocol`, `frame` | the messages and their digest; their size and corruption on the wire |
+//! | `protocol`, `frame` | the messages; their size and corruption on the wire |
 //! | `backlog` | the queue of a slow state machine |
 //! | `shared` | the hashes and values of commands, which all nodes of a run share |
 //! | `liberties` | a driver that does whatever the core's contract allows |
@@ -24,9 +24,6 @@
 //! system, one from live observations and the other from a trace file.
 //!
 //! The log is compacted within the one file, so no crash can leave two half files.
-//!
-//! The digest of Raft messages is written by hand in `protocol`. It could come from `Serialize`, as it does by default,
-//! but that would change every recorded digest.
 
 mod assumptions;
 mod backlog;

@@ -60,13 +60,6 @@ pub(super) fn restore_core(
     Raft::restore(config, state, now)
 }
 
-/// `SnapshotChunksJoined`: its wrong line is in the core, which has a switch for it only with the feature `bugs`.
-pub(super) fn join_snapshots(raft: Raft) -> Raft {
-    #[cfg(feature = "bugs")]
-    let raft = raft.with_joined_snapshots();
-    raft
-}
-
 impl KvNode {
     /// Runs at the start of each event, if a bug is planted. A sabotaging node harms its process if it leads in term 3
     /// or later.

@@ -120,8 +120,6 @@ impl Process for KvNode {
         let raft = sound(raft, "the configuration was checked with the scenario").with_options(config.options);
         let raft = if config.liberties { raft } else { raft.with_fresh_seed() };
         let has_completed_write = liberties::has_completed_write(&raft, &disk_ends);
-        let raft = mutate!(bug, VoteDuringLease, raft => raft.with_early_votes(true));
-        let raft = mutate!(bug, SnapshotChunksJoined, raft => super::mutant::join_snapshots(raft));
         observer.clock(now(ctx).0);
         found(&mut observer, recovered.torn, recovered.rewritten);
         observer.booted(&raft);

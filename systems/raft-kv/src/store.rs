@@ -36,14 +36,6 @@ impl<'a> Command<'a> {
     /// Returns the command for a request, or `None` for reads and operator requests.
     pub fn of(request: &'a Request) -> Option<Self> {
         let update = match &request.operation {
-            Operation::Read { .. }
-            | Operation::Change { .. }
-            | Operation::Join { .. }
-            | Operation::Leave { .. }
-            | Operation::Transfer { .. }
-            | Operation::Campaign => {
-                return None;
-            }
             Operation::Write { key, value } => Update::Write { key: *key, value },
             Operation::Cas { key, from, to } => Update::Cas { key: *key, from, to },
             Operation::Append { key, value } => Update::Append { key: *key, value },
@@ -52,6 +44,7 @@ impl<'a> Command<'a> {
                 key: *key,
                 call: Cow::Borrowed(call),
             },
+            _ => return None,
         };
         Some(Self {
             session: request.session,

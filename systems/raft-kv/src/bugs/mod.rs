@@ -77,10 +77,6 @@ pub(super) enum ServiceBug {
     DirectoryNotSynced,
     FailedWriteReadBack,
     DamagedHeadStartsAfresh,
-    /// Its wrong line is in the core, which has a separate switch for it. The service turns that switch on.
-    VoteDuringLease,
-    /// Likewise.
-    SnapshotChunksJoined,
 }
 
 impl ServiceBug {

@@ -192,7 +192,7 @@ pub(super) const BUGS: &[Planted] = &[
         breaks: Some("lease-promise"),
         exposed_by: "a candidate that cannot reach the leader, old and duplicated messages",
         masked_by: "no leases",
-        mutation: ServiceBug::VoteDuringLease.mutation(),
+        mutation: Mutation::Core(Bug::VoteDuringLease),
     },
     Planted {
         id: "T1",

@@ -232,6 +232,6 @@ pub(super) const BUGS: &[Planted] = &[
         breaks: Some("state-determinism"),
         exposed_by: "equal states encoded differently (`system.liberties`), a change of leader during a transfer",
         masked_by: "equal bytes for equal states; snapshots of one chunk",
-        mutation: ServiceBug::SnapshotChunksJoined.mutation(),
+        mutation: Mutation::Core(Bug::SnapshotChunksJoined),
     },
 ];
