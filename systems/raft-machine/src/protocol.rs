@@ -5,7 +5,7 @@ use crate::report::in_world;
 use raft_core::{Members, NodeId, Raft, Refusal, replica};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use squall::operation::carried::{self, Carried};
+use squall::operation::own;
 use squall::operation::{Operation, Reply};
 use squall::panics::raise;
 use squall::simulator::{Payload, Stamp};
@@ -35,11 +35,11 @@ pub(crate) struct Response {
 // in the clients' own events, so that a story can shorten their long parts and keep the rest.
 
 fn show_operation<S: Serializer>(operation: &Operation, serializer: S) -> Result<S::Ok, S::Error> {
-    let Some(command) = Carried::of(operation) else {
+    let Some(command) = operation.as_own() else {
         return operation.serialize(serializer);
     };
     let mut fields = serializer.serialize_map(None)?;
-    fields.serialize_entry("op", command.name)?;
+    fields.serialize_entry("op", &command.name)?;
     if let Some(arguments) = command.find_arguments() {
         fields.serialize_entry("value", &arguments)?;
     }
@@ -48,7 +48,7 @@ fn show_operation<S: Serializer>(operation: &Operation, serializer: S) -> Result
 
 fn show_reply<S: Serializer>(reply: &Reply, serializer: S) -> Result<S::Ok, S::Error> {
     match reply {
-        Reply::Value { value } => serializer.collect_map([("own-reply", carried::show(value))]),
+        Reply::Value { value } => serializer.collect_map([("own-reply", own::show(value))]),
         _ => reply.serialize(serializer),
     }
 }

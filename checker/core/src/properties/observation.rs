@@ -66,6 +66,7 @@ pub struct EntryMark {
 ///
 /// The variants from `Installed` onward are optional. If a harness does not report a feature, it is not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
 pub enum Observation<'a> {
     /// The node started or restarted from its disk, as a follower. Its hard state and log, both durable and in memory,
     /// are exactly as listed. Its commit and applied indices start at `snapshot`.

@@ -12,7 +12,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientId, Stream};
-use squall_run::operation::carried::Carried;
 use squall_run::operation::{Operation, Reply};
 use squall_run::panics::caught;
 use squall_run::system::Workload;
@@ -104,8 +103,8 @@ where
     }
 
     fn find_unfit_command(&self, operation: &Operation) -> Option<String> {
-        let why = match Carried::of(operation) {
-            Some(command) => json::decode::<C>(command.json).err()?.to_string(),
+        let why = match operation.as_own() {
+            Some(command) => json::decode::<C>(&command.json).err()?.to_string(),
             None => "it is an operation of a built-in model".to_owned(),
         };
         Some(format!(
@@ -173,7 +172,7 @@ fn record(records: &[&OperationRecord]) -> History {
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     for record in records {
-        let command = carried(&record.operation).json;
+        let command = &*carried(&record.operation).json;
         let id = history.invoke(record.client(), record.call.0, Op::append(Value::Null, command));
         if let Some((returned, reply)) = find_answer(record) {
             history.complete(id, returned, Output::value(reply));

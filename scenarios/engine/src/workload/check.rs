@@ -321,7 +321,7 @@ fn number(lines: &[Line], clock: Clock) -> History {
     let mut commands = BTreeMap::new();
     let mut replies = BTreeMap::new();
     for (index, line) in (0_i64..).zip(lines) {
-        let command = *commands.entry(line.command().json).or_insert(index);
+        let command = *commands.entry(&*line.command().json).or_insert(index);
         let id = history.invoke(line.client, line.called, Op::add(&line.key, command));
         if let Some((returned, reply)) = &line.answer {
             history.complete(id, *returned, Output::value(*replies.entry(reply).or_insert(index)));

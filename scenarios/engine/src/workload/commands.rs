@@ -5,7 +5,7 @@ use super::past::Past;
 use serde::Serialize;
 use simulator::Stream;
 use squall_run::operation::Operation;
-use squall_run::operation::carried::Carried;
+use squall_run::operation::own::OwnCommand;
 use squall_run::panics::raise;
 use squall_run::verdict::{Failure, FailureKind};
 use std::fmt::{self, Debug};
@@ -151,11 +151,10 @@ pub(super) fn name(command: &dyn Debug) -> String {
 
 /// Returns the operation that carries a command.
 pub(super) fn to_operation<C: Serialize + Debug>(command: &C) -> serde_json::Result<Operation> {
-    let carried = Carried {
-        name: &name(command),
-        json: &json::encode(command)?,
-    };
-    Ok(carried.to_operation())
+    Ok(Operation::Own(OwnCommand {
+        name: name(command).into(),
+        json: json::encode(command)?.into(),
+    }))
 }
 
 /// Like [`to_operation`], within a run.

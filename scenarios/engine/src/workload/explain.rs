@@ -4,7 +4,7 @@ use super::brief::{Difference, find_difference, is_long, show};
 use checker::history::Clock;
 use checker::linearizability::{OperationLine, Refusal};
 use squall_run::operation::Operation;
-use squall_run::operation::carried::{self, Carried};
+use squall_run::operation::own::{self, OwnCommand};
 
 /// The most commands that a table has. It keeps the last ones.
 const ROWS_MAX: usize = 20;
@@ -25,8 +25,8 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub(super) fn command(&self) -> Carried<'_> {
-        Carried::of(&self.operation).expect("a line has one of the user's commands")
+    pub(super) fn command(&self) -> &OwnCommand {
+        self.operation.as_own().expect("a line has one of the user's commands")
     }
 
     /// Returns when the reply arrived. Without one, the call stays open for ever.
@@ -38,7 +38,7 @@ impl Line {
         let command = self.command();
         match command.find_arguments() {
             Some(arguments) => format!("{} {}", command.name, show(&arguments)),
-            None => command.name.to_owned(),
+            None => command.name.to_string(),
         }
     }
 
@@ -58,13 +58,13 @@ impl Line {
 }
 
 fn show_text(text: &str) -> String {
-    show(&carried::show(text))
+    show(&own::show(text))
 }
 
 /// Says where two replies differ, if one is too long to be shown whole. Both are JSON.
 fn contrast(seen: &str, expected: &str) -> Option<String> {
-    let seen = carried::show(seen);
-    let expected = carried::show(expected);
+    let seen = own::show(seen);
+    let expected = own::show(expected);
     if !is_long(&seen) && !is_long(&expected) {
         return None;
     }

@@ -80,7 +80,6 @@ pub use squall_run::system::Workload;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use squall_run::operation::carried::Carried;
 use squall_run::operation::{Operation, Reply};
 
 /// Returns your command in `operation`, or `None` if it is something else, such as an operator's change of members.
@@ -89,8 +88,8 @@ use squall_run::operation::{Operation, Reply};
 /// Panics if `C` is not the type of the workload's commands.
 #[track_caller]
 pub fn command<C: DeserializeOwned>(operation: &Operation) -> Option<C> {
-    let carried = Carried::of(operation)?;
-    match json::decode(carried.json) {
+    let own = operation.as_own()?;
+    match json::decode(&own.json) {
         Ok(command) => Some(command),
         Err(error) => panic!(
             "`{operation}` is no `{}` ({error}): ask for the type that the workload draws",

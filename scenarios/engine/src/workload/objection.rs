@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use simulator::Stream;
 use squall_run::operation::Operation;
-use squall_run::operation::carried::{Carried, OBJECTION};
+use squall_run::operation::own::{OBJECTION, OwnCommand};
 use std::fmt::Debug;
 
 /// What stands under the key [`OBJECTION`] in the JSON of an operation.
@@ -28,7 +28,7 @@ pub(super) struct Objection {
 impl Objection {
     /// Returns the objection that `operation` carries, if any.
     pub(super) fn of(operation: &Operation) -> Option<Self> {
-        let json = Carried::of(operation)?.json;
+        let json = &*operation.as_own()?.json;
         // This is asked of every operation, and nearly none needs to be parsed for it.
         if !json.strip_prefix("{\"")?.starts_with(OBJECTION) {
             return None;
@@ -64,13 +64,15 @@ pub(super) fn draw_operation<S, C: Serialize + Debug, R>(
 }
 
 fn attach(operation: &Operation, words: String, drawn_at: ([u8; 32], u32)) -> Operation {
-    let Carried { name, json } = Carried::of(operation).expect("a command has just been encoded into it");
+    let OwnCommand { name, json } = operation.as_own().expect("a command has just been encoded into it");
     let objection = Objection {
         // A command that is nested too deep to parse ends the run when its client decodes it.
         command: serde_json::from_str(json).unwrap_or_default(),
         words,
         drawn_at,
     };
-    let json = &json!({ OBJECTION: objection }).to_string();
-    Carried { name, json }.to_operation()
+    Operation::Own(OwnCommand {
+        name: name.clone(),
+        json: json!({ OBJECTION: objection }).to_string().into(),
+    })
 }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use simulator::{Duration, NodeId, Stream};
-use squall_run::operation::carried::{Carried, show};
+use squall_run::operation::own::{OwnCommand, show};
 use squall_run::operation::{Operation, Reply};
 use squall_run::system::own_workload::OwnScript;
 use std::collections::VecDeque;
@@ -35,12 +35,14 @@ impl<S, C, R> Debug for Script<S, C, R> {
 }
 
 /// Returns the command of an operation that a client has drawn, or that a capsule was found to have.
-pub(super) fn carried(operation: &Operation) -> Carried<'_> {
-    Carried::of(operation).expect("a client of the user's commands has no other operations")
+pub(super) fn carried(operation: &Operation) -> &OwnCommand {
+    operation
+        .as_own()
+        .expect("a client of the user's commands has no other operations")
 }
 
 pub(super) fn decode_command<C: DeserializeOwned>(operation: &Operation) -> C {
-    json::decode(carried(operation).json).unwrap_or_else(|error| give_up_on(&operation.to_string(), &error))
+    json::decode(&carried(operation).json).unwrap_or_else(|error| give_up_on(&operation.to_string(), &error))
 }
 
 impl<S, C, R> OwnScript for Script<S, C, R>
@@ -96,11 +98,11 @@ where
 
     fn is_write(&self, operation: &Operation) -> bool {
         // The report of a run that has ended at a command which does not decode asks about that command too.
-        !json::decode(carried(operation).json).is_ok_and(|command| self.commands.is_read(&command))
+        !json::decode(&carried(operation).json).is_ok_and(|command| self.commands.is_read(&command))
     }
 
     fn name_kind(&self, operation: &Operation) -> String {
-        carried(operation).name.to_owned()
+        carried(operation).name.to_string()
     }
 
     fn show_operation(&self, operation: &Operation) -> Value {
@@ -126,7 +128,7 @@ fn describe_misfit<R>(reply: &Reply, why: &str) -> String {
     format!("{reply} is no `{expected}`: {why}. Make it with `workload::reply`, from what `apply` returns")
 }
 
-fn show_command(command: Carried<'_>) -> Value {
+fn show_command(command: &OwnCommand) -> Value {
     match command.find_arguments() {
         Some(arguments) => json!({ "op": command.name, "value": arguments }),
         None => json!({ "op": command.name }),

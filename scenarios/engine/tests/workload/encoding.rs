@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use squall_engine::operation::carried::Carried;
+use squall_engine::operation::own::OwnCommand;
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::workload::{command, reply};
 use std::collections::{BTreeMap, HashMap};
@@ -12,7 +12,10 @@ fn carry<T: Serialize>(name: &str, value: &T) -> Operation {
     let Reply::Value { value: json } = reply(value) else {
         panic!("a reply is a value");
     };
-    Carried { name, json: &json }.to_operation()
+    Operation::Own(OwnCommand {
+        name: name.into(),
+        json: json.into(),
+    })
 }
 
 #[track_caller]

@@ -1,14 +1,15 @@
 //! The operations and replies shared by all workloads. A system translates an operation into its own request type, and
 //! its own response type into a reply.
 
-#[doc(hidden)]
-pub mod carried;
 pub mod objects;
+#[doc(hidden)]
+pub mod own;
 pub(crate) mod record;
 mod store;
 mod words;
 
 use objects::{Call, CallResult};
+pub use own::OwnCommand;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 pub use store::{Command, Store};
@@ -22,6 +23,7 @@ pub type Value = Arc<str>;
 /// A client operation or an operator command.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "kebab-case", deny_unknown_fields)]
+#[non_exhaustive]
 pub enum Operation {
     /// Read the current value of a key.
     Read {
@@ -58,6 +60,8 @@ pub enum Operation {
         /// The method and its arguments.
         call: Call,
     },
+    /// A command of the system's own workload.
+    Own(OwnCommand),
     /// Operator command: replace the membership.
     Change {
         /// The new voters.
@@ -87,6 +91,14 @@ pub enum Operation {
 }
 
 impl Operation {
+    /// Returns the command, if this is one of the system's own workload.
+    pub fn as_own(&self) -> Option<&OwnCommand> {
+        match self {
+            Self::Own(command) => Some(command),
+            _ => None,
+        }
+    }
+
     /// Returns whether this is an operator command rather than a client operation.
     pub fn is_order(&self) -> bool {
         self.changes_members() || matches!(self, Self::Transfer { .. } | Self::Campaign)
@@ -96,7 +108,7 @@ impl Operation {
     #[inline]
     pub(crate) fn is_write(&self) -> bool {
         match self {
-            Self::Write { .. } | Self::Cas { .. } | Self::Append { .. } => true,
+            Self::Write { .. } | Self::Cas { .. } | Self::Append { .. } | Self::Own(_) => true,
             Self::Call { call, .. } => !call.is_query(),
             _ => false,
         }

@@ -1,6 +1,5 @@
 //! Operations and replies in English, for messages. An operation is an imperative, so that it can follow "to".
 
-use super::carried::Carried;
 use super::objects::{
     BankCall, Call, CallResult, CounterCall, Datum, ListCall, LockCall, LogCall, OrderCall, OrderState,
     PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
@@ -27,19 +26,19 @@ impl Display for Quoted<'_> {
 
 impl Display for Operation {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        if let Some(command) = Carried::of(self) {
-            let words = command.describe();
-            return match words.char_indices().nth(4 * SHOWN_MAX) {
-                None => f.write_str(&words),
-                Some((cut, _)) => write!(f, "{}… ({} bytes)", &words[..cut], words.len()),
-            };
-        }
         match self {
             Self::Read { key } => write!(f, "read k{key}"),
             Self::Write { key, value } => write!(f, "write {} to k{key}", Quoted(value)),
             Self::Cas { key, from, to } => write!(f, "set k{key} to {} if it is {}", Quoted(to), Quoted(from)),
             Self::Append { key, value } => write!(f, "append {} to k{key}", Quoted(value)),
             Self::Call { key, call } => f.write_str(&describe_call(*key, call)),
+            Self::Own(command) => {
+                let words = command.describe();
+                match words.char_indices().nth(4 * SHOWN_MAX) {
+                    None => f.write_str(&words),
+                    Some((cut, _)) => write!(f, "{}… ({} bytes)", &words[..cut], words.len()),
+                }
+            }
             Self::Change { voters, learners } => write!(
                 f,
                 "change the members to {} with {}",

@@ -145,6 +145,7 @@ pub(super) fn count_new_bytes(operation: &Operation) -> usize {
         Operation::Write { value, .. } | Operation::Append { value, .. } | Operation::Cas { to: value, .. } => {
             value.len()
         }
+        Operation::Own(command) => command.name.len() + command.json.len(),
         _ => 0,
     }
 }

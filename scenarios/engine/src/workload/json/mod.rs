@@ -15,7 +15,7 @@ mod write;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
-use squall_run::operation::carried::{MAP, NUMBER, OBJECTION, SOME};
+use squall_run::operation::own::{MAP, NUMBER, OBJECTION, SOME};
 
 pub(super) fn encode<T: Serialize>(value: &T) -> Result<String, Error> {
     Ok(value.serialize(write::Writer)?.to_string())

@@ -110,13 +110,6 @@ objects! {
     Order(order::Order, OrderCall),
 }
 
-impl Call {
-    /// Returns a stable binary encoding.
-    pub fn bytes(&self) -> Vec<u8> {
-        postcard::to_allocvec(self).expect("a call of numbers can be encoded")
-    }
-}
-
 impl Object {
     /// Evaluates a read-only call without changing the object.
     pub fn query(&self, call: &Call) -> CallResult {

@@ -4,7 +4,7 @@
 
 use super::tagged;
 use crate::operation::objects::Call;
-use crate::operation::{Key, Operation};
+use crate::operation::{Key, Operation, OwnCommand};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 
@@ -16,6 +16,7 @@ enum Compact<T, C> {
     Cas(Key, T, T),
     Append(Key, T),
     Call(Key, C),
+    Own(T, T),
 }
 
 /// A text that is borrowed from the input if possible, so that it is copied only once.
@@ -34,6 +35,7 @@ pub(super) fn serialize<S: Serializer>(operation: &Operation, serializer: S) -> 
         Operation::Cas { key, from, to } => Compact::Cas(*key, from, to),
         Operation::Append { key, value } => Compact::Append(*key, value),
         Operation::Call { key, call } => Compact::Call(*key, call),
+        Operation::Own(command) => Compact::Own(&command.name, &command.json),
         order => {
             return Err(serde::ser::Error::custom(format!(
                 "\"{order}\" is an operator's command, not a client operation"
@@ -63,5 +65,9 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
             value: value.0.into(),
         },
         Compact::Call(key, call) => Operation::Call { key, call },
+        Compact::Own(name, json) => Operation::Own(OwnCommand {
+            name: name.0.into(),
+            json: json.0.into(),
+        }),
     })
 }

@@ -5,7 +5,7 @@
 //! never runs it. A struct with the fields of all variants needs no buffer.
 
 use crate::operation::objects::Call;
-use crate::operation::{Key, Operation, Value};
+use crate::operation::{Key, Operation, OwnCommand, Value};
 use serde::de::{Error, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 use std::fmt;
@@ -26,6 +26,8 @@ struct Fields {
     from: Option<Value>,
     to: Option<Destination>,
     call: Option<Call>,
+    name: Option<Value>,
+    json: Option<Value>,
     voters: Option<Vec<u16>>,
     learners: Option<Vec<u16>>,
     node: Option<u16>,
@@ -68,6 +70,10 @@ impl Fields {
                 key: self.key.take()?,
                 call: self.call.take()?,
             },
+            "own" => Operation::Own(OwnCommand {
+                name: self.name.take()?,
+                json: self.json.take()?,
+            }),
             "change" => Operation::Change {
                 voters: self.voters.take()?,
                 learners: self.learners.take()?,
@@ -134,7 +140,7 @@ mod tests {
     use crate::operation::objects::CounterCall;
     use serde_json::json;
 
-    fn list_operations() -> [Operation; 10] {
+    fn list_operations() -> [Operation; 11] {
         [
             Operation::Read { key: 1 },
             Operation::Write {
@@ -159,6 +165,10 @@ mod tests {
                 learners: vec![2],
             },
             Operation::Join { node: 3, learner: true },
+            Operation::Own(OwnCommand {
+                name: "Stock".into(),
+                json: "3".into(),
+            }),
             Operation::Leave { node: 4 },
             Operation::Transfer { to: 2 },
             Operation::Campaign,

@@ -1,12 +1,8 @@
-//! How a user's own command travels inside an [`Operation`], which can get no new variant. This is no stable interface.
-//!
-//! It is an [`Operation::Append`] to a key that no workload has. The text is the command's name, a space, and its JSON.
+//! A user's own command, as an [`Operation`](super::Operation) holds it, and how it is shown to people.
 
-use super::{Key, Operation};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-
-/// Keys count from 0 and their number is a `Key` too, so no workload reaches this one.
-const KEY: Key = Key::MAX;
+use std::sync::Arc;
 
 /// The special keys of values that JSON cannot hold. The engine's module `workload::json` describes them.
 pub const MAP: &str = "$map";
@@ -17,36 +13,22 @@ pub const SOME: &str = "$some";
 /// The only key of an object that has a command in its field `command`. The engine's `workload::objection` writes it.
 pub const OBJECTION: &str = "$objection";
 
-/// A command that an operation carries.
-#[derive(Clone, Copy, Debug)]
-pub struct Carried<'a> {
-    /// The kind of command, such as `Restock`. It has no space.
-    pub name: &'a str,
+/// One of the commands of a system's own workload. `squall::workload::command` returns it as the system's type.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OwnCommand {
+    /// The kind of command, such as `Restock`.
+    pub name: Arc<str>,
     /// The whole command.
-    pub json: &'a str,
+    pub json: Arc<str>,
 }
 
-impl<'a> Carried<'a> {
-    /// Returns the command that `operation` carries, if it carries one.
-    pub fn of(operation: &'a Operation) -> Option<Self> {
-        let Operation::Append { key: KEY, value } = operation else {
-            return None;
-        };
-        let (name, json) = value.split_once(' ')?;
-        Some(Self { name, json })
-    }
-
-    /// Returns the operation that carries this command.
-    pub fn to_operation(self) -> Operation {
-        let value = [self.name, self.json].join(" ").into();
-        Operation::Append { key: KEY, value }
-    }
-
+impl OwnCommand {
     /// Returns what the command says beside its name, if anything, for people to read.
     // Inline, so that this crate need not optimise what only traces and messages use.
     #[inline]
-    pub fn find_arguments(self) -> Option<Value> {
-        let whole = show(self.json);
+    pub fn find_arguments(&self) -> Option<Value> {
+        let whole = show(&self.json);
         // By default serde writes a variant as `"Name"` or `{"Name": arguments}`, and one enum may wrap another.
         let mut inner = &whole;
         while let Some(fields) = inner.as_object().filter(|fields| fields.len() == 1) {
@@ -74,16 +56,16 @@ impl<'a> Carried<'a> {
 
     /// Returns whether `tag` is the command's name in any spelling of `#[serde(rename_all)]`.
     #[inline]
-    fn is_called(self, tag: &str) -> bool {
-        tag.replace(['_', '-'], "").eq_ignore_ascii_case(self.name)
+    fn is_called(&self, tag: &str) -> bool {
+        tag.replace(['_', '-'], "").eq_ignore_ascii_case(&self.name)
     }
 
     /// Returns the name and the arguments, such as `Restock {"amount":3}`.
     #[inline]
-    pub fn describe(self) -> String {
+    pub fn describe(&self) -> String {
         match self.find_arguments() {
             Some(arguments) => format!("{} {arguments}", self.name),
-            None => self.name.to_owned(),
+            None => self.name.to_string(),
         }
     }
 }
