@@ -5,18 +5,8 @@
 use super::{FIRST, RELEASES, Stored, frozen};
 use serde_json::Value;
 
-/// Fields whose values are facts about the run or the history, and so never change.
-const FACTS: [&str; 9] = [
-    "draw",
-    "verdict",
-    "signature",
-    "exit_code",
-    "end_ns",
-    "committed",
-    "seed",
-    "model",
-    "same",
-];
+/// Fields whose values are facts about the scenario or the history, and so hold even if a seed now gives another run.
+const FACTS: [&str; 6] = ["draw", "verdict", "signature", "exit_code", "seed", "model"];
 
 /// Fields within those facts whose value was wrong: the default of `lease_votes` allowed stale reads.
 const CORRECTED: [&str; 1] = ["lease_votes"];

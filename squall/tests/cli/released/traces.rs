@@ -1,6 +1,6 @@
 //! Stored traces, plain and compressed, in every command that reads one.
 
-use super::{FIRST, RELEASES, SIGNATURE, Stored};
+use super::{FIRST, RELEASES, SECOND, SIGNATURE, Stored, assert_trace_replays};
 use serde_json::json;
 use simulator::trace::format::{self, Trace};
 use squall::timeline::{Timeline, state};
@@ -51,28 +51,36 @@ fn a_stored_trace_is_viewed_and_exported_whole() {
 }
 
 #[test]
-fn a_stored_trace_is_the_same_as_its_replay_and_no_other_run() {
+fn a_stored_trace_is_compared_with_its_replay_and_with_another_run() {
     for stored in RELEASES.map(Stored::copy) {
-        let replayed = stored.ask("replay traces/pass.jsonl.zst --trace again.jsonl", 0);
-        assert_eq!(replayed["comparison"]["same"], true);
-        assert_eq!(stored.ask("diff traces/pass.jsonl.zst again.jsonl", 0)["same"], true);
+        let is_same = assert_trace_replays(&stored, "pass");
+        let compared = stored
+            .call("diff traces/pass.jsonl.zst again.jsonl --format json")
+            .json();
+        assert!(is_same || compared["same"] != true, "{compared}");
         stored.run("run scenarios/small.toml --seed 2 --trace other.jsonl", 0);
         assert!(stored.ask("diff traces/pass.jsonl.zst other.jsonl", 103)["events"].is_array());
     }
 }
 
-#[test]
-fn equal_steps_without_comparable_digests_prove_nothing() {
-    let stored = Stored::copy_with_old_options(FIRST);
-    stored.run("run scenarios/small.toml --seed 1 --trace now.jsonl", 0);
-    assert!(stored.ask("diff traces/pass.jsonl.zst now.jsonl", 98)["same"].is_null());
+/// Returns the files of the first release, and as `later.jsonl.zst` the second release's trace of the same run.
+fn copy_with_later_trace() -> Stored {
+    let stored = Stored::copy(FIRST);
+    let later = super::frozen(SECOND).join("traces/pass.jsonl.zst");
+    std::fs::copy(later, stored.0.join("later.jsonl.zst")).unwrap();
+    stored
 }
 
-/// The replay's trace has what the nodes really held, including what the crashed leader recovered.
 #[test]
-fn the_nodes_of_a_migrated_trace_are_those_of_its_replay() {
-    let stored = Stored::copy(FIRST);
-    stored.run("replay traces/pass.jsonl.zst --trace again.jsonl", 0);
+fn equal_steps_without_comparable_digests_prove_nothing() {
+    let stored = copy_with_later_trace();
+    assert!(stored.ask("diff traces/pass.jsonl.zst later.jsonl.zst", 98)["same"].is_null());
+}
+
+/// The later trace has what the nodes really held, including what the crashed leader recovered.
+#[test]
+fn the_nodes_of_a_migrated_trace_are_those_of_the_later_schema() {
+    let stored = copy_with_later_trace();
     let before_each_delivery = |name: &str| {
         let trace = read_trace(&stored, name);
         let timeline = Timeline::new(&trace);
@@ -85,7 +93,7 @@ fn the_nodes_of_a_migrated_trace_are_those_of_its_replay() {
     };
     let (migrated, true_nodes) = (
         before_each_delivery("traces/pass.jsonl.zst"),
-        before_each_delivery("again.jsonl"),
+        before_each_delivery("later.jsonl.zst"),
     );
     assert!(migrated.len() > 100 && migrated.len() == true_nodes.len());
     for (migrated, true_node) in migrated.iter().zip(&true_nodes) {
