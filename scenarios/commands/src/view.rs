@@ -163,9 +163,8 @@ impl ViewResult {
     fn text(&self) -> String {
         let lines = grouped(self.events as u64);
         let shown = match self.events - self.shown {
-            // `run` counts the events without their effects, and a trace does not record that number. The words up to
-            // "events" are those of the releases, which scripts may look for.
-            0 => format!("all {lines} events and effects (trace lines)"),
+            // `run` counts the events without their effects, and a trace does not record that number.
+            0 => format!("all {lines} trace lines"),
             _ => format!(
                 "{} of {lines} trace lines: --max-size makes room for more",
                 grouped(self.shown as u64)

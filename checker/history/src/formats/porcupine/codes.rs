@@ -163,13 +163,6 @@ impl Codes {
             "{}, as in Porcupine's own tests (`--op` overrides)",
             meanings.join(", ")
         );
-        let note = Note::new("codes", text);
-        // Earlier releases printed commands with `--no-guess` and without any code, and those must go on working.
-        let is_left_to_format = options.is_complete && !options.has_porcupine_codes;
-        Ok(Some(if is_left_to_format {
-            note
-        } else {
-            note.stated_by(guessed)
-        }))
+        Ok(Some(Note::new("codes", text).stated_by(guessed)))
     }
 }

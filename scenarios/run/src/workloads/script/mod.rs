@@ -159,7 +159,6 @@ impl Script {
 
     /// Returns the operations that `client` runs after the faults. The objects are divided by key among all `clients`.
     pub fn share(&self, client: ClientId, clients: u16) -> Vec<Operation> {
-        // Any order of the keys would do, but another would change the run of every seed.
         let own_keys = (0..self.keys()).rev().filter(|key| key % clients == client.0);
         let mut operations = Vec::new();
         for (number, key) in own_keys.enumerate() {
