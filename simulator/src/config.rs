@@ -2,7 +2,6 @@
 
 use crate::clock::{ClockConfig, DRIFT_LIMIT_PPM};
 use crate::decision::DecisionSource;
-use crate::digest::DigestAlgorithm;
 use crate::disk::DiskConfig;
 use crate::fault::{FaultError, PlannedFault};
 use crate::latency::Latency;
@@ -19,9 +18,6 @@ pub struct WorldConfig {
     /// Whether random decisions are drawn from the seed or supplied.
     #[serde(default)]
     pub chance: DecisionSource,
-    /// The hash function of [`crate::World::digest`].
-    #[serde(default)]
-    pub digest: DigestAlgorithm,
     /// The initial network behaviour.
     pub network: NetworkConfig,
     /// How disks behave.
@@ -91,7 +87,6 @@ impl WorldConfig {
         Self {
             seed,
             chance: DecisionSource::Drawn,
-            digest: DigestAlgorithm::default(),
             network: NetworkConfig::default(),
             disk: DiskConfig::default(),
             clocks: ClockConfig::default(),

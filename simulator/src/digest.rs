@@ -2,9 +2,8 @@
 //!
 //! Events are encoded in a fixed little-endian format, buffered, and hashed in blocks.
 //!
-//! The hash is XXH3, or BLAKE3 on request. A digest does not depend on whether a trace is recorded.
+//! The hash is XXH3 with 128 bits. A digest does not depend on whether a trace is recorded.
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use twox_hash::XxHash3_128;
 
@@ -13,44 +12,20 @@ const BLOCK: usize = 2 * 1024;
 /// The size of what [`Digester::entry`] writes.
 const ENTRY_HEAD_BYTES: usize = 21;
 
-/// The hash function of a digest. It does not affect the run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum DigestAlgorithm {
-    /// XXH3 with 128 bits: fast, and enough against accidental collisions.
-    #[default]
-    Xxh3,
-    /// BLAKE3 with 256 bits: cryptographic. Older capsules and traces have such digests.
-    Blake3,
-}
-
-impl DigestAlgorithm {
-    /// Returns the algorithm to compare a recorded hexadecimal digest with, judging by its length.
-    pub fn of_recorded(digest: &str) -> Self {
-        if digest.len() == 2 * blake3::OUT_LEN {
-            Self::Blake3
-        } else {
-            Self::Xxh3
-        }
-    }
-}
-
-/// The hash of everything that happened in a world.
+/// The hash of everything that happened in a world. It is shown as 32 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Digest {
-    /// By [`DigestAlgorithm::Xxh3`].
-    Xxh3([u8; 16]),
-    /// By [`DigestAlgorithm::Blake3`].
-    Blake3([u8; 32]),
-}
+pub struct Digest(pub [u8; 16]);
 
 impl Digest {
-    /// Returns the 16 or 32 bytes.
+    /// Returns the 16 bytes.
     pub fn as_bytes(&self) -> &[u8] {
-        match self {
-            Self::Xxh3(bytes) => bytes,
-            Self::Blake3(bytes) => bytes,
-        }
+        &self.0
+    }
+
+    /// Returns whether a stored digest, in hexadecimal, is the BLAKE3 hash of release 1. That differs from today's
+    /// digest even if the runs are the same, and so does each sample of it.
+    pub fn is_of_first_release(stored: &str) -> bool {
+        stored.len() == 64
     }
 
     /// Returns the first 16 hexadecimal digits, enough to tell runs apart at a glance.
@@ -92,7 +67,7 @@ impl fmt::Debug for Stamp<'_> {
 /// Returns the bytes that `write` folds in, which must be fewer than a block.
 #[cfg(test)]
 pub(crate) fn collect_stamp(write: impl FnOnce(&mut Stamp<'_>)) -> Vec<u8> {
-    let digester = &mut Digester::new(DigestAlgorithm::default());
+    let digester = &mut Digester::new();
     write(&mut Stamp { digester });
     digester.buffered().to_vec()
 }
@@ -191,7 +166,7 @@ pub(crate) enum Entry {
 /// The running digest of a world.
 #[derive(Clone)]
 pub(crate) struct Digester {
-    hasher: Hasher,
+    hasher: Box<XxHash3_128>,
     /// The bytes that are not hashed yet are `buffer[..filled]`. A `Vec` would cost a call for each number in a user's
     /// development build, which does not inline its `reserve`.
     buffer: [u8; BLOCK],
@@ -200,28 +175,10 @@ pub(crate) struct Digester {
     hashed: u64,
 }
 
-#[derive(Clone)]
-enum Hasher {
-    Xxh3(Box<XxHash3_128>),
-    Blake3(Box<blake3::Hasher>),
-}
-
-impl Hasher {
-    fn update(&mut self, bytes: &[u8]) {
-        match self {
-            Self::Xxh3(hasher) => hasher.write(bytes),
-            Self::Blake3(hasher) => _ = hasher.update(bytes),
-        }
-    }
-}
-
 impl Digester {
-    pub fn new(algorithm: DigestAlgorithm) -> Self {
+    pub fn new() -> Self {
         Self {
-            hasher: match algorithm {
-                DigestAlgorithm::Xxh3 => Hasher::Xxh3(Box::default()),
-                DigestAlgorithm::Blake3 => Hasher::Blake3(Box::default()),
-            },
+            hasher: Box::default(),
             buffer: [0; BLOCK],
             filled: 0,
             hashed: 0,
@@ -280,8 +237,8 @@ impl Digester {
     #[cold]
     #[inline(never)]
     fn hash_buffer_and(&mut self, more: &[u8]) {
-        self.hasher.update(&self.buffer[..self.filled]);
-        self.hasher.update(more);
+        self.hasher.write(&self.buffer[..self.filled]);
+        self.hasher.write(more);
         self.hashed += (self.filled + more.len()) as u64;
     }
 
@@ -298,11 +255,8 @@ impl Digester {
     /// The digest of all entries so far.
     pub fn digest(&self) -> Digest {
         let mut hasher = self.hasher.clone();
-        hasher.update(self.buffered());
-        match hasher {
-            Hasher::Xxh3(hasher) => Digest::Xxh3(hasher.finish_128().to_be_bytes()),
-            Hasher::Blake3(hasher) => Digest::Blake3(*hasher.finalize().as_bytes()),
-        }
+        hasher.write(self.buffered());
+        Digest(hasher.finish_128().to_be_bytes())
     }
 }
 
@@ -312,15 +266,7 @@ mod tests {
 
     #[test]
     fn where_the_blocks_end_does_not_matter() {
-        let xxh3 = |bytes: &[u8]| Digest::Xxh3(xxhash_rust::xxh3::xxh3_128(bytes).to_be_bytes());
-        agrees(DigestAlgorithm::Xxh3, xxh3);
-        agrees(DigestAlgorithm::Blake3, |bytes| {
-            Digest::Blake3(*blake3::hash(bytes).as_bytes())
-        });
-    }
-
-    fn agrees(algorithm: DigestAlgorithm, at_once: fn(&[u8]) -> Digest) {
-        let mut digester = Digester::new(algorithm);
+        let mut digester = Digester::new();
         let mut bytes = Vec::new();
         for number in 0..5_000_u64 {
             digester
@@ -338,14 +284,14 @@ mod tests {
             bytes.extend([&[4][..], &[0; 20], &(length as u64).to_le_bytes(), &long].concat());
         }
         assert!(bytes.len() > 3 * BLOCK);
-        assert_eq!(digester.digest(), at_once(&bytes));
-        assert_eq!(DigestAlgorithm::of_recorded(&digester.digest().to_string()), algorithm);
+        let at_once = xxhash_rust::xxh3::xxh3_128(&bytes);
+        assert_eq!(digester.digest(), Digest(at_once.to_be_bytes()));
     }
 
     #[test]
     fn each_part_of_an_entry_counts() {
         let digest = |entry, time, ticket, to, from, byte| {
-            let mut digester = Digester::new(DigestAlgorithm::default());
+            let mut digester = Digester::new();
             digester.entry(entry, time, ticket, to, from).u8(byte);
             digester.digest()
         };
@@ -361,8 +307,8 @@ mod tests {
 
     #[test]
     fn a_digest_is_shown_in_hexadecimal() {
-        let digest = Digest::Blake3([0x0f; 32]);
-        assert_eq!(digest.to_string(), "0f".repeat(32));
+        let digest = Digest([0x0f; 16]);
+        assert_eq!(digest.to_string(), "0f".repeat(16));
         assert_eq!(digest.short(), "0f".repeat(8));
     }
 }

@@ -93,22 +93,16 @@ impl FaultClass {
     }
 }
 
-/// The name under which second copies of clients' requests are counted.
-#[doc(hidden)]
-pub const DUPLICATED_REQUESTS: &str = "duplicated-requests";
-/// The name under which clients' requests are counted that were stalled, or overtaken by later ones.
-#[doc(hidden)]
-pub const LATE_REQUESTS: &str = "late-requests";
-
 /// One counter for each class of faults, and one for the faults that were skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exposure {
     counts: [u64; FaultClass::ALL.len()],
     skipped: u64,
     undetected: u64,
-    /// Further counts, sorted by name. Users can match [`FaultClass`] exhaustively and write a harness's reports as
-    /// literals, so neither can grow. These travel with a run's exposure instead.
-    named: Vec<(String, u64)>,
+    /// The clients' requests that were stalled, or overtaken by later ones. Each also counts in its class.
+    pub late_requests: u64,
+    /// The second copies of clients' requests that were delivered. Each also counts in its class.
+    pub duplicated_requests: u64,
 }
 
 impl Default for Exposure {
@@ -117,7 +111,8 @@ impl Default for Exposure {
             counts: [0; FaultClass::ALL.len()],
             skipped: 0,
             undetected: 0,
-            named: Vec::new(),
+            late_requests: 0,
+            duplicated_requests: 0,
         }
     }
 }
@@ -168,7 +163,7 @@ impl Exposure {
             counts: self.counts.map(|count| count.min(1)),
             skipped: self.skipped.min(1),
             undetected: self.undetected.min(1),
-            named: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -179,41 +174,8 @@ impl Exposure {
         }
         self.skipped = self.skipped.saturating_add(other.skipped);
         self.undetected = self.undetected.saturating_add(other.undetected);
-        for (name, more) in &other.named {
-            self.add_named(name, *more);
-        }
-    }
-
-    /// Adds to a count that is no class of faults.
-    #[doc(hidden)]
-    #[cold]
-    pub fn add_named(&mut self, name: &str, more: u64) {
-        match self.named.binary_search_by(|(known, _)| known.as_str().cmp(name)) {
-            Ok(index) => self.named[index].1 = self.named[index].1.saturating_add(more),
-            Err(index) => self.named.insert(index, (name.to_owned(), more)),
-        }
-    }
-
-    /// Replaces such a count. This is for a figure that is no sum, such as a maximum.
-    #[doc(hidden)]
-    pub fn set_named(&mut self, name: &str, value: u64) {
-        match self.named.binary_search_by(|(known, _)| known.as_str().cmp(name)) {
-            Ok(index) => self.named[index].1 = value,
-            Err(index) => self.named.insert(index, (name.to_owned(), value)),
-        }
-    }
-
-    /// Returns what [`add_named`](Self::add_named) has counted, sorted by name.
-    #[doc(hidden)]
-    pub fn named(&self) -> &[(String, u64)] {
-        &self.named
-    }
-
-    /// Returns one of those counts.
-    #[doc(hidden)]
-    pub fn count_named(&self, name: &str) -> u64 {
-        let found = self.named.iter().find(|(known, _)| known == name);
-        found.map_or(0, |(_, count)| *count)
+        self.late_requests = self.late_requests.saturating_add(other.late_requests);
+        self.duplicated_requests = self.duplicated_requests.saturating_add(other.duplicated_requests);
     }
 
     #[inline]

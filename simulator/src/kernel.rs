@@ -313,7 +313,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             clock_decisions,
             applied: (config.chance != DecisionSource::Drawn).then(Vec::new),
             exposure: Exposure::default(),
-            digester: Digester::new(config.digest),
+            digester: Digester::new(),
             trace,
             halt: None,
         }

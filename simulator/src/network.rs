@@ -10,7 +10,7 @@ mod fate;
 mod impairment;
 mod links;
 
-use crate::exposure::{DUPLICATED_REQUESTS, Exposure, FaultClass, LATE_REQUESTS};
+use crate::exposure::{Exposure, FaultClass};
 use crate::id::{Endpoint, NodeId};
 use crate::latency::Latency;
 use crate::random::{Ratio, Stream};
@@ -427,14 +427,11 @@ impl Network {
             return;
         }
         if matches!(from, Endpoint::Client(_)) {
-            seen.add_named(
-                if tag.is_copy() {
-                    DUPLICATED_REQUESTS
-                } else {
-                    LATE_REQUESTS
-                },
-                1,
-            );
+            if tag.is_copy() {
+                seen.duplicated_requests += 1;
+            } else {
+                seen.late_requests += 1;
+            }
         }
     }
 

@@ -3,7 +3,7 @@
 
 use crate::file::{File, Phase};
 use simulator::{Exposure, FaultClass};
-use squall_engine::run::activity::{Basis, Counter};
+use squall_engine::run::activity::{Activity, Basis, Counter};
 use squall_engine::scenario::Scenario;
 use std::collections::BTreeSet;
 
@@ -48,10 +48,10 @@ pub(crate) fn has_fault_struck(faults: &Exposure) -> bool {
 }
 
 impl Coverage {
-    /// Adds itself to the counts of a run, which must have its faults and its operations.
-    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Exposure) {
+    /// Adds itself to the counts of a run, which must have its operations and what its host has injected.
+    pub(crate) fn count(&self, file: &File, scenario: &Scenario, faults: &Exposure, counts: &mut Activity) {
         self.count_contact(file, counts);
-        if has_fault_struck(counts) {
+        if has_fault_struck(faults) {
             for test in file.tests.iter().filter(|test| test.phase == Phase::Faults) {
                 let has_met = !self.tests_before_faults.contains(test.name.as_str());
                 let name = format!("the test {}", test.name);
@@ -67,12 +67,12 @@ impl Coverage {
             );
         }
         self.count_patterns(file, scenario, counts);
-        if counts.is_zero() && Counter::Injected.list(counts).all(|(_, count)| count == 0) {
+        if faults.is_zero() && Counter::Injected.list(counts).all(|(_, count)| count == 0) {
             count_service(counts);
         }
     }
 
-    fn count_contact(&self, file: &File, counts: &mut Exposure) {
+    fn count_contact(&self, file: &File, counts: &mut Activity) {
         let is_in_contact = |name: &str| self.datagrams > 0 || self.tests_in_contact.contains(name);
         // The setup may start work that the servers then check by themselves.
         let mut setup = file.tests.iter().filter(|test| test.phase == Phase::Setup);
@@ -91,7 +91,7 @@ impl Coverage {
         }
     }
 
-    fn count_patterns(&self, file: &File, scenario: &Scenario, counts: &mut Exposure) {
+    fn count_patterns(&self, file: &File, scenario: &Scenario, counts: &mut Activity) {
         for process in &file.processes {
             for (key, pattern) in [("leader", &process.leader), ("follower", &process.follower)] {
                 if pattern.is_some() {
@@ -113,7 +113,7 @@ impl Coverage {
 }
 
 /// Counts for each kind of operation in a run without faults whether most of them have had a result.
-fn count_service(counts: &mut Exposure) {
+fn count_service(counts: &mut Activity) {
     let tried: Vec<(String, u64)> = Counter::Tried
         .list(counts)
         .map(|(kind, n)| (kind.to_owned(), n))

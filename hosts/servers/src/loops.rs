@@ -173,7 +173,7 @@ pub(crate) fn note(found: Loop) {
 /// Makes the report of a run say that the real timer has found some of its `loops`.
 pub(crate) fn admit_timer(report: &mut RunReport, loops: &KnownLoops) {
     for known in loops.list() {
-        Basis::KnownLoop.count(&mut report.exposure, &known.to_string(), false);
+        Basis::KnownLoop.count(&mut report.activity, &known.to_string(), false);
     }
     let text = loops.to_string();
     if let Some(failure) = &mut report.failure {

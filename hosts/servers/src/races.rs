@@ -2,8 +2,7 @@
 
 use crate::file::File;
 use crate::settings::HOLDS;
-use simulator::Exposure;
-use squall_engine::run::activity::Basis;
+use squall_engine::run::activity::{Activity, Basis};
 use squall_engine::scenario::{Scenario, SettingValue};
 use squall_engine::verdict::Failure;
 use squall_hosting::endings::KEEPS_RUNNING;
@@ -61,7 +60,7 @@ impl Reach {
             .extend(kernel.list_processes_with_generated_code());
     }
 
-    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Exposure) {
+    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Activity) {
         // Generated code is the better reason for a run without a hold.
         let is_explained = !self.has_held && !self.with_generated_code.is_empty();
         if (are_drawn(file, scenario) || scenario.name == "races") && !is_explained {

@@ -9,8 +9,8 @@ use crate::functions::Watches;
 use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
-use simulator::{Endpoint, Exposure, NodeId};
-use squall_engine::run::activity::{Basis, Counter};
+use simulator::{Endpoint, NodeId};
+use squall_engine::run::activity::{Activity, Basis, Counter};
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::KEEPS_RUNNING;
@@ -179,7 +179,7 @@ impl Record {
     }
 
     /// Adds the tests, as kinds of operation, the assertions and the incidents to a run's activity.
-    pub(crate) fn count(&self, counts: &mut Exposure) {
+    pub(crate) fn count(&self, counts: &mut Activity) {
         for (name, (started, passed)) in self.tests.iter().filter(|(_, (started, _))| *started > 0) {
             let kind = format!("test {name}");
             Counter::Tried.add(counts, &kind, *started);

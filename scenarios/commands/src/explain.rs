@@ -11,7 +11,6 @@ use crate::terminal::signals::{self, interruption};
 use clap::Args;
 use indicatif::ProgressBar;
 use serde::Serialize;
-use simulator::DigestAlgorithm;
 use simulator::trace::format::TraceFooter;
 use squall_base::exit;
 use squall_base::text::layout::Layout;
@@ -174,7 +173,7 @@ fn check_still_fails(fork_source: &ForkSource, recorded: &TraceFooter) -> Result
     if recorded.verdict.starts_with("process/") {
         return Ok(());
     }
-    let now = fork_source.run(DigestAlgorithm::of_recorded(&recorded.digest));
+    let now = fork_source.run();
     if now.failure.is_none() {
         return Err(CliError::Usage(format!(
             "--when needs a failure, but {} is gone: this build passes the recorded run. Omit --when to read what \

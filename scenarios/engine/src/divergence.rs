@@ -5,7 +5,7 @@ use crate::system::PlantedBug;
 use checker::sort;
 use serde_json::Value;
 use simulator::{EventLine, TraceEvent, TraceSink};
-use squall_run::run::{RunOptions, RunReport, guarded_with_sink};
+use squall_run::run::{RunOptions, RunReport, RunRequest};
 use squall_run::verdict::{Failure, FailureKind};
 use squall_scenario::scenario::Scenario;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -45,7 +45,9 @@ pub fn compare_reports(
             bug,
             ..RunOptions::default()
         };
-        guarded_with_sink(scenario, one.seed, options, Some(sink))
+        RunRequest::new(scenario, one.seed, options)
+            .with_sink(Some(sink))
+            .execute_guarded()
     };
     compare(scenario, one, other, &traced)
 }

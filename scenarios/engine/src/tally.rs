@@ -3,14 +3,11 @@
 use crate::pairs::Pairs;
 use simulator::Exposure;
 use squall_run::run::RunReport;
-use squall_run::run::activity::Counter;
+use squall_run::run::activity::{Activity, Counter};
 use squall_run::run::outage::Outage;
 use squall_run::situations::Situations;
 use std::cmp::Reverse;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
-
-/// The name under which a tally's `exposure` has the seed of its longest outage.
-const OUTAGE_SEED: &str = "outage/seed";
 
 /// The upper bounds, in election timeouts, of the recovery time histogram that a [`Tally`] keeps for each milestone. A
 /// final bucket counts slower runs.
@@ -42,6 +39,10 @@ pub struct Tally {
     pub digests: u64,
     /// How often each fault fired.
     pub exposure: Exposure,
+    /// What else the runs have exercised.
+    pub activity: Activity,
+    /// The longest outage of any run, and the seed of that run. Results of older releases have none.
+    pub longest_outage: Option<(Outage, u64)>,
     /// How often each situation was reached.
     pub situations: Situations,
     /// The longest time from the end of the faults to each [`Milestone`](crate::recovery::Milestone), in thousandths of
@@ -62,15 +63,12 @@ pub struct Tally {
 impl Tally {
     /// Tallies one run. The verdict and feature pairs are left unset because they depend on the scenario.
     pub fn of(report: &RunReport) -> Self {
-        // Beside the faults, `exposure` carries named counts. These two show whether a failure needs one cluster size.
-        let mut exposure = report.exposure.clone();
+        // These two counts show whether a failure needs one cluster size.
+        let mut activity = report.activity.clone();
         let size = report.draw.all_nodes();
-        Counter::Size.add(&mut exposure, &size.to_string(), 1);
+        Counter::Size.add(&mut activity, &size.to_string(), 1);
         if let Some(failure) = &report.failure {
-            Counter::Failed.add(&mut exposure, &format!("{size}/{}", failure.signature), 1);
-        }
-        if Outage::read(&exposure).is_some() {
-            exposure.set_named(OUTAGE_SEED, report.seed);
+            Counter::Failed.add(&mut activity, &format!("{size}/{}", failure.signature), 1);
         }
         Self {
             runs: 1,
@@ -82,7 +80,9 @@ impl Tally {
             unknown_outcomes: report.unknown_outcomes as u64,
             committed: report.committed,
             digests: xxh3_64_with_seed(report.digest.as_bytes(), report.seed),
-            exposure,
+            exposure: report.exposure.clone(),
+            activity,
+            longest_outage: report.outage.map(|outage| (outage, report.seed)),
             situations: report.situations,
             slowest: report.recovered.map(Option::unwrap_or_default),
             recoveries: report.recovered.map(recovery),
@@ -91,11 +91,6 @@ impl Tally {
             runs_with_effect: report.effective.iter().map(|had| u64::from(*had)).collect(),
             pairs: Pairs::default(),
         }
-    }
-
-    /// Returns the longest outage of any run, and the seed of that run. Results of older releases have none.
-    pub fn longest_outage(&self) -> Option<(Outage, u64)> {
-        Some((Outage::read(&self.exposure)?, self.exposure.count_named(OUTAGE_SEED)))
     }
 
     /// Adds another tally.
@@ -110,14 +105,10 @@ impl Tally {
         self.committed += other.committed;
         self.digests = self.digests.wrapping_add(other.digests);
         // Of two equal outages the one with the lower seed stays, so that the order of merging does not matter.
-        let outages = self.longest_outage().into_iter().chain(other.longest_outage());
-        let longest = outages.max_by_key(|(outage, seed)| (outage.lasted, Reverse(*seed), *outage));
+        let outages = self.longest_outage.into_iter().chain(other.longest_outage);
+        self.longest_outage = outages.max_by_key(|(outage, seed)| (outage.lasted, Reverse(*seed), *outage));
         self.exposure.merge(&other.exposure);
-        // That has added up the figures of the two.
-        if let Some((outage, seed)) = longest {
-            outage.write(&mut self.exposure);
-            self.exposure.set_named(OUTAGE_SEED, seed);
-        }
+        self.activity.merge(&other.activity);
         self.situations.merge(&other.situations);
         for (slowest, other) in self.slowest.iter_mut().zip(other.slowest) {
             *slowest = (*slowest).max(other);

@@ -7,6 +7,7 @@ use serde::ser::Serializer;
 use simulator::Exposure;
 use squall_base::names::intern;
 use squall_base::text::grouped;
+use squall_engine::run::RunReport;
 use squall_engine::run::activity::Counter;
 use squall_engine::situations::Situations;
 
@@ -21,9 +22,9 @@ impl Counts {
     }
 
     /// The same for one run, with the faults that its host has injected itself.
-    pub(crate) fn of_faults_in_run(exposure: &Exposure) -> Self {
-        let mut counts = Self::of_faults(exposure);
-        let injected = Counter::Injected.list(exposure);
+    pub(crate) fn of_faults_in_run(report: &RunReport) -> Self {
+        let mut counts = Self::of_faults(&report.exposure);
+        let injected = Counter::Injected.list(&report.activity);
         counts.0.extend(injected.map(|(name, count)| (intern(name), count)));
         counts
     }

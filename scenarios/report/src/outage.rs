@@ -46,7 +46,7 @@ pub(crate) struct SweepOutage {
 
 impl SweepOutage {
     pub(crate) fn of(scenario: &str, tally: &Tally) -> Option<Self> {
-        let (outage, seed) = tally.longest_outage()?;
+        let (outage, seed) = tally.longest_outage?;
         Some(Self {
             scenario: scenario.to_owned(),
             seed: format_seed(seed),

@@ -56,7 +56,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The properties that need nothing beyond a logbook's own methods, for
 /// [`System::log_properties`](crate::system::System::log_properties). Most others need a [`note`](Logbook::note).
-pub const PROPERTIES: [&str; 13] = [
+pub const PROPERTIES: &[&str] = &[
     "election-safety",
     "leader-append-only",
     "log-matching",

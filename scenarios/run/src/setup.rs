@@ -3,14 +3,16 @@
 use crate::run_plan::RunPlan;
 use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, PlantedBug, System};
+use crate::workloads::chains::Chains;
 use crate::workloads::client::{Client, ClientConfig};
+use crate::workloads::edge_values::EdgeValues;
 use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
 use checker::sort;
 use simulator::{
-    ClientId, ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency,
-    LinkConfig, NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
+    ClientId, ClockConfig, ConfigError, DecisionSource, DiskConfig, Duration, FaultAction, Latency, LinkConfig,
+    NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
 use squall_scenario::harness::small;
 use squall_scenario::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
@@ -30,8 +32,6 @@ pub struct WorldInputs<'a> {
     pub bug: Option<&'static PlantedBug>,
     /// Whether to record a trace, starting from the first boot.
     pub trace: bool,
-    /// The hash function of the digest.
-    pub digest: DigestAlgorithm,
 }
 
 /// Builds the world for one run: its network, disks, nodes and clients. `draw` has the sizes that the seed has chosen
@@ -75,7 +75,6 @@ pub fn world<S: System>(
             given: run_plan.map(|run_plan| run_plan.tasks_of(id)),
             ..client_config(scenario, draw)
         });
-        client.configure(scenario);
         if !has_clients {
             // A world always has a client, even if its system takes no requests.
             client.make_idle();
@@ -135,7 +134,6 @@ fn world_config(
         config.network.links.memory = OLD_MESSAGES_KEPT;
     }
     config.trace = inputs.trace;
-    config.digest = inputs.digest;
     config
 }
 
@@ -276,5 +274,12 @@ fn client_config(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
         sticky: draw.sticky,
         faults_end: Time(scenario.time.chaos_ns),
         given: None,
+        is_refusal_final: scenario.strictness().is_refusal_final,
+        late_requests: Ratio::from_ppm(scenario.strictness().late_requests_ppm),
+        // The deadlines of recovery allow a quarter of the timeout for each attempt.
+        retry_pause: Duration(scenario.strictness().retry_pause_ns.min(timeout.0 / 4)),
+        edge_values: EdgeValues::new(scenario),
+        chains: scenario.strictness().is_chained.then(|| Chains::new(mix.write > 0)),
+        is_aimed: scenario.strictness().is_aimed(),
     }
 }

@@ -6,7 +6,7 @@
 
 use crate::subject::Subject;
 use serde::Serialize;
-use simulator::{DigestAlgorithm, Time};
+use simulator::Time;
 use squall_base::clock::Stopwatch;
 use squall_engine::capsule::Capsule;
 use squall_engine::checker::sort;
@@ -166,11 +166,8 @@ impl ForkSource {
     }
 
     /// Makes the run itself, without forking it.
-    pub fn run(&self, digest: DigestAlgorithm) -> RunReport {
-        let options = RunOptions {
-            digest,
-            ..RunOptions::default()
-        };
+    pub fn run(&self) -> RunReport {
+        let options = RunOptions::default();
         match self {
             Self::Seed(subject, seed) => {
                 let bug = subject.bug;

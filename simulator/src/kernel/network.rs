@@ -4,7 +4,7 @@ use super::Kernel;
 use crate::decision::{DecisionScope, Topic};
 use crate::digest::Entry;
 use crate::event::{Event, InFlightMessage, Message, party};
-use crate::exposure::{FaultClass, LATE_REQUESTS};
+use crate::exposure::FaultClass;
 use crate::id::{ClientId, NodeId};
 use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
@@ -80,7 +80,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 if stall != Duration::ZERO {
                     cold_path();
                     self.exposure.add(FaultClass::DelayTail);
-                    self.exposure.add_named(LATE_REQUESTS, 1);
+                    self.exposure.late_requests += 1;
                     arrival += stall;
                     late = late.map(|late| late + stall);
                 }

@@ -2,7 +2,7 @@
 
 use super::assumptions::write;
 use simulator::{DecisionSource, TraceEvent};
-use squall::run::{RunOptions, run, run_with_plan};
+use squall::run::{RunOptions, RunRequest, run};
 use squall::scenario::Scenario;
 
 const MILLISECOND: u64 = 1_000_000;
@@ -118,7 +118,9 @@ fn a_replay_equals_the_run_even_if_many_events_share_an_instant() {
             let plan = first.run_plan.unwrap();
             assert!(plan.operations() > 20);
             let decisions = DecisionSource::Given(plan.decisions.clone());
-            let replay = run_with_plan(&scenario, seed, &plan, &decisions, (options, None)).unwrap();
+            let replay = RunRequest::new(&scenario, seed, options)
+                .with_plan(&plan, &decisions)
+                .execute();
             assert!(
                 outline(&replay.trace) == outline(&first.trace),
                 "seed {seed} with {set:?}"

@@ -3,7 +3,6 @@
 
 use squall::capsule::Capsule;
 use squall::run::activity::Counter;
-use squall::run::outage::Outage;
 use squall::run::{RunOptions, RunReport, run, runs_by_default};
 use squall::scenario::{Scenario, parse};
 use squall::situations::Situation;
@@ -58,7 +57,7 @@ fn run_once(text: &str, settings: &[&str]) -> RunReport {
 }
 
 fn was_tested(report: &RunReport) -> bool {
-    Counter::Tested.get(&report.exposure, "catch-up") == 1
+    Counter::Tested.get(&report.activity, "catch-up") == 1
 }
 
 #[test]
@@ -111,7 +110,7 @@ fn a_follower_that_has_lost_its_disk_catches_up_too() {
 #[test]
 fn writes_go_on_when_the_follower_behind_the_narrow_link_is_needed() {
     let text = format!("{RETURN}[[fault]]\nkind = 'crash'\ntarget = 'n1'\nat = '9s'\nfor = '4s'");
-    let outage_ms = |settings: &[&str]| Outage::read(&run_once(&text, settings).exposure).unwrap().lasted.0 / 1_000_000;
+    let outage_ms = |settings: &[&str]| run_once(&text, settings).outage.unwrap().lasted.0 / 1_000_000;
     assert!(outage_ms(&[]) < 500);
     assert!(outage_ms(&[OFF, "expect.catch_up=off"]) > 3_000);
 }

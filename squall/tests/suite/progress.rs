@@ -4,7 +4,6 @@
 use simulator::{FaultAction, Time};
 use squall::capsule::Capsule;
 use squall::run::activity::Counter;
-use squall::run::outage::Outage;
 use squall::run::{RunOptions, RunReport, run, runs_by_default};
 use squall::scenario::{Scenario, ScenarioError, parse};
 
@@ -52,7 +51,7 @@ fn run_once(scenario: &Scenario) -> RunReport {
 }
 
 fn was_tested(report: &RunReport) -> bool {
-    Counter::Tested.get(&report.exposure, "progress") == 1
+    Counter::Tested.get(&report.activity, "progress") == 1
 }
 
 /// Asserts that no write succeeds for longer than the bound, and that the run neither fails nor counts as a test.
@@ -60,7 +59,7 @@ fn was_tested(report: &RunReport) -> bool {
 fn assert_excused(faults: &[&str], settings: &[&str]) {
     let report = run_once(&read(faults, settings));
     assert_eq!(report.failure, None);
-    let outage = Outage::read(&report.exposure).unwrap();
+    let outage = report.outage.unwrap();
     assert!(outage.lasted.0 > 4 * SECOND, "{outage:?}");
     assert!(!was_tested(&report));
 }
@@ -84,8 +83,8 @@ fn a_stall_beside_a_healthy_majority_fails_and_replays() {
 fn without_the_key_the_same_stall_is_only_reported() {
     let report = run_once(&read(&[BRIDGE], &[NO_CHECK_QUORUM, "expect.progress=off"]));
     assert_eq!(report.failure, None);
-    assert_eq!(Counter::Demanded.get(&report.exposure, "progress"), 0);
-    let outage = Outage::read(&report.exposure).unwrap();
+    assert_eq!(Counter::Demanded.get(&report.activity, "progress"), 0);
+    let outage = report.outage.unwrap();
     assert!((5 * SECOND..7 * SECOND).contains(&outage.lasted.0), "{outage:?}");
 }
 
@@ -132,7 +131,7 @@ fn the_majority_must_be_one_of_the_current_voters() {
         format!("{CLUSTER}[[operator]]\nat = '1500ms'\nremove = 'n3'\n[[fault]]\n{BRIDGE}\nat = '2s'\nfor = '6s'");
     let report = run_once(&read_text(&text, &[NO_CHECK_QUORUM]).unwrap());
     assert_eq!(report.failure, None);
-    assert!(Outage::read(&report.exposure).unwrap().lasted.0 > 4 * SECOND);
+    assert!(report.outage.unwrap().lasted.0 > 4 * SECOND);
 }
 
 #[test]
@@ -149,7 +148,7 @@ fn a_leader_that_works_but_is_slow_or_out_of_reach_is_excused() {
     *to = vec![simulator::ClientId(0).into(), simulator::ClientId(1).into()];
     let report = capsule.run(RunOptions::default());
     assert_eq!(report.failure, None);
-    assert!(Outage::read(&report.exposure).unwrap().lasted.0 > 4 * SECOND);
+    assert!(report.outage.unwrap().lasted.0 > 4 * SECOND);
 }
 
 #[test]
@@ -182,7 +181,7 @@ fn a_leader_that_sticky_clients_never_used_is_not_missed_when_it_falls() {
     for seed in 0..12 {
         let report = run(&scenario, seed, RunOptions::default());
         assert_eq!(report.failure, None, "seed {seed}");
-        longest = longest.max(Outage::read(&report.exposure).unwrap().lasted.0);
+        longest = longest.max(report.outage.unwrap().lasted.0);
     }
     assert!(longest > 3 * SECOND);
 }
@@ -230,7 +229,7 @@ fn healing_a_majority_leaves_the_other_faults_on() {
     let capsule = Capsule::of_seed("progress", &scenario, 1, None).unwrap();
     assert!(capsule.run_plan.faults.iter().all(|fault| fault.at <= Time(healed)));
     let replayed = capsule.run(RunOptions::default());
-    assert_eq!(Outage::read(&replayed.exposure), Outage::read(&report.exposure));
+    assert_eq!(replayed.outage, report.outage);
     assert!(was_tested(&replayed));
 }
 
@@ -246,7 +245,7 @@ fn a_healed_majority_is_one_of_the_new_voters_too() {
     for seed in 0..4 {
         let report = run(&scenario, seed, RunOptions::default());
         let healed = |nodes: &[&str]| {
-            let counts = nodes.iter().map(|node| Counter::Healed.get(&report.exposure, node));
+            let counts = nodes.iter().map(|node| Counter::Healed.get(&report.activity, node));
             counts.sum::<u64>()
         };
         assert!(healed(&["n0", "n1", "n2", "n3", "n4"]) >= 3 && healed(&["n1", "n5", "n6"]) >= 2);

@@ -3,7 +3,7 @@
 use super::assumptions::{list_warned_keys, load, write};
 use squall::capsule::Capsule;
 use squall::expectation::{Goal, due};
-use squall::run::{RunOptions, RunReport, guarded_with_deviations};
+use squall::run::{RunOptions, RunReport, RunRequest};
 use squall::scenario::{Scenario, parse};
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ fn run_traced(scenario: &Scenario, seed: u64) -> (RunReport, Vec<String>) {
         trace: true,
         ..RunOptions::default()
     };
-    let (report, deviations) = guarded_with_deviations(scenario, seed, options, None);
+    let (report, deviations) = RunRequest::new(scenario, seed, options).execute_with_deviations();
     assert_eq!(report.failure, None);
     (report, deviations.iter().map(ToString::to_string).collect())
 }

@@ -5,7 +5,7 @@ mod protocol;
 
 use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
 use squall::clock::{Stopwatch, ThreadStopwatch};
-use squall::run::{MUST_NOT_HAPPEN, Probe, RunOptions, Steering, run_steered};
+use squall::run::{MUST_NOT_HAPPEN, Probe, RunOptions, RunRequest};
 use squall::scenario::Scenario;
 use squall::system::{self, Info};
 use squall::tally::Tally;
@@ -96,13 +96,14 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
         "primary-backup" => Probe::new::<primary_backup::PrimaryBackup>(move |_, _| count()),
         _ => Probe::new::<abd_register::AbdRegister>(move |_, _| count()),
     };
-    let steering = Steering {
-        probe: Some(probe),
-        ..Steering::default()
-    };
+    let probe = probe;
     switch::select(request.mutant, request.is_probed);
     count();
-    let report = panics::caught(|| run_steered(&scenario, request.run.seed, RunOptions::default(), steering));
+    let report = panics::caught(|| {
+        RunRequest::new(&scenario, request.run.seed, RunOptions::default())
+            .with_probe(probe)
+            .execute()
+    });
     let mut response = Response::default();
     let failure = match report {
         Ok(report) => {

@@ -5,9 +5,8 @@
 use super::Service;
 use super::Settings;
 use checker::history::{Atom, History, Op, Operation, Output};
-use simulator::Exposure;
 use squall_base::text::{counted, span};
-use squall_engine::run::activity::Counter;
+use squall_engine::run::activity::{Activity, Counter};
 use squall_engine::situations::{Situation, Situations, Sometimes};
 use squall_engine::system::own_workload::{Figures, MeasuredRun};
 
@@ -74,7 +73,7 @@ pub struct Costs {
 
 impl Costs {
     /// Counts a run's messages and operations as Maelstrom would, and finds its latencies.
-    pub fn measure(settings: &Settings, history: &History, situations: &Situations, activity: &Exposure) -> Self {
+    pub fn measure(settings: &Settings, history: &History, situations: &Situations, activity: &Activity) -> Self {
         let delivered = count(situations, CLIENT_REQUEST);
         let mut operations = delivered;
         if settings.service == Service::Kafka && settings.rate.is_some() {

@@ -6,10 +6,10 @@
 mod unknown;
 
 use crate::file::{File, Function};
-use simulator::{Exposure, Ratio, Stream, Time, Topic};
+use simulator::{Ratio, Stream, Time, Topic};
 use squall_base::plain;
 use squall_engine::account::NOT_EXERCISED;
-use squall_engine::run::activity::Basis;
+use squall_engine::run::activity::{Activity, Basis};
 use squall_engine::scenario::{Fault, Fires, Scenario, When};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_linux::JobId;
@@ -123,7 +123,7 @@ impl Watches {
     }
 
     /// Counts whether each function exists, and whether it has been called.
-    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Exposure) {
+    pub(crate) fn count(&self, file: &File, scenario: &Scenario, counts: &mut Activity) {
         for (place, function) in file.list_functions() {
             if let Some(mistake) = self.find_mistake(file, place, function) {
                 Basis::Function.count(counts, &mistake, false);

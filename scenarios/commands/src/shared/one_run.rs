@@ -7,7 +7,7 @@ use crate::shared::publish::{Reports, publish};
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout, notice};
 use clap::Args;
-use simulator::{DigestAlgorithm, TraceSink};
+use simulator::{Digest, TraceSink};
 use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::{format_seed, parse_seed};
@@ -17,7 +17,7 @@ use squall_engine::capsule::{Capsule, Comparison, Outcome, compare_recorded};
 use squall_engine::divergence;
 use squall_engine::judge::write_footer;
 use squall_engine::real_files;
-use squall_engine::run::{RunOptions, RunReport, guarded, guarded_with_deviations};
+use squall_engine::run::{RunOptions, RunReport, RunRequest, guarded};
 use squall_engine::scenario::Verdict;
 use squall_engine::setup::Parameters;
 use squall_engine::swarm;
@@ -89,7 +89,7 @@ pub(crate) fn run_seed(subject: &Subject, seed: u64, outputs: &Outputs, global: 
             print_verdict(global, &result, false);
             result
         }
-        None => run_and_record(subject, seed, DigestAlgorithm::default(), outputs, global)?.1,
+        None => run_and_record(subject, seed, outputs, global)?.1,
     };
     let suite = result.suite(program::named("squall run"), subject);
     publish(global, drafts, &result, &suite, || match &result.failure {
@@ -135,7 +135,6 @@ fn keep_cut_trace(global: &Global, trace: Option<Recording>, cut: &Cut, subject:
 pub(crate) fn run_and_record(
     subject: &Subject,
     seed: u64,
-    digest: DigestAlgorithm,
     outputs: &Outputs,
     global: &Global,
 ) -> Result<(RunReport, RunResult), CliError> {
@@ -145,13 +144,16 @@ pub(crate) fn run_and_record(
     let trace = trace.map(|draft| Recording::begin(draft, &trace_header(subject, seed)));
     let options = RunOptions {
         bug: subject.bug,
-        digest,
         ..RunOptions::default()
     };
     let (scenario, sink) = (subject.scenario.clone(), outputs.choose_sink(subject, trace.as_ref()));
     let run = name_run(subject, seed, outputs);
-    let (report, deviations) = match run.watch(global, move || guarded_with_deviations(&scenario, seed, options, sink))
-    {
+    let execute = move || {
+        RunRequest::new(&scenario, seed, options)
+            .with_sink(sink)
+            .execute_with_deviations()
+    };
+    let (report, deviations) = match run.watch(global, execute) {
         Ok(ended) => ended,
         Err(cut) => {
             let error = run.report(global, &cut);
@@ -282,6 +284,9 @@ fn headline(comparison: &Comparison) -> String {
     let was = comparison.recorded_signature.as_deref().unwrap_or("pass");
     let events = match comparison.stale {
         false => "every event is the same".to_owned(),
+        true if Digest::is_of_first_release(&comparison.recorded_digest) => {
+            format!("{BAD}stale{BAD:#}, as the digest of release 1 cannot be compared")
+        }
         true => format!("{BAD}stale{BAD:#}, as this run's events differ"),
     };
     format!("{style}{word}{style:#}: the capsule says {was}; {events}\n")

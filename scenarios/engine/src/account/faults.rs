@@ -6,7 +6,6 @@ use simulator::FaultClass::{
     MisdirectedWrite, OneWayPartition, Partition, Pause, Reorder, Replay, Restart, SyncError, TornWrite,
     UnreadableSector, Wipe,
 };
-use simulator::exposure::{DUPLICATED_REQUESTS, LATE_REQUESTS};
 use squall_run::run::activity::Counter;
 
 /// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.
@@ -26,11 +25,6 @@ const KINDS: [(&str, &[FaultClass]); 10] = [
     ("clock faults", &[ClockOffset, ClockDrift, ClockStep, ClockFreeze]),
 ];
 
-const OF_REQUESTS: [(&str, &str); 2] = [
-    ("late requests", LATE_REQUESTS),
-    ("duplicated requests", DUPLICATED_REQUESTS),
-];
-
 /// Returns the kinds of fault that none of the tallied runs had.
 pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
     let mut unapplied = Vec::new();
@@ -39,11 +33,15 @@ pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
             unapplied.push(kind);
         }
     }
-    // Results stored by an older release lack the named counts, both of requests and of sizes. So a zero for requests
+    // Results stored by an older release lack the counts both of requests and of sizes. So a zero for requests
     // can be trusted only if every run has counted its size.
-    let runs_with_counts: u64 = Counter::Size.list(&tally.exposure).map(|(_, runs)| runs).sum();
-    for (kind, name) in OF_REQUESTS {
-        if runs_with_counts == tally.runs && tally.exposure.count_named(name) == 0 {
+    let runs_with_counts: u64 = Counter::Size.list(&tally.activity).map(|(_, runs)| runs).sum();
+    let of_requests = [
+        ("late requests", tally.exposure.late_requests),
+        ("duplicated requests", tally.exposure.duplicated_requests),
+    ];
+    for (kind, count) in of_requests {
+        if runs_with_counts == tally.runs && count == 0 {
             unapplied.push(kind);
         }
     }

@@ -19,9 +19,9 @@ pub use sizes::describe_size;
 
 use crate::tally::Tally;
 use serde::Serialize;
-use simulator::{Exposure, FaultClass};
+use simulator::FaultClass;
 use squall_base::counts::{counted, grouped};
-use squall_run::run::activity::Counter;
+use squall_run::run::activity::{Activity, Counter};
 use squall_run::verdict::{Failure, FailureKind};
 use squall_scenario::scenario::{Scenario, Verdict};
 
@@ -60,12 +60,12 @@ pub struct OperationCount {
 
 /// Returns the counts of each kind of operation, in alphabetical order.
 pub fn count_operations(tally: &Tally) -> Vec<OperationCount> {
-    let kinds = Counter::Tried.list(&tally.exposure);
+    let kinds = Counter::Tried.list(&tally.activity);
     kinds
         .map(|(kind, tried)| OperationCount {
             kind: kind.to_owned(),
             tried,
-            succeeded: Counter::Succeeded.get(&tally.exposure, kind),
+            succeeded: Counter::Succeeded.get(&tally.activity, kind),
         })
         .collect()
 }
@@ -82,7 +82,7 @@ pub struct AssertionCount {
 }
 
 /// Returns the counts of each such assertion in the activity of some runs, in alphabetical order.
-pub fn count_assertions(activity: &Exposure) -> Vec<AssertionCount> {
+pub fn count_assertions(activity: &Activity) -> Vec<AssertionCount> {
     let declared = Counter::Declared.list(activity);
     declared
         .map(|(id, _)| AssertionCount {
@@ -145,12 +145,13 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
         if scenario.expect.verdict == Verdict::Pass {
             total.runs += tally.runs;
             total.exposure.merge(&tally.exposure);
+            total.activity.merge(&tally.activity);
         }
     }
     let mut omissions = find_unsuccessful_operations(scenarios, tallies, &total);
     omissions.extend(find_unreached_assertions(&total));
     omissions.extend(find_untested_recovery(tallies, &total));
-    omissions.extend(servers::find_omissions(&total.exposure));
+    omissions.extend(servers::find_omissions(&total.activity));
     // One is enough, since they would all have the same signature.
     let mut all = scenarios.iter().zip(tallies).enumerate();
     omissions.extend(all.find_map(|(index, (scenario, tally))| progress::find_untested(index, scenario, tally)));
@@ -165,8 +166,8 @@ fn find_unsuccessful_operations(scenarios: &[Scenario], tallies: &[Tally], total
     let mut omissions = Vec::new();
     let operations = count_operations(total);
     for operation in &operations {
-        let runs = Counter::Planned.get(&total.exposure, &operation.kind);
-        let mismatches = Counter::Mismatched.get(&total.exposure, &operation.kind);
+        let runs = Counter::Planned.get(&total.activity, &operation.kind);
+        let mismatches = Counter::Mismatched.get(&total.activity, &operation.kind);
         // A mismatch is a compare-and-set that was answered but changed nothing. Other kinds have none.
         let was_tried_enough = match mismatches {
             0 => runs >= RUNS_ENOUGH || is_beyond_chance(operation, &operations),
@@ -176,7 +177,7 @@ fn find_unsuccessful_operations(scenarios: &[Scenario], tallies: &[Tally], total
             // The omission is reported for the first scenario that has this kind of operation.
             let first = tallies
                 .iter()
-                .position(|tally| Counter::Planned.get(&tally.exposure, &operation.kind) > 0);
+                .position(|tally| Counter::Planned.get(&tally.activity, &operation.kind) > 0);
             let first = first.unwrap_or(0);
             let message = describe_operation(operation, mismatches, runs, &scenarios[first]);
             omissions.push(Omission::new(first, &operation.kind, message));
@@ -189,7 +190,7 @@ fn find_unsuccessful_operations(scenarios: &[Scenario], tallies: &[Tally], total
 /// omission if that happened to one node in every run.
 fn find_unreached_assertions(total: &Tally) -> Option<Omission> {
     // `MidScript` counts, for each node, the runs that ended while it still waited to read.
-    let mut waiting = Counter::MidScript.list(&total.exposure);
+    let mut waiting = Counter::MidScript.list(&total.activity);
     let (node, runs) = waiting.find(|(_, runs)| *runs == total.runs)?;
     let message = format!(
         "the `serve` of {node} was still waiting to read from a connection at the end of {runs} of {}, so no \
@@ -204,7 +205,7 @@ fn find_unreached_assertions(total: &Tally) -> Option<Omission> {
 
 /// Returns an omission if nodes store data, but none was ever restarted, because nobody has said what must survive.
 fn find_untested_recovery(tallies: &[Tally], total: &Tally) -> Option<Omission> {
-    let has_data = |tally: &Tally| Counter::Awaited.get(&tally.exposure, UNCLAIMED_DATA) > 0;
+    let has_data = |tally: &Tally| Counter::Awaited.get(&tally.activity, UNCLAIMED_DATA) > 0;
     if !has_data(total) || total.exposure.count(FaultClass::Restart) > 0 {
         return None;
     }

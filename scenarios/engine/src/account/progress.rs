@@ -4,10 +4,9 @@
 use super::Omission;
 use crate::tally::Tally;
 use serde::Serialize;
-use simulator::Exposure;
 use squall_base::counts::counted;
 use squall_base::names::{CATCH_UP, PROGRESS};
-use squall_run::run::activity::Counter;
+use squall_run::run::activity::{Activity, Counter};
 use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
 use squall_scenario::scenario::{Scenario, Verdict};
 
@@ -27,18 +26,18 @@ pub struct ProgressCount {
 
 impl ProgressCount {
     /// Reads the counts of a run or a tally. Returns `None` if no progress was demanded.
-    pub fn of(counts: &Exposure) -> Option<Self> {
+    pub fn of(counts: &Activity) -> Option<Self> {
         Self::of_demand(counts, PROGRESS)
     }
 
     /// Like [`of`](Self::of), for `expect.catch_up`. A run has tested that if a follower has lagged under load, and
     /// then caught up or missed the bound.
     #[doc(hidden)]
-    pub fn of_catching_up(counts: &Exposure) -> Option<Self> {
+    pub fn of_catching_up(counts: &Activity) -> Option<Self> {
         Self::of_demand(counts, CATCH_UP)
     }
 
-    fn of_demand(counts: &Exposure, demand: &str) -> Option<Self> {
+    fn of_demand(counts: &Activity, demand: &str) -> Option<Self> {
         let demanded = Counter::Demanded.get(counts, demand);
         let tested = Counter::Tested.get(counts, demand);
         (demanded > 0).then_some(Self { demanded, tested })
@@ -47,7 +46,7 @@ impl ProgressCount {
 
 /// Returns an omission if no run of the scenario at `index` has tested its demand.
 pub(super) fn find_untested(index: usize, scenario: &Scenario, tally: &Tally) -> Option<Omission> {
-    let ProgressCount { demanded, tested } = ProgressCount::of(&tally.exposure)?;
+    let ProgressCount { demanded, tested } = ProgressCount::of(&tally.activity)?;
     if tested > 0 || scenario.expect.verdict != Verdict::Pass {
         return None;
     }
@@ -75,7 +74,7 @@ pub(super) fn find_untested(index: usize, scenario: &Scenario, tally: &Tally) ->
 
 /// Returns an omission if no run of the scenario at `index` has tested its `expect.catch_up`.
 pub(super) fn find_untested_catching_up(index: usize, scenario: &Scenario, tally: &Tally) -> Option<Omission> {
-    let ProgressCount { demanded, tested } = ProgressCount::of_catching_up(&tally.exposure)?;
+    let ProgressCount { demanded, tested } = ProgressCount::of_catching_up(&tally.activity)?;
     if tested > 0 || scenario.expect.verdict != Verdict::Pass {
         return None;
     }

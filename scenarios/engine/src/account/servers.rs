@@ -1,9 +1,8 @@
 //! Whether runs of real servers have tested them. A test program is opaque, so its exit code alone does not tell.
 
 use super::Omission;
-use simulator::Exposure;
 use squall_base::counts::counted;
-use squall_run::run::activity::{Basis, KNOWN_OUTAGE};
+use squall_run::run::activity::{Activity, Basis, KNOWN_OUTAGE};
 
 /// How many runs a report is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +15,7 @@ pub enum Extent {
 }
 
 /// Returns what makes a sweep with these counts inconclusive.
-pub(super) fn find_omissions(counts: &Exposure) -> Vec<Omission> {
+pub(super) fn find_omissions(counts: &Activity) -> Vec<Omission> {
     let first_scenario = 0;
     let mut omissions = Vec::new();
     if let Some(message) = describe_no_contact(counts) {
@@ -35,7 +34,7 @@ pub(super) fn find_omissions(counts: &Exposure) -> Vec<Omission> {
 }
 
 /// Returns the names of which `basis` was awaited, and in how many runs, if it has happened for none of them.
-fn find_all_in_vain(basis: Basis, counts: &Exposure) -> Option<(String, String)> {
+fn find_all_in_vain(basis: Basis, counts: &Activity) -> Option<(String, String)> {
     let all = basis.list(counts);
     let runs = all.iter().map(|(_, _, awaited)| *awaited).max()?;
     let names: Vec<&str> = all.iter().map(|(name, ..)| *name).collect();
@@ -43,7 +42,7 @@ fn find_all_in_vain(basis: Basis, counts: &Exposure) -> Option<(String, String)>
     is_in_vain.then(|| (names.join(", "), counted(runs, "run")))
 }
 
-fn describe_no_contact(counts: &Exposure) -> Option<String> {
+fn describe_no_contact(counts: &Activity) -> Option<String> {
     let (names, runs) = find_all_in_vain(Basis::Contact, counts)?;
     Some(format!(
         "no client or test reached a server in {runs}: {names} never had a connection to one. Check the host names \
@@ -51,7 +50,7 @@ fn describe_no_contact(counts: &Exposure) -> Option<String> {
     ))
 }
 
-fn describe_no_overlap(counts: &Exposure) -> Option<String> {
+fn describe_no_overlap(counts: &Activity) -> Option<String> {
     let (names, runs) = find_all_in_vain(Basis::Overlap, counts)?;
     Some(format!(
         "no test of the phase \"faults\" met a fault: {names} had ended before the first one in all of {runs} with \
@@ -60,7 +59,7 @@ fn describe_no_overlap(counts: &Exposure) -> Option<String> {
 }
 
 /// Returns warnings about runs that have passed, but may have tested less than the user thinks.
-pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
+pub fn list_doubts(counts: &Activity, extent: Extent) -> Vec<String> {
     let mut doubts = Vec::new();
     match describe_no_contact(counts) {
         Some(message) => doubts.extend((extent == Extent::Run).then_some(message)),
@@ -128,7 +127,7 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
 }
 
 /// Says that a real timer has had a part in these runs, if it has.
-pub fn describe_timed_runs(counts: &Exposure) -> Option<String> {
+pub fn describe_timed_runs(counts: &Activity) -> Option<String> {
     let all = Basis::KnownLoop.list(counts);
     // A run may have several loops, and another run others.
     let runs = all.iter().map(|(_, _, runs)| *runs).max()?;
@@ -163,14 +162,14 @@ const MAY_NOT_WAIT: &str = "Squall took that for a wait. If the thread is not me
 const CHECK_CLIENT: &str = "The servers may be called ready too early, or be too slow for the client. \
                             SQUALL_PRINT=all and `run --trace FILE` show the errors";
 
-fn list_never(basis: Basis, counts: &Exposure, what: &str, remedy: &str) -> Vec<String> {
+fn list_never(basis: Basis, counts: &Activity, what: &str, remedy: &str) -> Vec<String> {
     let never = basis.list(counts).into_iter().filter(|(_, happened, _)| *happened == 0);
     let describe = |(name, _, runs)| format!("{name} {what} in {}. {remedy}", counted(runs, "run"));
     never.map(describe).collect()
 }
 
 /// Describes each test that was excused in some runs. The fault that brings on a known failure may cause another too.
-fn list_partly_excused(counts: &Exposure) -> Vec<String> {
+fn list_partly_excused(counts: &Activity) -> Vec<String> {
     let mut tests = Basis::Verdict.list(counts);
     tests.retain(|(_, judged, runs)| (1..*runs).contains(judged));
     let describe = |(name, judged, runs): (&str, u64, u64)| {
@@ -181,7 +180,7 @@ fn list_partly_excused(counts: &Exposure) -> Vec<String> {
 }
 
 /// Returns a warning for each function that no run has found. A library may be loaded in only some runs.
-fn list_unknown_functions(counts: &Exposure) -> Vec<String> {
+fn list_unknown_functions(counts: &Activity) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut done = Vec::new();
     // A place sorts before the warnings that begin with it.
@@ -196,7 +195,7 @@ fn list_unknown_functions(counts: &Exposure) -> Vec<String> {
 }
 
 /// Describes each name for which `basis` has failed to happen in most runs.
-fn list_seldom(basis: Basis, counts: &Exposure, what: &str, remedy: &str) -> Vec<String> {
+fn list_seldom(basis: Basis, counts: &Activity, what: &str, remedy: &str) -> Vec<String> {
     let mut lines = Vec::new();
     for (name, happened, awaited) in basis.list(counts) {
         if 2 * happened < awaited {

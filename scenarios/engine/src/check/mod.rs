@@ -297,7 +297,7 @@ impl Check {
                 line += &format!("; unchecked: {}, which never succeeded", count.kind);
             }
         }
-        if account::ProgressCount::of(&tally.exposure).is_some_and(|count| count.tested == 0) {
+        if account::ProgressCount::of(&tally.activity).is_some_and(|count| count.tested == 0) {
             line += "; unchecked: progress, which no run has tested";
         }
         let unapplied = account::list_unapplied_faults(&tally);

@@ -225,7 +225,7 @@ fn a_failure_of_any_scenario_makes_a_capsule_that_fails_in_the_same_way() {
 }
 
 #[test]
-fn a_run_without_events_matches_its_record_by_either_algorithm() {
+fn a_run_without_events_matches_its_record_of_any_release() {
     let failure = Failure::new(FailureKind::Panic, "panic", "boot.rs:1", String::new());
     let report = RunReport::without_events(0, Parameters::new(&scenario("calm", &[]), 0), failure);
     let matches = |recorded: String| is_same_digest(&report.digest.to_string(), &recorded);

@@ -109,7 +109,7 @@ fn each_kind_of_evidence_has_one_verdict_but_for_the_policies() {
         ),
         (
             "an operation that never succeeds",
-            |row| Counter::Tried.add(&mut row.tallies[0].exposure, "read", 5),
+            |row| Counter::Tried.add(&mut row.tallies[0].activity, "read", 5),
             omitted,
             &[Shard, Particular],
         ),

@@ -1,7 +1,7 @@
 //! Compares two lists of digests, run by run. A *digest* is a hash of all events of a run.
 
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
-use simulator::DigestAlgorithm;
+use simulator::Digest;
 use squall_base::text::style::{BAD, GOOD};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -22,7 +22,7 @@ pub fn parse_digests(text: &str) -> Result<BTreeMap<String, String>, String> {
             .collect();
         let Some(digest) = words.pop() else { continue };
         let number = digest.strip_prefix("0x").unwrap_or(digest);
-        // The digest of a single run has 128 or 256 bits, depending on the hash function.
+        // The digest of a single run has 128 bits, and had 256 in release 1.
         let is_digest = [FOLDED, 32, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
         if !is_digest || words.is_empty() {
             return Err(format!(
@@ -38,7 +38,7 @@ pub fn parse_digests(text: &str) -> Result<BTreeMap<String, String>, String> {
 /// Returns whether both lists have a run, with digests by different hash functions.
 fn has_mixed_algorithms(one: Option<&String>, other: Option<&String>) -> bool {
     one.zip(other)
-        .is_some_and(|(one, other)| DigestAlgorithm::of_recorded(one) != DigestAlgorithm::of_recorded(other))
+        .is_some_and(|(one, other)| Digest::is_of_first_release(one) != Digest::is_of_first_release(other))
 }
 
 /// Returns the beginning of a digest, which is enough for a reader to tell two apart.
@@ -90,7 +90,7 @@ pub fn compare_digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String
     if any_mixed {
         let _ = writeln!(
             text,
-            "{not_compared} not compared, as the hash functions differ: make both lists with the same one"
+            "{not_compared} not compared, as the hash functions differ: make the list of release 1 again"
         );
     }
     let _ = match same {

@@ -4,8 +4,9 @@ use crate::diff::states::StateDifference;
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
 use serde_json::{Map, Value, json};
 use similar::algorithms::{Capture, Compact, Replace, myers};
+use simulator::Digest;
+use simulator::TraceEvent;
 use simulator::trace::format::{Reader, TraceError, TraceFooter, TraceHeader};
-use simulator::{DigestAlgorithm, TraceEvent};
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_story::timeline::{cut_short, place};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -148,7 +149,7 @@ fn compare_across_schemas<R: BufRead>(
         result.same = None;
         text = format!(
             "{BAD}INCONCLUSIVE{BAD:#} the {equal} steps are equal, but the digests have different hash functions: \
-             compare with a replay of the older trace\n"
+             the data may differ\n"
         );
     }
     let note = "the schemas differ: only starts, crashes, timers, syncs and messages are compared, without their data";
@@ -166,7 +167,7 @@ fn is_same_step(one: &TraceEvent, other: &TraceEvent) -> bool {
 }
 
 fn has_same_hash_function(a: &TraceExcerpt, b: &TraceExcerpt) -> bool {
-    DigestAlgorithm::of_recorded(&a.footer.digest) == DigestAlgorithm::of_recorded(&b.footer.digest)
+    Digest::is_of_first_release(&a.footer.digest) == Digest::is_of_first_release(&b.footer.digest)
 }
 
 /// Parses a line that the reader has already validated.

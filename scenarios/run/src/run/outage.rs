@@ -6,17 +6,14 @@
 
 use crate::workloads::client::Client;
 use crate::workloads::client::writes::{WriteCursor, WriteEvent};
-use simulator::{Duration, Exposure, Time};
+use serde::{Deserialize, Serialize};
+use simulator::{Duration, Time};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 
-/// The names under which an outage travels in an [`Exposure`]: see [`activity`](super::activity).
-const NAMES: [&str; 3] = ["outage/ns", "outage/from", "outage/until"];
-
 /// A stretch of a run in which no write succeeded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Outage {
     /// How long clients tried in that stretch.
     pub lasted: Duration,
@@ -24,25 +21,6 @@ pub struct Outage {
     pub from: Time,
     /// When the next write succeeded, or else when they last tried.
     pub until: Time,
-}
-
-impl Outage {
-    /// Returns the outage among a run's counts, or `None` if no client has tried to write.
-    pub fn read(counts: &Exposure) -> Option<Self> {
-        let [lasted, from, until] = NAMES.map(|name| counts.count_named(name));
-        (lasted > 0).then_some(Self {
-            lasted: Duration(lasted),
-            from: Time(from),
-            until: Time(until),
-        })
-    }
-
-    /// Puts the outage among the counts, in place of any other.
-    pub fn write(self, counts: &mut Exposure) {
-        for (name, value) in NAMES.into_iter().zip([self.lasted.0, self.from.0, self.until.0]) {
-            counts.set_named(name, value);
-        }
-    }
 }
 
 /// A clock that runs only while clients try to write.

@@ -23,18 +23,41 @@ use std::sync::Arc;
 /// Registers a system under its name and returns its metadata. The first system registered is the default. If the name
 /// is already taken, this ignores `system` and returns the existing metadata.
 pub fn register<S: System>(system: S) -> &'static Info {
-    register_with(system, None)
+    Registered::from(system).info()
 }
 
-/// Registers a system as [`register`] does. If there is a `sandbox`, it makes all runs of the system.
-#[doc(hidden)]
-pub fn register_with<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> &'static Info {
-    registry::add_with_runner(system, sandbox, |system| {
-        // The crate that reads scenarios lies below this one, and must be told how to ask about the system.
-        assumed::register(system);
-        pace::install();
-        Box::leak(Box::new(SystemRunner(system)))
-    })
+/// A handle to a registered system, for passing to `squall::main`. Converting a system into one registers it.
+#[derive(Clone, Copy, Debug)]
+pub struct Registered(&'static Info);
+
+impl<S: System> From<S> for Registered {
+    fn from(system: S) -> Self {
+        Self::new(system, None)
+    }
+}
+
+impl Registered {
+    /// Registers a system whose runs are all made in `sandbox`.
+    #[doc(hidden)]
+    pub fn in_sandbox(system: impl System, sandbox: &'static dyn Sandbox) -> Self {
+        Self::new(system, Some(sandbox))
+    }
+
+    fn new<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> Self {
+        Self(registry::find_or_add(system.name(), || {
+            let system: &'static S = Box::leak(Box::new(system));
+            let info = Info::of(system, Box::leak(Box::new(SystemRunner(system))), sandbox);
+            // The crate that reads scenarios lies below this one, and must be told how to ask about the system.
+            assumed::register(system);
+            pace::install();
+            info
+        }))
+    }
+
+    /// Returns the system's metadata.
+    pub fn info(self) -> &'static Info {
+        self.0
+    }
 }
 
 struct SystemRunner<S: System>(&'static S);

@@ -13,7 +13,7 @@ use litemap::LiteMap;
 
 /// What one client knows of the keys.
 #[derive(Clone, Debug)]
-pub(super) struct Chains {
+pub(crate) struct Chains {
     /// The latest value of each key that has had a result, or `None` if that has turned out to be out of date.
     latest: LiteMap<Key, Option<Value>>,
     /// Whether the system has plain writes.
@@ -21,7 +21,7 @@ pub(super) struct Chains {
 }
 
 impl Chains {
-    pub(super) fn new(may_write: bool) -> Self {
+    pub(crate) fn new(may_write: bool) -> Self {
         Self {
             latest: LiteMap::new(),
             may_write,

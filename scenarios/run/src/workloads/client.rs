@@ -25,12 +25,11 @@ use crate::system::{Answer, Attempt, System};
 use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
-use squall_scenario::scenario::Scenario;
 use std::hint::cold_path;
 
 /// The configuration of a client.
 #[derive(Clone, Debug)]
-pub struct ClientConfig {
+pub(crate) struct ClientConfig {
     /// The generator of the client's operations.
     pub script: Script,
     /// How many clients share the work.
@@ -52,23 +51,26 @@ pub struct ClientConfig {
     /// The operations and pauses of the fault phase, if a stored run is replayed. Nothing is then drawn from the
     /// script.
     pub given: Option<Tasks>,
+    /// Whether the refusal of a first attempt ends an operation of the fault phase.
+    pub is_refusal_final: bool,
+    /// The probability that an attempt in the fault phase is held up on its way.
+    pub late_requests: Ratio,
+    /// Takes the place of the usual longest pause before a retry, if it is longer.
+    pub retry_pause: Duration,
+    /// Replaces some of the values that the script draws.
+    pub edge_values: EdgeValues,
+    /// Present with `workload.chained`.
+    pub chains: Option<Chains>,
+    /// Whether `workload.aimed` times some of the requests.
+    pub is_aimed: bool,
 }
 
 /// A simulated client and its history.
 #[derive(Clone, Debug)]
 pub struct Client {
     config: ClientConfig,
-    /// Whether the refusal of a first attempt ends an operation of the fault phase.
-    is_refusal_final: bool,
-    /// The probability that an attempt in the fault phase is held up on its way.
-    late_requests: Ratio,
-    /// Takes the place of the usual longest pause before a retry, if it is longer.
-    retry_pause: Duration,
     /// The sequence number of the operation that was last refused, and how often it was.
     refusals: (u64, u64),
-    edge_values: EdgeValues,
-    /// Present with `workload.chained`.
-    chains: Option<Chains>,
     /// Present with `workload.aimed`.
     aimed: Option<Box<aimed::AimedPart>>,
     /// How many operations of `history` the other clients have been shown.
@@ -177,7 +179,7 @@ impl Client {
         }
         // After a retry a refusal proves nothing, since an earlier attempt may still take effect. Nor does it end an
         // operation of the serve phase, which has no time to `give_up`.
-        let is_final = self.is_refusal_final && current.attempts == 1 && current.give_up.is_some();
+        let is_final = self.config.is_refusal_final && current.attempts == 1 && current.give_up.is_some();
         if matches!(answer.reply, Reply::NotLeader { .. } | Reply::Refused) {
             self.refusals = (self.sequence, self.count_refusals() + 1);
         }
@@ -249,16 +251,11 @@ impl Client {
 
 impl Client {
     /// Creates a client that has not started yet.
-    pub fn new(config: ClientConfig) -> Self {
+    pub(crate) fn new(config: ClientConfig) -> Self {
         Self {
+            aimed: config.is_aimed.then(|| Box::new(aimed::AimedPart::NEW)),
             config,
-            is_refusal_final: false,
-            late_requests: Ratio::ZERO,
-            retry_pause: Duration::ZERO,
             refusals: (0, 0),
-            edge_values: EdgeValues::default(),
-            chains: None,
-            aimed: None,
             shared: 0,
             node: NodeId(0),
             round_robin: 0,
@@ -279,22 +276,6 @@ impl Client {
         }
     }
 
-    /// Takes over the keys of `[workload]` that [`ClientConfig`] has no fields for.
-    pub(crate) fn configure(&mut self, scenario: &Scenario) {
-        self.is_refusal_final = scenario.strictness().is_refusal_final;
-        self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
-        // The deadlines of recovery allow a quarter of the timeout for each attempt.
-        self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
-        self.aimed = scenario
-            .strictness()
-            .is_aimed()
-            .then(|| Box::new(aimed::AimedPart::NEW));
-        self.edge_values = EdgeValues::new(scenario);
-        if scenario.strictness().is_chained {
-            self.chains = Some(Chains::new(scenario.workload.mix.write > 0));
-        }
-    }
-
     /// Returns the next operation that has ended since the last call, for all clients to [`learn`](Self::learn).
     pub(crate) fn take_news(&mut self) -> Option<OperationRecord> {
         let record = self.history.get(self.shared)?;
@@ -304,7 +285,7 @@ impl Client {
 
     /// Takes in how an operation of any client has ended.
     pub(crate) fn learn(&mut self, record: &OperationRecord) {
-        if let (Some(chains), Some((_, reply))) = (&mut self.chains, &record.returned) {
+        if let (Some(chains), Some((_, reply))) = (&mut self.config.chains, &record.returned) {
             chains.learn(&record.operation, reply);
         }
     }
@@ -437,13 +418,13 @@ impl Client {
         let now = ctx.now();
         let mut operation = self.config.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
         // The script writes values that are unique in the run. The scenario may want some to be zero or empty instead.
-        self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
+        self.config.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
         Some(self.continue_chain(operation))
     }
 
     #[inline]
     fn continue_chain(&self, mut operation: Operation) -> Operation {
-        if let Some(chains) = &self.chains {
+        if let Some(chains) = &self.config.chains {
             chains.apply(&mut operation);
         }
         operation
@@ -527,7 +508,7 @@ impl Client {
     /// Returns how long a request is held up on its way: zero, unless it is drawn as one of the `late_requests`.
     #[inline]
     fn draw_stall<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
-        if self.late_requests.is_zero() || ctx.now() >= self.config.faults_end {
+        if self.config.late_requests.is_zero() || ctx.now() >= self.config.faults_end {
             return Duration::ZERO;
         }
         cold_path();
@@ -541,7 +522,7 @@ impl Client {
         let longest = Duration(2 * (self.config.timeout.0 + think_max.0));
         // Like any other fault, the stall ends with the fault phase.
         let left = Duration(self.config.faults_end.0 - ctx.now().0);
-        ctx.draw_stall(self.late_requests, longest).min(left)
+        ctx.draw_stall(self.config.late_requests, longest).min(left)
     }
 
     /// Returns how long an attempt of the serve phase waits, after `timeouts` earlier ones have had no answer.
@@ -705,7 +686,7 @@ impl Client {
         let longest = if leader == Some(self.node.0) {
             RETRY_DELAY_MAX
         } else {
-            RETRY_DELAY_MAX.max(self.retry_pause)
+            RETRY_DELAY_MAX.max(self.config.retry_pause)
         };
         let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, RETRY_DELAY_MIN.0, longest.0));
         self.wake(soon, ctx);

@@ -133,7 +133,9 @@ impl Candidate {
     pub fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport {
         let resolved = self.resolve(scenario);
         let branches = to_branches(&self.branch_points, scenario, &resolved);
-        run::run_branched(&resolved, self.seed, options, &branches)
+        run::RunRequest::new(&resolved, self.seed, options)
+            .with_branches(&branches)
+            .execute_guarded()
     }
 }
 
@@ -221,7 +223,9 @@ impl Batch {
                 let trunk = to_branches(shared_points, scenario, &resolved);
                 let last_points = self.0.iter().filter_map(|candidate| candidate.branch_points.last());
                 let futures = to_branches(last_points, scenario, &resolved);
-                run::run_futures(&resolved, first.seed, options, (&trunk, &futures))
+                run::RunRequest::new(&resolved, first.seed, options)
+                    .with_branches(&trunk)
+                    .execute_futures(&futures)
             }
         };
         let mut difference = None;

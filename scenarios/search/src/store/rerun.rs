@@ -12,6 +12,7 @@ use crate::store::recording::Recording;
 use crate::store::trace::{self, Length, TraceBuffer, TraceReader};
 use crate::subject::{self, Subject};
 use serde::{Deserialize, Serialize};
+use simulator::Digest;
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use squall_base::file_error::FileError;
@@ -22,7 +23,7 @@ use squall_base::seed::format_seed;
 use squall_engine::capsule::{Capsule, Expectation, is_same_digest};
 use squall_engine::divergence;
 use squall_engine::judge::judge_trace;
-use squall_engine::run::{RunOptions, guarded_with_sink};
+use squall_engine::run::{RunOptions, RunRequest};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
 use squall_engine::situations::Situation;
@@ -110,10 +111,12 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
     } else {
         format!("fails as {}", footer.verdict)
     };
-    let warning = format!(
-        "is stale: this build gives another run than the recorded one, and that is the run you get here. The capsule \
-         says {says}, and this run {ends}"
-    );
+    let why = if Digest::is_of_first_release(&capsule.outcome.digest) {
+        "the digest of release 1 cannot be compared, so the run that you get here may not be the recorded one"
+    } else {
+        "this build gives another run than the recorded one, and that is the run you get here"
+    };
+    let warning = format!("is stale: {why}. The capsule says {says}, and this run {ends}");
     notices.warn(&format_args!("{} {warning}", path.display()));
     Some(format!("The capsule {warning}."))
 }
@@ -280,7 +283,9 @@ pub fn find_difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Opt
         ..RunOptions::default()
     };
     Ok(divergence::of_run(next_recorded_line, |sink| {
-        guarded_with_sink(&subject.scenario, seed, options, Some(sink));
+        RunRequest::new(&subject.scenario, seed, options)
+            .with_sink(Some(sink))
+            .execute_guarded();
     }))
 }
 

@@ -101,7 +101,7 @@ fn only_a_system_that_claims_progress_is_held_to_it() {
     assert!(squall::run::runs_by_default(&scenario));
     let report = sweep(scenario, 5);
     assert_eq!(report.groups, []);
-    let count = account::ProgressCount::of(&report.scenarios[0].exposure).unwrap();
+    let count = account::ProgressCount::of(&report.scenarios[0].activity).unwrap();
     assert_eq!((count.demanded, count.tested), (5, 5));
 }
 

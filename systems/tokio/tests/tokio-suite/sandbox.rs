@@ -122,7 +122,9 @@ fn a_lock_that_was_held_during_the_fork_only_costs_another_fork() {
         });
         release.send(()).unwrap();
         let sink = Box::new(Releasing(Some((release, holder)), 0));
-        let report = squall_engine::run::guarded_with_sink(&scenario, 1, RunOptions::default(), Some(sink));
+        let report = squall_engine::run::RunRequest::new(&scenario, 1, RunOptions::default())
+            .with_sink(Some(sink))
+            .execute_guarded();
         report.failure.map_or(Ok(()), |failure| Err(failure.message))
     };
     forked(&scenario, test).unwrap();

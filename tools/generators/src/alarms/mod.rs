@@ -14,7 +14,7 @@ pub use file::{Generated, Generator};
 
 use simulator::{DecisionSource, TraceEvent};
 use squall::capsule::fix_choices;
-use squall::run::{MUST_NOT_HAPPEN, RunOptions, RunReport, guarded, run_with_plan};
+use squall::run::{MUST_NOT_HAPPEN, RunOptions, RunReport, RunRequest, guarded};
 use squall::scenario::{Scenario, Verdict, find_breach_warnings};
 use squall::system::Info;
 use squall::verdict::{Failure, FailureKind};
@@ -158,7 +158,10 @@ fn run_both(scenario: &Scenario, seed: u64, trace: bool) -> Option<[RunReport; 2
     let text = fix_choices(resolved, &of_seed.draw).to_toml();
     let fixed = squall::scenario::parse("the capsule", &text, &[], &scenario.known).ok()?;
     let given = DecisionSource::Given(run_plan.decisions.clone());
-    let of_capsule = run_with_plan(&fixed, 0, &run_plan, &given, (options, None)).ok()?;
+    let of_capsule = RunRequest::new(&fixed, 0, options)
+        .with_plan(&run_plan, &given)
+        .try_execute()
+        .ok()?;
     Some([of_seed, of_capsule])
 }
 

@@ -18,7 +18,7 @@ impl Reporter for Checks {
 }
 
 fn check(script: Script) -> Result<(), String> {
-    let mut checks = Checks(Properties::new(1).only(&crate::logbook::PROPERTIES).unwrap());
+    let mut checks = Checks(Properties::new(1).only(crate::logbook::PROPERTIES).unwrap());
     let mut feed = |observation| checks.0.observe(At::default(), 0, &observation).unwrap();
     let (role, term, voted_for, snapshot, entries) = (Role::Leader, 1, None, 0, &[]);
     feed(Observation::Booted {

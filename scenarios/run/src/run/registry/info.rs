@@ -1,15 +1,19 @@
 //! What is known of a registered system without its type: its names, scenarios, properties and planted bugs.
 
+use crate::run::runner::Runner;
+use crate::run::sandbox::Sandbox;
 use crate::situations::Situation;
-use crate::system::hooks::HostHooks;
+use crate::system::hooks::{HostHooks, Traits};
+use crate::system::shorthands::Shorthands;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
 use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
     Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, nearest,
 };
+use std::fmt;
 
 /// The metadata of a registered system.
-#[derive(Debug)]
+#[derive(Clone)]
 pub struct Info {
     /// The name used by `--system` and in scenario files.
     pub name: &'static str,
@@ -35,6 +39,20 @@ pub struct Info {
     pub not_planted: &'static [NotPlanted],
     /// The names that its scenarios may use.
     pub known: KnownNames,
+    pub(super) runner: &'static dyn Runner,
+    /// Where its runs are made, if not on the caller's thread.
+    pub(super) sandbox: Option<&'static dyn Sandbox>,
+    pub(super) shares: &'static [(&'static str, u32)],
+    /// Its own properties, each with whether it is a conformance check.
+    pub(super) conformance: Vec<(&'static str, bool)>,
+    pub(super) shorthands: Option<&'static Shorthands>,
+    pub(super) traits: &'static Traits,
+}
+
+impl fmt::Debug for Info {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Info").field("name", &self.name).finish_non_exhaustive()
+    }
 }
 
 /// Returns the names of the `[cluster]` settings if `in_cluster` is set, and otherwise of the `[system]` settings.
@@ -85,7 +103,11 @@ fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, 
 impl Info {
     /// Asks a system for its metadata, and fits the built-in scenarios to its shape: the cluster sizes that it
     /// supports, and whether it survives restarts and has clients. A scenario that cannot be fitted is left out.
-    pub(super) fn of<S: System>(system: &S) -> Self {
+    pub(in crate::run) fn of<S: System>(
+        system: &S,
+        runner: &'static dyn Runner,
+        sandbox: Option<&'static dyn Sandbox>,
+    ) -> Self {
         let mut situations = system.situations();
         // `sometimes` has the situations that the system defines itself.
         situations.extend(system.sometimes().iter().copied().map(Situation::declare));
@@ -155,6 +177,16 @@ impl Info {
             ladder: system.ladder(),
             drills: system.drills(),
             not_planted: system.not_planted(),
+            runner,
+            sandbox,
+            shares: system.shares(),
+            conformance: system
+                .properties()
+                .iter()
+                .map(|property| (property.name, property.is_conformance))
+                .collect(),
+            shorthands: system.host_hooks().shorthands(),
+            traits: system.host_hooks().traits(),
             known,
         }
     }
