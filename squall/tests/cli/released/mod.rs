@@ -158,7 +158,9 @@ fn a_stored_capsule_is_the_same_or_stale_and_a_retry_finds_its_bug() {
     for stored in RELEASES.map(Stored::copy) {
         assert_capsule_replays(&stored, "e1");
         assert_capsule_replays(&stored, "pass");
-        let retried = &stored.ask("corpus verify capsules", 0)[0];
+        let verified = stored.ask("corpus verify capsules", 0);
+        let mut rows = verified.as_array().unwrap().iter();
+        let retried = rows.find(|row| row["capsule"] == "e1.capsule.json").unwrap();
         assert_eq!(retried["signature"], SIGNATURE);
         assert_eq!(retried["expect"], "fail");
         let found = stored.call("replay explored --format json").json();

@@ -46,8 +46,7 @@ fn the_codes_of_operations_are_stated_in_the_printed_command() {
         3,
         "give `--op append=2`",
     );
-    // Earlier releases printed this one.
-    assert_ends(&check(&longer, "--no-guess --model kv"), 0, "2 is append");
+    assert_ends(&check(&longer, "--no-guess --model kv"), 3, "guessing is off");
 }
 
 #[test]
