@@ -78,7 +78,7 @@ pub use client::{Client, ClientContext, ClientOf, NoClient};
 pub use clock::{Clock, ClockConfig};
 pub use config::{ConfigError, WorldConfig};
 pub use decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
-pub use digest::{Digest, DigestAlgorithm, Stamp};
+pub use digest::{Digest, Stamp};
 pub use disk::{
     DiskConfig, DiskEffect, DiskError, DiskFault, DiskImage, DiskModel, FaultAim, FileId, FileRegion, SyncToken,
 };

@@ -4,7 +4,7 @@ use raft_kv::find;
 use simulator::trace::format::{self, Reader, Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall::explain::{Question, explain};
-use squall::run::{RunOptions, guarded_with_sink};
+use squall::run::{RunOptions, RunRequest};
 use squall::scenario::{Scenario, parse};
 use squall::timeline::Timeline;
 use squall::view::{SIZE_MAX, page};
@@ -45,7 +45,9 @@ fn storm() -> Scenario {
 fn a_trace_that_goes_to_a_sink_takes_no_memory_however_long_it_is() {
     let scenario = storm();
     let run = |sink| {
-        let report = guarded_with_sink(&scenario, 7, RunOptions::default(), sink);
+        let report = RunRequest::new(&scenario, 7, RunOptions::default())
+            .with_sink(sink)
+            .execute_guarded();
         assert_eq!(report.failure, None);
     };
     let plain = peak(|| run(None));
@@ -147,12 +149,9 @@ fn what_a_sweep_shows_of_a_failure_unasked_is_made_in_64_mib() {
     let held = Arc::new(Mutex::new(Vec::new()));
     let mut shown = 0;
     let taken = peak(|| {
-        guarded_with_sink(
-            &storm(),
-            7,
-            RunOptions::default(),
-            Some(Box::new(First(Arc::clone(&held)))),
-        );
+        RunRequest::new(&storm(), 7, RunOptions::default())
+            .with_sink(Some(Box::new(First(Arc::clone(&held)))))
+            .execute_guarded();
         let trace = Trace {
             header: TraceHeader::new("a test", "storm", 7, 5, 6),
             events: std::mem::take(&mut *held.lock().unwrap()),

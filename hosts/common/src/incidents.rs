@@ -2,8 +2,7 @@
 //!
 //! `docs/reference/verdicts.md` lists every [`Excuse`] with its reason.
 
-use simulator::Exposure;
-use squall_engine::run::activity::{Counter, KNOWN_OUTAGE, count_known};
+use squall_engine::run::activity::{Activity, Counter, KNOWN_OUTAGE, count_known};
 use squall_engine::verdict::Failure;
 
 /// Why something bad is no failure.
@@ -57,7 +56,7 @@ impl Excuse {
 
 /// The excuses, restarts and known failures of one run.
 #[derive(Clone, Debug, Default)]
-pub struct Incidents(Exposure);
+pub struct Incidents(Activity);
 
 impl Incidents {
     /// Counts that `name` was excused.
@@ -85,7 +84,7 @@ impl Incidents {
     }
 
     /// Adds all to the activity of the run.
-    pub fn count(&self, counts: &mut Exposure) {
+    pub fn count(&self, counts: &mut Activity) {
         counts.merge(&self.0);
     }
 }

@@ -1,9 +1,9 @@
 //! What the sockets of one run have in common, and what becomes of a process's connections when it ends.
 
 use crate::settings::{ACCEPT_ERRORS, PARTIAL_IO, RESETS};
-use simulator::{Endpoint, Exposure, Ratio, Topic};
+use simulator::{Endpoint, Ratio, Topic};
 use squall_engine::prelude::*;
-use squall_engine::run::activity::{Counter, PARTIAL_IO_FAULT};
+use squall_engine::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
 use squall_engine::scenario::Scenario;
 use squall_net::addresses::{Directory, name_of};
 use squall_net::packet::{Describe, Packet};
@@ -72,7 +72,7 @@ impl Network {
     }
 
     /// Adds the partial reads and writes to a run's activity.
-    pub fn count_cuts(&self, counts: &mut Exposure) {
+    pub fn count_cuts(&self, counts: &mut Activity) {
         let cuts = self.cuts_made.load(Relaxed);
         if cuts > 0 {
             Counter::Injected.add(counts, PARTIAL_IO_FAULT, cuts);

@@ -22,6 +22,7 @@ use node::{Node, NodeConfig, PROGRAM};
 use settings::Settings;
 use squall_engine::logbook;
 use squall_engine::prelude::*;
+use squall_engine::run::activity::Activity;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::hooks::{HostHooks, Origin, Traits};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
@@ -231,7 +232,7 @@ impl HostHooks<Node> for Program {
         node.grade(run)
     }
 
-    fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
+    fn count_activity(&self, config: &NodeConfig, _: &simulator::Exposure, counts: &mut Activity) {
         config.count_activity(counts);
     }
 

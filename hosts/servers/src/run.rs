@@ -16,6 +16,7 @@ use crate::{loops, secrets, shown, verdict};
 use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
+use squall_engine::run::activity::Activity;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
@@ -381,7 +382,7 @@ impl HostedCluster for Run {
         is_whole
     }
 
-    fn count_activity(&self, counts: &mut Exposure) {
+    fn count_activity(&self, faults: &Exposure, counts: &mut Activity) {
         self.visit_machines(&mut Machine::note_code_files);
         let record = self.setup.record();
         record.watches.count(self.setup.file, &self.setup.scenario, counts);
@@ -389,7 +390,9 @@ impl HostedCluster for Run {
         if record.is_at_rest {
             mix::count(&self.setup.scenario, counts);
         }
-        record.coverage.count(self.setup.file, &self.setup.scenario, counts);
+        record
+            .coverage
+            .count(self.setup.file, &self.setup.scenario, faults, counts);
         record
             .reach_of_holds
             .count(self.setup.file, &self.setup.scenario, counts);

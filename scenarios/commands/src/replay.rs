@@ -11,7 +11,6 @@ use crate::terminal::output::{layout, notice};
 use checker::sort;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
-use simulator::DigestAlgorithm;
 use squall_base::seed::{format_seed, parse_seed};
 use squall_base::text::layout::Layout;
 use squall_base::text::style::BAD;
@@ -124,8 +123,7 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
         &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
     );
     let drafts = args.outputs.reports.drafts(global);
-    let digest = DigestAlgorithm::of_recorded(&footer.digest);
-    let (report, mut result) = one_run::run_and_record(&subject, seed, digest, &args.prepare_outputs(), global)?;
+    let (report, mut result) = one_run::run_and_record(&subject, seed, &args.prepare_outputs(), global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
     if footer.verdict == "run/unfinished" {
         notice(

@@ -18,7 +18,7 @@ use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, plural, wrapped};
 use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::judge::write_footer;
-use squall_engine::run::{RunOptions, guarded_with_sink};
+use squall_engine::run::{RunOptions, RunRequest};
 use squall_engine::scenario::{Setting, SettingValue};
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
@@ -140,12 +140,9 @@ pub fn write_failure(
         bug: subject.bug,
         ..RunOptions::default()
     };
-    let report = guarded_with_sink(
-        &subject.scenario,
-        seed,
-        options,
-        recording.as_ref().map(Recording::sink),
-    );
+    let report = RunRequest::new(&subject.scenario, seed, options)
+        .with_sink(recording.as_ref().map(Recording::sink))
+        .execute_guarded();
     let length = recording.as_ref().map(Recording::length);
     let is_long = length.is_some_and(|length| !length.is_within(SHOWN_MAX));
     // Write each file independently: if the disk has no room for one, the others may still fit.

@@ -2,12 +2,11 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use simulator::Exposure;
 use squall_base::plain;
 use squall_base::signatures::accepts;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, grouped, wrapped};
-use squall_engine::run::activity::{Counter, PARTIAL_IO_FAULT};
+use squall_engine::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
 use squall_engine::scenario::Scenario;
 use std::collections::BTreeSet;
 
@@ -48,7 +47,7 @@ struct NamedCount {
 }
 
 impl Incidents {
-    pub(crate) fn of(counts: &Exposure) -> Self {
+    pub(crate) fn of(counts: &Activity) -> Self {
         let known = Counter::Known.list(counts).map(|(signature, runs)| KnownCount {
             signature: signature.to_owned(),
             runs,
@@ -62,7 +61,7 @@ impl Incidents {
     }
 
     /// The same for a sweep. One run lists what was injected among its other faults.
-    pub(crate) fn of_sweep(counts: &Exposure) -> Self {
+    pub(crate) fn of_sweep(counts: &Activity) -> Self {
         let mut injected = list_counts(Counter::Injected, counts);
         // It is the noise of every Tokio host.
         injected.retain(|it| it.name != PARTIAL_IO_FAULT && it.count > 0);
@@ -119,7 +118,7 @@ impl Incidents {
     }
 }
 
-fn list_counts(counter: Counter, counts: &Exposure) -> Vec<NamedCount> {
+fn list_counts(counter: Counter, counts: &Activity) -> Vec<NamedCount> {
     let all = counter.list(counts).map(|(name, count)| NamedCount {
         name: name.to_owned(),
         count,

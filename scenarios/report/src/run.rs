@@ -16,7 +16,6 @@ use squall_base::{TOOL, plain};
 use squall_engine::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
 use squall_engine::judge::Judgement;
 use squall_engine::run::activity::Counter;
-use squall_engine::run::outage::Outage;
 use squall_engine::run::{Deviation, RunReport, find_own_workload};
 use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
 use squall_engine::setup::Parameters;
@@ -178,7 +177,7 @@ impl RunResult {
         let own = find_own_workload(&subject.scenario);
         // A run that ends early has tested less for that reason.
         let doubts = match report.failure {
-            None => list_doubts(&report.exposure, Extent::Run),
+            None => list_doubts(&report.activity, Extent::Run),
             Some(_) => Vec::new(),
         };
         Self {
@@ -194,7 +193,7 @@ impl RunResult {
             replay,
             warnings: [&subject.warnings[..], &doubts].concat(),
             doubts,
-            incidents: Incidents::of(&report.exposure),
+            incidents: Incidents::of(&report.activity),
             deviations: Vec::new(),
             draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
             draw: report.draw,
@@ -211,21 +210,21 @@ impl RunResult {
             operations: report.operations,
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
-            assertions: count_assertions(&report.exposure),
+            assertions: count_assertions(&report.activity),
             tests: describe_tests(report),
             has_own_workload: own.is_some() || !system::binding::traits_of(subject.scenario.known.system).uses_models,
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
             figures: own.and_then(|own| report.measure(&*own)),
             recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
-            outage: Outage::read(&report.exposure).map(RunOutage::new),
-            progress_tested: ProgressCount::of(&report.exposure).map(|count| count.tested > 0),
-            catch_up_tested: ProgressCount::of_catching_up(&report.exposure).map(|count| count.tested > 0),
+            outage: report.outage.map(RunOutage::new),
+            progress_tested: ProgressCount::of(&report.activity).map(|count| count.tested > 0),
+            catch_up_tested: ProgressCount::of_catching_up(&report.activity).map(|count| count.tested > 0),
             healed: Counter::Healed
-                .list(&report.exposure)
+                .list(&report.activity)
                 .map(|(node, _)| node.to_owned())
                 .collect(),
-            faults: Counts::of_faults_in_run(&report.exposure),
+            faults: Counts::of_faults_in_run(report),
             faults_skipped: report.exposure.skipped(),
             situations: Counts::of_situations(&report.situations),
             digest: report.digest.to_string(),
@@ -451,6 +450,11 @@ impl ReplayComparison {
 
     /// One replay cannot tell a changed program from one that is not deterministic, so this names both.
     fn describe_difference(&self) -> String {
+        if simulator::Digest::is_of_first_release(&self.recorded_digest) {
+            let remedy = "The trace is stale: the digest of release 1 cannot be compared. Write this run with --trace, \
+                          and `squall diff` compares the steps of the two.";
+            return squall_base::program::named(remedy).into_owned();
+        }
         format!(
             "The code has changed since it was recorded, or is not deterministic.\nThe trace, and then this run: {}",
             self.first_difference.as_deref().unwrap_or("no recorded event differs")
@@ -539,7 +543,7 @@ fn drawn(draw: &Parameters, has_own_workload: bool, has_own_commands: bool) -> V
 }
 
 fn describe_tests(report: &RunReport) -> Vec<String> {
-    let counts = &report.exposure;
+    let counts = &report.activity;
     let describe =
         |(kind, started): (&str, u64)| format!("{kind} {} of {started}", Counter::Succeeded.get(counts, kind));
     Counter::TestStarted.list(counts).map(describe).collect()

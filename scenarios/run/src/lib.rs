@@ -16,8 +16,10 @@
 //   activity once for both properties and trace, and `decided` checks agreement for logs that are not Raft's.
 // - `encoding` turns values into bytes, for `records` and `kit`. `checksum` hashes them.
 // - `out_of_line` keeps long clones out of the crates of systems.
-// - `situations` is coverage beyond faults, with the landmarks that a search sees.
+// - `situations` is coverage beyond faults, with the landmarks that a search sees. `activity` counts
+//   what else a run has exercised.
 // - `kit` has the parts of a driver for a consensus library, and its usual mistakes as planted bugs.
+mod activity;
 mod checksum;
 pub mod decided;
 mod encoding;

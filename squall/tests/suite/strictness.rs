@@ -3,7 +3,7 @@
 use super::assumptions::write;
 use raft_kv::RaftKv;
 use simulator::{NodeId, Step, StepKind};
-use squall::run::{Probe, RunOptions, Steering, run, run_steered};
+use squall::run::{Probe, RunOptions, RunRequest, run};
 use squall::scenario::{Scenario, parse};
 use squall::verdict::Failure;
 use squall::workloads::WorldOf;
@@ -64,12 +64,15 @@ fn a_wipe_that_is_announced_once_is_announced_until_the_node_has_synced() {
                 assert!(world.process(NodeId(1)).unwrap().raft().status().amnesia);
             }
         };
-        let steering = Steering {
-            probe: Some(Probe::new::<RaftKv>(look)),
-            ..Steering::default()
-        };
+        let probe = Probe::new::<RaftKv>(look);
         let scenario = write("raft-kv", &sections, &[("disk.wipe_notice", notice)]);
-        assert_eq!(run_steered(&scenario, 0, RunOptions::default(), steering).failure, None);
+        assert_eq!(
+            RunRequest::new(&scenario, 0, RunOptions::default())
+                .with_probe(probe)
+                .execute()
+                .failure,
+            None
+        );
         assert_eq!(said, expected, "{notice}");
     }
 }

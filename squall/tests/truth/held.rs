@@ -3,7 +3,7 @@
 use raft_core::{Raft, Role};
 use raft_kv::{KvNode, RaftKv};
 use simulator::{Endpoint, NodeId, Step, StepKind};
-use squall::run::{Probe, RunOptions, RunReport, Steering, run_steered};
+use squall::run::{Probe, RunOptions, RunReport, RunRequest};
 use squall::scenario::Scenario;
 use squall::system::PlantedBug;
 use squall::workloads::WorldOf;
@@ -173,16 +173,13 @@ pub fn run_with_probe(scenario: &Scenario, seed: u64, bug: Option<&'static Plant
             faults,
         });
     };
-    let steering = Steering {
-        probe: Some(Probe::new::<RaftKv>(look)),
-        ..Steering::default()
-    };
+    let probe = Probe::new::<RaftKv>(look);
     let options = RunOptions {
         bug,
         trace: true,
         ..RunOptions::default()
     };
-    let report = run_steered(scenario, seed, options, steering);
+    let report = RunRequest::new(scenario, seed, options).with_probe(probe).execute();
     (report, seen)
 }
 

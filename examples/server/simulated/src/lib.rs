@@ -61,7 +61,6 @@ impl Service for KvServer {
         raft.snapshot_chunk_bytes = cluster.number(SNAPSHOT_CHUNK.name) as usize;
         if cluster.number(EDITION.name) == 1 {
             options.core = raft_core::Options::none();
-            options.has_fresh_seed = true;
         }
         options.mistake = Bug::of(&cluster).and_then(Bug::to_mistake);
         Ok(operator::run_node(&host, options, |status| report(&host, status)).await?)

@@ -12,6 +12,7 @@ use simulator::supervisor::Restart;
 use simulator::{ClientOf, Endpoint, Exposure, TraceEvent, World};
 use squall_base::names::{BOOT_EVENT, BOOTED, intern};
 use squall_engine::prelude::*;
+use squall_engine::run::activity::Activity;
 use squall_engine::run::sandbox::Sandbox;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::Info;
@@ -221,9 +222,9 @@ impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
         shared.cluster.list_restarts()
     }
 
-    fn count_activity(&self, shared: &Shared<H::Cluster>, counts: &mut Exposure) {
+    fn count_activity(&self, shared: &Shared<H::Cluster>, faults: &Exposure, counts: &mut Activity) {
         shared.cluster.network().count_cuts(counts);
-        shared.cluster.count_activity(counts);
+        shared.cluster.count_activity(faults, counts);
     }
 
     fn explain_failure(&self, id: NodeId, node: &NodeOf<H>, failure: &mut Failure) -> bool {

@@ -23,6 +23,7 @@ use serde_json::Value;
 use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, TraceEvent};
 use squall_engine::prelude::*;
+use squall_engine::run::activity::Activity;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::hooks::{Origin, Traits};
 use squall_engine::system::own_client::Outcome;
@@ -179,7 +180,7 @@ pub trait HostedCluster: 'static {
     fn explain(&self, node: NodeId, failure: &mut Failure) -> bool;
 
     /// Adds what only the cluster has counted to the run's activity.
-    fn count_activity(&self, counts: &mut Exposure);
+    fn count_activity(&self, faults: &Exposure, counts: &mut Activity);
 }
 
 /// What a cluster boots with.

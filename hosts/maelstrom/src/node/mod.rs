@@ -46,7 +46,7 @@ use simulator::trace::LogLevel;
 use squall_engine::account::UNCLAIMED_DATA;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
-use squall_engine::run::activity::Counter;
+use squall_engine::run::activity::{Activity, Counter};
 use squall_fs::{Controller, Device, FileError, Files, Volume};
 use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
@@ -160,7 +160,7 @@ impl NodeConfig {
     }
 
     /// Adds what has gone wrong without failing the run to its activity, and whether it has left stored data untested.
-    pub(crate) fn count_activity(&self, counts: &mut simulator::Exposure) {
+    pub(crate) fn count_activity(&self, counts: &mut Activity) {
         let shared = self.shared();
         shared.incidents.count(counts);
         if self.lacks_claim && shared.has_stored_data {

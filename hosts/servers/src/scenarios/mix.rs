@@ -7,8 +7,8 @@ use super::episodes::Episodes;
 use super::{CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, round, stretch};
 use crate::file::File;
 use crate::settings::{HOLDS, PARTIAL_IO};
-use simulator::{Exposure, Ratio, Stream};
-use squall_engine::run::activity::Counter;
+use simulator::{Ratio, Stream};
+use squall_engine::run::activity::{Activity, Counter};
 use squall_engine::scenario::{self, Choice, DiskKind, Fault, FaultKind, Scenario, Setting, SettingValue, When};
 use squall_hosting::settings::{RESETS, SOAK};
 use squall_hosting::workload::{Durability, keep_page_cache};
@@ -287,7 +287,7 @@ fn is_full_disk(fault: &Fault) -> bool {
 }
 
 /// Counts a run that has had a busy server. The engine counts the added faults, by their effects.
-pub(crate) fn count(scenario: &Scenario, counts: &mut Exposure) {
+pub(crate) fn count(scenario: &Scenario, counts: &mut Activity) {
     let is_partial = scenario.setting(&PARTIAL_IO) == SettingValue::Number(BUSY_PARTIAL_IO);
     if is_partial && scenario.disk.slow_ppm == Ratio::ONE.ppm() {
         Counter::Injected.add(counts, "busy-server", 1);

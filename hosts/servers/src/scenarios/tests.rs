@@ -1,6 +1,6 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
-use squall_engine::run::activity::Counter;
+use squall_engine::run::activity::{Activity, Counter};
 
 const DURABLE: &str = "system.durable = true\n";
 const CLUSTER: &str = "cluster.nodes = 3\n";
@@ -200,7 +200,7 @@ fn every_mixed_scenario_can_be_written_and_read_again() {
 fn a_few_seeds_of_a_scenario_have_every_ingredient_and_calm_has_none() {
     let keys = format!("{CLUSTER}{DURABLE}");
     let seeds = mix_seeds(&keys, "partitions", &[]);
-    let mut counts = simulator::Exposure::default();
+    let mut counts = Activity::default();
     seeds.iter().for_each(|mixed| mix::count(mixed, &mut counts));
     let list_if = |has_effect| {
         let list =

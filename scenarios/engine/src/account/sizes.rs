@@ -1,9 +1,8 @@
 //! Tells whether a failure belongs to one size of cluster.
 
 use crate::tally::Tally;
-use simulator::Exposure;
 use squall_base::counts::{counted, grouped};
-use squall_run::run::activity::Counter;
+use squall_run::run::activity::{Activity, Counter};
 use squall_scenario::scenario::Scenario;
 
 /// That other sizes never failed means something only if, at the same rate, they would have failed this often.
@@ -15,10 +14,10 @@ const FAILURES_MIN: u64 = 3;
 /// stands out. `scenario` is that of the first such run, and `tallies` has the totals of each scenario.
 pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) -> Option<String> {
     // Scenarios in which it never fails may lack the faults that it needs, so their sizes prove nothing.
-    let mut counts = Exposure::default();
+    let mut counts = Activity::default();
     for tally in tallies {
-        if !list_failures(&tally.exposure, signature).is_empty() {
-            counts.merge(&tally.exposure);
+        if !list_failures(&tally.activity, signature).is_empty() {
+            counts.merge(&tally.activity);
         }
     }
     // If runs of several sizes have failed, there is nothing to say.
@@ -40,7 +39,7 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
     // be meant for it: a scenario written for any system chose it, it is not the usual 3 or 5, and it never passed.
     let runs_in_all_scenarios: u64 = tallies
         .iter()
-        .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))
+        .map(|tally| Counter::Size.get(&tally.activity, &size.to_string()))
         .sum();
     let may_be_unsupported = scenario.is_generic()
         && !scenario.system_shape().declares_sizes()
@@ -66,7 +65,7 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
 }
 
 /// Returns each size at which runs have failed with this signature, and their number.
-fn list_failures(counts: &Exposure, signature: &str) -> Vec<(u64, u64)> {
+fn list_failures(counts: &Activity, signature: &str) -> Vec<(u64, u64)> {
     let mut failures = Vec::new();
     for (subject, runs) in Counter::Failed.list(counts) {
         if let Some((size, failed_with)) = subject.split_once('/')

@@ -277,25 +277,19 @@ fn is_valid_command(operation: &Operation, nodes: u16) -> bool {
 
 /// Returns the reason a client of this model cannot invoke the operation, if there is one.
 fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<String> {
-    if let Some(command) = squall_run::operation::carried::Carried::of(operation) {
-        return Some(format!(
-            "`{}` is a command of a `workload` that the system no longer has: restore that, or delete the capsule",
-            command.name
-        ));
-    }
     let (key, fits) = match operation {
         Operation::Read { key }
         | Operation::Write { key, .. }
         | Operation::Cas { key, .. }
         | Operation::Append { key, .. } => (key, model.stores_strings()),
         Operation::Call { key, call } => (key, belongs_to(call, model)),
-        Operation::Change { .. }
-        | Operation::Join { .. }
-        | Operation::Leave { .. }
-        | Operation::Transfer { .. }
-        | Operation::Campaign => {
-            return Some("this is an operator command: move it to `course.orders`".to_owned());
+        Operation::Own(command) => {
+            return Some(format!(
+                "`{}` is a command of a `workload` that the system no longer has: restore that, or delete the capsule",
+                command.name
+            ));
         }
+        _ => return Some("this is an operator command: move it to `course.orders`".to_owned()),
     };
     if !fits {
         return Some(format!("this is not an operation of the model `{}`", model.name()));

@@ -28,9 +28,9 @@ pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault
 
 use crate::system::PlantedBug;
 use serde::{Deserialize, Serialize};
-use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
+use simulator::{DecisionSource, TraceSink};
 use squall_base::signatures;
-use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
+use squall_run::run::{RunOptions, RunReport, RunRequest, guarded};
 use squall_run::setup::Parameters;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::{binding, panics};
@@ -253,7 +253,7 @@ impl Capsule {
         Ok(capsule)
     }
 
-    /// Runs the capsule. Its planted bug and digest algorithm override those in `options`. A panic is reported as the
+    /// Runs the capsule. Its planted bug overrides that in `options`. A panic is reported as the
     /// run's failure.
     pub fn run(&self, options: RunOptions) -> RunReport {
         self.run_recorded(options, None)
@@ -280,11 +280,10 @@ impl Capsule {
     ) -> RunReport {
         let options = RunOptions {
             bug: self.bug,
-            // An older capsule may have another hash function, and digests compare only under the same.
-            digest: DigestAlgorithm::of_recorded(&self.outcome.digest),
             ..options
         };
-        let ended = panics::caught(|| run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink)));
+        let request = RunRequest::new(&self.scenario, seed, options).with_plan(&self.run_plan, chance);
+        let ended = panics::caught(|| request.with_sink(sink).try_execute());
         let failure = match ended {
             Ok(Ok(report)) => return report,
             Ok(Err(misfit)) => Failure::new(FailureKind::Inconclusive, "capsule", "misfit", misfit.to_string()),

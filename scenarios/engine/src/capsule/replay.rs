@@ -6,6 +6,7 @@
 use super::{Capsule, Recorded, is_same_digest};
 use crate::real_files;
 use serde::{Deserialize, Serialize};
+use simulator::Digest;
 use simulator::{EventLine, TraceSink};
 use squall_run::run::{RunOptions, RunReport};
 use squall_run::watchdog;
@@ -80,7 +81,8 @@ impl fmt::Display for Outcome {
 pub struct Comparison {
     /// How the replay ended.
     pub outcome: Outcome,
-    /// Whether the digest differs from the capsule's, meaning that the code now behaves differently on this run plan.
+    /// Whether the digest differs from the capsule's: the code now behaves differently on this run plan, or the capsule
+    /// is of release 1, which had another hash function.
     pub stale: bool,
     /// The digest stored in the capsule.
     pub recorded_digest: String,
@@ -192,10 +194,11 @@ pub fn compare_recorded(
     (comparison, report)
 }
 
-/// Returns the event counts between which the runs diverge, or `None` if the capsule has no marks.
+/// Returns the event counts between which the runs diverge, or `None` if the capsule has no marks that compare with
+/// those of this run.
 fn locate_divergence(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
     let Marks { every, digests } = &recorded.marks;
-    if *every == 0 {
+    if *every == 0 || Digest::is_of_first_release(&recorded.digest) {
         return None;
     }
     let replayed = format_marks(report);

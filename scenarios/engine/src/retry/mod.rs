@@ -353,7 +353,7 @@ impl Search<'_> {
     /// Returns whether a run has had the finding's failure, and has passed because `expect.known` accepts that now.
     fn has_met_it_as_known(&self) -> bool {
         let own = &self.finding.signature;
-        let mut known = Counter::Known.list(&self.tried.tally.exposure);
+        let mut known = Counter::Known.list(&self.tried.tally.activity);
         known.any(|(signature, _)| signature == own || signatures::was_once(own, signature))
     }
 
@@ -464,7 +464,7 @@ impl Search<'_> {
             self.tried.tally.verified += 1;
         } else {
             self.tried.tally.merge(&ended.tally);
-            let mut excuses = Counter::Excused.list(&ended.tally.exposure);
+            let mut excuses = Counter::Excused.list(&ended.tally.activity);
             self.tried.excused += u64::from(excuses.any(|(excuse, _)| excuse.ends_with(KNOWN_OUTAGE)));
         }
         Ok(ended.failure)

@@ -309,15 +309,15 @@ impl SweepResult {
 
         let mut total = Tally::default();
         report.scenarios.iter().for_each(|tally| total.merge(tally));
-        let incidents = Incidents::of_sweep(&total.exposure);
+        let incidents = Incidents::of_sweep(&total.activity);
         // Runs that were not made, here or in another shard, might have dispelled these.
         let is_whole = !report.stopped_early && circumstances.signal.is_none() && circumstances.policy != Policy::Shard;
         let mut doubts = Vec::new();
         if is_whole && total.runs > total.failed {
-            doubts = account::list_doubts(&total.exposure, Extent::Sweep);
+            doubts = account::list_doubts(&total.activity, Extent::Sweep);
             doubts.extend(incidents.list_unmet(&swept));
         } else {
-            doubts.extend(account::describe_timed_runs(&total.exposure));
+            doubts.extend(account::describe_timed_runs(&total.activity));
         }
         let earlier_warnings = subjects.iter().flat_map(|subject| &subject.warnings);
         let rows = subjects.iter().zip(&report.scenarios);
@@ -375,7 +375,7 @@ impl SweepResult {
             is_merged: circumstances.is_merged,
             scenario_times: report.scenario_times.clone(),
             operation_kinds: account::count_operations(&total),
-            assertions: account::count_assertions(&total.exposure),
+            assertions: account::count_assertions(&total.activity),
             not_applied: account::list_unapplied_faults(&total),
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
@@ -504,8 +504,8 @@ impl ScenarioRow {
     fn new(name: String, tally: &Tally, musts: Vec<String>) -> Self {
         Self {
             outage: SweepOutage::of(&name, tally),
-            progress: ProgressCount::of(&tally.exposure),
-            catch_up: ProgressCount::of_catching_up(&tally.exposure),
+            progress: ProgressCount::of(&tally.activity),
+            catch_up: ProgressCount::of_catching_up(&tally.activity),
             name,
             runs: tally.runs,
             failed: tally.failed,

@@ -5,8 +5,7 @@
 //! and converge. Finally, the client history is checked against the model.
 
 // - `registration` puts a system into the `registry`, with its `runner` and perhaps its `sandbox`.
-// - Every run begins as a `request`; `compat` has the public functions that make one. `prepare` builds the run, and
-//   `phases` drives it.
+// - Every run begins as a `request`. `prepare` builds the run, and `phases` drives it.
 // - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
@@ -29,8 +28,6 @@ mod allowance;
 mod assumed;
 mod branch;
 mod catch_up;
-#[doc(hidden)]
-pub mod compat;
 mod cues;
 mod deviation;
 mod disk_effects;
@@ -68,22 +65,17 @@ mod watch;
 
 pub use allowance::SizeLimit;
 pub use branch::Branch;
-#[doc(inline)]
-pub use compat::{
-    guarded, guarded_with_deviations, guarded_with_sink, run, run_branched, run_futures, run_steered, run_with_plan,
-};
 pub use deviation::Deviation;
 #[doc(hidden)]
 pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
-#[doc(inline)]
-pub use registration::register;
-pub use registration::register_with;
+pub use registration::{Registered, register};
 pub use registry::{
     find_nondeterminism_causes, find_own_workload, find_sandbox, list_handlers, list_sandboxes, runs_by_default,
 };
 pub use report::RunReport;
+pub use request::{RunRequest, guarded, run};
 pub use screening::{Conformance, screen};
 pub use steady_warnings::find_steady_warnings;
 
@@ -106,7 +98,7 @@ use allowance::Allowance;
 use checker::history::History;
 use checker::properties::Properties;
 use prepare::is_listed;
-use simulator::{DecisionSource, DigestAlgorithm, NodeId, Step, Time, TraceSink};
+use simulator::{DecisionSource, NodeId, Step, Time, TraceSink};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::Scenario;
 use std::any::Any;
@@ -125,7 +117,7 @@ pub use squall_base::names::MUST_NOT_HAPPEN;
 pub struct RunOptions {
     /// The planted bug to enable.
     pub bug: Option<&'static PlantedBug>,
-    /// Whether to record the full trace in memory. For long runs, use [`Steering::sink`] instead.
+    /// Whether to record the full trace in memory.
     pub trace: bool,
     /// Whether to record the run plan in [`RunReport::run_plan`].
     pub run_plan: bool,
@@ -133,8 +125,6 @@ pub struct RunOptions {
     pub marks: Option<NonZeroU64>,
     /// The size beyond which the run is abandoned as inconclusive, without a history or a run plan.
     pub limit: Option<SizeLimit>,
-    /// The hash function of [`RunReport::digest`].
-    pub digest: DigestAlgorithm,
     /// Whether to record [`RunReport::sightings`].
     pub sightings: bool,
 }
@@ -379,10 +369,10 @@ impl<S: System> Run<'_, S> {
         let known_last: Vec<Failure> = findings.filter(|it| it.is_known(scenario)).cloned().collect();
         let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
         if has_allowed_loss {
-            activity::Counter::Excused.add(&mut report.exposure, restarts::ALLOWED_LOSS, 1);
+            activity::Counter::Excused.add(&mut report.activity, restarts::ALLOWED_LOSS, 1);
         }
         for known in known_end.as_deref().into_iter().chain(&known_last) {
-            activity::count_known(&mut report.exposure, &known.signature);
+            activity::count_known(&mut report.activity, &known.signature);
         }
         RunReport {
             run_plan: recorded.map(Box::new),

@@ -33,7 +33,7 @@ impl<S: System> Run<'_, S> {
         }))
     }
 
-    fn list_clients(&self) -> impl Iterator<Item = &Client> {
+    pub(super) fn list_clients(&self) -> impl Iterator<Item = &Client> {
         self.world.clients().filter_map(|id| self.world.client(id).client())
     }
 

@@ -49,7 +49,6 @@ pub(super) fn prepare<'a, S: System>(
         run_plan,
         bug,
         trace: options.trace,
-        digest: options.digest,
     };
     // An aim refines a planned action. It says, for example, that a crash also cuts the power.
     let aims = nemesis::find_aims(scenario, &plan, &origins);

@@ -1,6 +1,7 @@
 //! The result of a run, and the header and footer of its trace.
 
-use super::activity::Counter;
+use super::activity::{Activity, Counter};
+use super::outage::Outage;
 use super::{DigestMark, Run};
 use crate::recovery::Reached;
 use crate::run_plan::RunPlan;
@@ -35,6 +36,10 @@ pub struct RunReport {
     pub digest: Digest,
     /// How often each fault fired.
     pub exposure: Exposure,
+    /// What else the run has exercised, such as each kind of operation.
+    pub activity: Activity,
+    /// The longest time without a successful write, or `None` if no client has tried to write.
+    pub outage: Option<Outage>,
     /// Whether each `[[fault]]` had an effect. Empty if the faults did not come from the scenario.
     pub effective: Vec<bool>,
     /// How often each situation was reached.
@@ -84,9 +89,10 @@ impl<S: System> Run<'_, S> {
     /// Turns a run that has its verdict into its report. The callers fill in `resolved` and `run_plan`.
     pub(super) fn into_report(mut self, failure: Option<Failure>, history: History) -> RunReport {
         let effective = self.take_effective_faults();
-        let mut exposure = self.count_activity();
+        let outage = self.find_longest_outage();
+        let mut activity = self.count_activity();
         for name in mixing::list_effects(self.scenario, &effective) {
-            Counter::Injected.add(&mut exposure, name, 1);
+            Counter::Injected.add(&mut activity, name, 1);
         }
         let mut situations = *self.watcher.situations();
         situations.reached(Situation::OutcomeUnknown, history.unknown_outcomes() as u64);
@@ -98,7 +104,9 @@ impl<S: System> Run<'_, S> {
             run_plan: None,
             marks: self.marks,
             digest: self.world.digest(),
-            exposure,
+            exposure: self.world.exposure().clone(),
+            activity,
+            outage,
             effective,
             situations,
             sightings: self.watcher.take_sightings(),
@@ -131,8 +139,10 @@ impl RunReport {
             failure: Some(failure),
             run_plan: None,
             marks: Vec::new(),
-            digest: Digest::Xxh3([0; 16]),
+            digest: Digest([0; 16]),
             exposure: Exposure::default(),
+            activity: Activity::default(),
+            outage: None,
             effective: Vec::new(),
             situations: Situations::default(),
             sightings: Vec::new(),
@@ -157,7 +167,7 @@ impl RunReport {
             nodes: self.draw.all_nodes(),
             history: &self.history,
             situations: &self.situations,
-            activity: &self.exposure,
+            activity: &self.activity,
         })
     }
 

@@ -293,7 +293,7 @@ impl<S: System> Run<'_, S> {
         if self.world.steps() / every <= self.marks.len() as u64 {
             return;
         }
-        let (Digest::Xxh3([first, second, ..]) | Digest::Blake3([first, second, ..])) = self.world.digest();
+        let Digest([first, second, ..]) = self.world.digest();
         self.marks.push(DigestMark {
             seq: step.seq,
             digest: u16::from_be_bytes([first, second]),

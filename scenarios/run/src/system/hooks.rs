@@ -9,6 +9,7 @@ use super::Cluster;
 use super::own_client::OwnClient;
 use super::own_workload::{FinishedRun, OwnWorkload};
 use super::shorthands::Shorthands;
+use crate::activity::Activity;
 use crate::verdict::Failure;
 use simulator::supervisor::Restart;
 use simulator::{ClientId, ClientOf, Duration, Exposure, FaultAction, NodeId, Process, Time, World};
@@ -100,7 +101,7 @@ pub trait HostHooks<P: Process> {
     }
 
     /// Adds what only the host has counted to a run's [activity](crate::run::activity), given a node's configuration.
-    fn count_activity(&self, _config: &P::Config, _counts: &mut Exposure) {}
+    fn count_activity(&self, _config: &P::Config, _faults: &Exposure, _counts: &mut Activity) {}
 
     /// Returns whether a node, at the end of a run, is still in the middle of a script that holds the only checks.
     fn is_mid_script(&self, _node: &P) -> bool {

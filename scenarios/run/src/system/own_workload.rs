@@ -4,6 +4,7 @@
 //! traces and capsules, and shrinks it. Unless the workload asks for retries, such a client sends each operation once:
 //! a refusal is final, and [`Reply::Unknown`] or a timeout leaves the outcome unknown.
 
+use crate::activity::Activity;
 pub use crate::operation::record::OperationRecord;
 use crate::operation::{Operation, Reply};
 use crate::situations::Situations;
@@ -13,7 +14,7 @@ use serde::Serialize;
 use serde_json::Value;
 use simulator::supervisor::Restart;
 use simulator::trace::events::HistoryChecked;
-use simulator::{ClientId, Duration, Exposure, NodeId, Stream, Time};
+use simulator::{ClientId, Duration, NodeId, Stream, Time};
 use squall_scenario::parameters::Parameters;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -242,7 +243,7 @@ pub struct FinishedRun<'a> {
     /// How often each situation was reached.
     pub situations: &'a Situations,
     /// The counts of [`activity`](crate::run::activity).
-    pub activity: &'a Exposure,
+    pub activity: &'a Activity,
 }
 
 /// The parts of a run's report from which its [`Figures`] are computed.
@@ -256,7 +257,7 @@ pub struct MeasuredRun<'a> {
     /// How often each situation was reached.
     pub situations: &'a Situations,
     /// The counts of [`activity`](crate::run::activity).
-    pub activity: &'a Exposure,
+    pub activity: &'a Activity,
 }
 
 /// Measurements of one run.

@@ -12,7 +12,7 @@ use squall_scenario::scenario::Scenario;
 
 /// The edge values of one client. By default there are none.
 #[derive(Clone, Debug, Default)]
-pub(super) struct EdgeValues {
+pub(crate) struct EdgeValues {
     /// How many in a million operations get an edge value.
     probability_ppm: u32,
     may_be_empty: bool,
@@ -20,7 +20,7 @@ pub(super) struct EdgeValues {
 }
 
 impl EdgeValues {
-    pub(super) fn new(scenario: &Scenario) -> Self {
+    pub(crate) fn new(scenario: &Scenario) -> Self {
         Self {
             probability_ppm: scenario.strictness().edge_values_ppm,
             // The model takes an absent key for an empty one. A correct store may tell them apart, which would show in

@@ -10,9 +10,9 @@
 
 pub(crate) mod aim;
 mod boxed_model;
-mod chains;
+pub(crate) mod chains;
 pub mod client;
-mod edge_values;
+pub(crate) mod edge_values;
 pub mod history;
 mod offsets;
 pub mod online;
@@ -25,7 +25,7 @@ use crate::operation::Operation;
 use crate::out_of_line::CloneOutOfLine;
 use crate::system::own_client::{Outcome, OwnClient};
 use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
-use client::{Client, ClientConfig};
+use client::Client;
 use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
 use simulator::process::Polled;
@@ -286,11 +286,6 @@ impl<S: System> Actor<S> {
                 client.end_pause(ctx);
             }
         });
-    }
-
-    /// Creates a client.
-    pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
-        Self::from_client(system, Client::new(work))
     }
 
     pub(crate) fn from_client(system: &'static S, client: Client) -> Self {

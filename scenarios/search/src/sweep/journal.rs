@@ -7,6 +7,7 @@
 //! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
 //! with one *signature*, the name of a failure.
 
+use super::named_counts;
 use super::{FailedSeeds, Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -283,7 +284,7 @@ impl Counted {
             runs_with_fault: encode_faults(&tally.runs_with_fault),
             runs_with_situation: encode_situations(&tally.runs_with_situation),
             runs_with_effect: tally.runs_with_effect.clone(),
-            activity: tally.exposure.named().iter().cloned().collect(),
+            activity: named_counts::encode(tally),
             pairs: tally.pairs.clone(),
         }
     }
@@ -292,11 +293,7 @@ impl Counted {
     fn tally(&self) -> Option<Tally> {
         let [skipped, runs_with_skipped] = self.skipped;
         let [undetected, runs_with_undetected] = self.undetected;
-        let mut exposure = decode_faults(&self.faults, skipped, undetected)?;
-        for (name, count) in &self.activity {
-            exposure.add_named(name, *count);
-        }
-        Some(Tally {
+        let mut tally = Tally {
             runs: self.runs,
             failed: self.failed,
             verified: self.verified,
@@ -306,7 +303,7 @@ impl Counted {
             unknown_outcomes: self.unknown_outcomes,
             committed: self.committed,
             digests: self.digests,
-            exposure,
+            exposure: decode_faults(&self.faults, skipped, undetected)?,
             situations: decode_situations(&self.situations)?,
             slowest: self.slowest,
             recoveries: self.recoveries,
@@ -314,7 +311,10 @@ impl Counted {
             runs_with_situation: decode_situations(&self.runs_with_situation)?,
             runs_with_effect: self.runs_with_effect.clone(),
             pairs: self.pairs.clone(),
-        })
+            ..Tally::default()
+        };
+        named_counts::decode(&self.activity, &mut tally);
+        Some(tally)
     }
 }
 

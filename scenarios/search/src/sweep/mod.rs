@@ -42,6 +42,7 @@ mod job_queue;
 mod jobs;
 pub mod journal;
 pub mod merge;
+mod named_counts;
 pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@ use super::*;
 use proptest::prelude::*;
 use raft_kv::find;
 use simulator::{TraceEvent, TraceSink};
-use squall_engine::run::{RunOptions, guarded, guarded_with_sink};
+use squall_engine::run::{RunOptions, RunRequest, guarded};
 use squall_engine::scenario::parse;
 
 struct Silent;
@@ -145,14 +145,18 @@ fn two_runs_that_differ_are_a_failure_of_their_own() {
 
 /// Runs `calm` and streams its trace to `sink`.
 fn tell(sink: Box<dyn TraceSink>) {
-    guarded_with_sink(&calm(), 1, RunOptions::default(), Some(sink));
+    RunRequest::new(&calm(), 1, RunOptions::default())
+        .with_sink(Some(sink))
+        .execute_guarded();
 }
 
 #[test]
 fn two_runs_of_one_seed_part_nowhere_and_others_at_an_event_that_is_named() {
     assert_eq!(divergence::of_runs(tell, tell), None);
     let other = |sink| {
-        guarded_with_sink(&calm(), 2, RunOptions::default(), Some(sink));
+        RunRequest::new(&calm(), 2, RunOptions::default())
+            .with_sink(Some(sink))
+            .execute_guarded();
     };
     let place = divergence::of_runs(tell, other).unwrap();
     assert!(place.starts_with("after ") && place.lines().count() == 3, "{place}");

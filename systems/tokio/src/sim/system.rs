@@ -14,6 +14,7 @@ use simulator::ClientOf;
 use squall_engine::Registered;
 use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
+use squall_engine::run::activity::Activity;
 use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
 use squall_engine::system::Workload;
 use squall_engine::system::hooks::{HostHooks, TestScript, Traits};
@@ -253,7 +254,7 @@ impl HostHooks<Node> for Simulated {
         Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
     }
 
-    fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
+    fn count_activity(&self, config: &NodeConfig, _: &simulator::Exposure, counts: &mut Activity) {
         config.run.network.count_cuts(counts);
         config.run.incidents().count(counts);
     }

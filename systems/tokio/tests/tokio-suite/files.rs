@@ -126,9 +126,8 @@ fn a_node_that_stops_after_a_failed_sync_is_restarted() {
     let report = pass(&scenario, 1);
     assert_eq!(said(&report), [0, 1, 0]);
     assert_eq!(
-        report
-            .exposure
-            .count_named("excused/n0 stopped or panicked after a disk error"),
+        squall_engine::run::activity::Counter::Excused
+            .get(&report.activity, "n0 stopped or panicked after a disk error"),
         1
     );
 }

@@ -51,8 +51,8 @@ impl Client {
             self.config.attempt = self.config.timeout;
         }
         // A script has writes whatever `workload.mix` says, and its values need not be texts that can be empty.
-        if self.chains.is_some() {
-            self.chains = (!workload.carries_commands()).then(|| Chains::new(true));
+        if self.config.chains.is_some() {
+            self.config.chains = (!workload.carries_commands()).then(|| Chains::new(true));
         }
         self.own = Some(Box::new(OwnPart {
             script: workload.script(id, draw),
@@ -164,7 +164,7 @@ impl Client {
         // pause too.
         let begin = own.script.find_due(self.config.faults_end, now);
         if now < begin || std::mem::take(&mut own.must_pause) {
-            return ctx.set_timer(Some(begin.max(now + PAUSE.max(self.retry_pause))));
+            return ctx.set_timer(Some(begin.max(now + PAUSE.max(self.config.retry_pause))));
         }
         // A list in `to_serve` marks that the last operations have begun. It stays empty, since the script holds them.
         let is_first = self.to_serve.replace(Vec::new()).is_none();

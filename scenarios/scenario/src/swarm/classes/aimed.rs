@@ -32,9 +32,6 @@ const TURNS: [&str; 6] = [
 
 /// The number of situations that `ambush` waits for. Most never occur in a given run.
 const AMBUSHES: usize = 8;
-/// `ambush` draws from a system's first situations only. The number is part of what a seed means, for every system: a
-/// larger one would change the runs of those that have more.
-const AMBUSHED_MAX: usize = 103;
 
 pub(super) const LATE_MESSAGES: Class = Class {
     name: "late-messages",
@@ -170,12 +167,11 @@ pub(super) const AMBUSH: Class = Class {
     about: "a few of the system's situations, chosen at random, trigger faults",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
-        let situations = scenario.known.situations;
-        // The situations of the page cache come last, and have classes of their own.
-        let is_older = |name: &&&str| simulator::DiskEffect::ALL.iter().all(|effect| effect.name() != **name);
-        let situations = &situations[..situations.iter().filter(is_older).count().min(AMBUSHED_MAX)];
+        // The situations of the page cache have classes of their own.
+        let mut situations = scenario.known.situations.to_vec();
+        situations.retain(|name| simulator::DiskEffect::ALL.iter().all(|effect| effect.name() != *name));
         for _ in 0..AMBUSHES.min(situations.len()) {
-            let situation = draws.of(situations);
+            let situation = draws.of(&situations);
             let kind = any_fault(scales, draws);
             let after = within(draws.of(&[0, scales.round_trip]));
             add_triggered(scenario, situation, (500_000, 3), after, kind);

@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 use simulator::{Digest, Exposure, FaultClass, Time, TraceEvent};
 use squall_engine::checker::history::{Clock, History, Op, Output, OwnedValue};
 use squall_engine::panics::{add_backtrace, find_new_backtrace};
+use squall_engine::run::activity::Activity;
+use squall_engine::run::outage::Outage;
 use squall_engine::run::sandbox::Job;
 use squall_engine::run::{Deviation, DigestMark, RunReport};
 use squall_engine::run_plan::RunPlan;
@@ -16,9 +18,10 @@ pub(super) struct SentReport {
     backtrace: Option<String>,
     run_plan: Option<Box<RunPlan>>,
     marks: Vec<(u64, u16)>,
-    #[serde(with = "SentDigest")]
-    digest: Digest,
+    digest: [u8; 16],
     exposure: SentExposure,
+    activity: Activity,
+    outage: Option<Outage>,
     effective: Vec<bool>,
     situations: Vec<(String, u64)>,
     sightings: Vec<(SentLandmark, Time)>,
@@ -42,8 +45,10 @@ impl SentReport {
             failure: report.failure,
             run_plan: report.run_plan,
             marks: report.marks.iter().map(|mark| (mark.seq, mark.digest)).collect(),
-            digest: report.digest,
+            digest: report.digest.0,
             exposure: SentExposure::new(&report.exposure),
+            activity: report.activity,
+            outage: report.outage,
             effective: report.effective,
             situations: situations
                 .map(|(situation, count)| (situation.name().to_owned(), count))
@@ -90,8 +95,10 @@ impl SentReport {
                 .into_iter()
                 .map(|(seq, digest)| DigestMark { seq, digest })
                 .collect(),
-            digest: self.digest,
+            digest: Digest(self.digest),
             exposure: self.exposure.into_exposure(),
+            activity: self.activity,
+            outage: self.outage,
             effective: self.effective,
             situations,
             sightings: sightings
@@ -118,13 +125,6 @@ impl SentReport {
 
 fn find_situation(name: &str) -> Situation {
     Situation::from_name(name).expect("a system declares its situations before its first run")
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Digest")]
-enum SentDigest {
-    Xxh3([u8; 16]),
-    Blake3([u8; 32]),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -155,7 +155,8 @@ struct SentExposure {
     counts: Vec<u64>,
     skipped: u64,
     undetected: u64,
-    named: Vec<(String, u64)>,
+    late_requests: u64,
+    duplicated_requests: u64,
 }
 
 impl SentExposure {
@@ -164,7 +165,8 @@ impl SentExposure {
             counts: FaultClass::ALL.map(|class| exposure.count(class)).into(),
             skipped: exposure.skipped(),
             undetected: exposure.undetected(),
-            named: exposure.named().to_vec(),
+            late_requests: exposure.late_requests,
+            duplicated_requests: exposure.duplicated_requests,
         }
     }
 
@@ -174,9 +176,8 @@ impl SentExposure {
             self.skipped,
             self.undetected,
         );
-        for (name, count) in self.named {
-            exposure.add_named(&name, count);
-        }
+        exposure.late_requests = self.late_requests;
+        exposure.duplicated_requests = self.duplicated_requests;
         exposure
     }
 }
