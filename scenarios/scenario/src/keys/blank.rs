@@ -1,6 +1,5 @@
 //! The values that the reader starts from. They are placeholders: the declaration of each key has its default.
 
-use crate::spec::extensions::Extensions;
 use crate::spec::known::KnownNames;
 use crate::spec::links::{Links, Shape};
 use crate::spec::range::{Choice, NO_TIME};
@@ -18,7 +17,6 @@ pub(crate) fn blank_scenario(known: &KnownNames) -> Scenario {
         known: *known,
         settings: Settings {
             values: Vec::new(),
-            extensions: Extensions::default(),
         },
         name: String::new(),
         about: String::new(),

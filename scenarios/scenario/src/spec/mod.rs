@@ -3,7 +3,6 @@
 
 pub(crate) mod cue;
 pub(crate) mod disk_defaults;
-pub(crate) mod extensions;
 pub(crate) mod fault;
 pub(crate) mod fault_list;
 pub(crate) mod flips;

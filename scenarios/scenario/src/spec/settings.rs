@@ -1,6 +1,5 @@
 //! The values of a system's settings, for the whole cluster and for single nodes.
 
-use crate::spec::extensions::Extensions;
 use crate::spec::known::KnownNames;
 use crate::spec::setting::{Setting, SettingValue};
 
@@ -8,7 +7,6 @@ use crate::spec::setting::{Setting, SettingValue};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     pub(crate) values: Vec<SettingValue>,
-    pub(crate) extensions: Extensions,
 }
 
 impl Settings {

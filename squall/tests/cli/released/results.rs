@@ -5,18 +5,8 @@
 use super::{FIRST, RELEASES, Stored, frozen};
 use serde_json::Value;
 
-/// Fields whose values are facts about the run or the history, and so never change.
-const FACTS: [&str; 9] = [
-    "draw",
-    "verdict",
-    "signature",
-    "exit_code",
-    "end_ns",
-    "committed",
-    "seed",
-    "model",
-    "same",
-];
+/// Fields whose values are facts about the scenario or the history, and so hold even if a seed now gives another run.
+const FACTS: [&str; 6] = ["draw", "verdict", "signature", "exit_code", "seed", "model"];
 
 /// Fields of `draw` that are gone. `draw.settings` has the settings that it repeated, and none has a retired key.
 const OF_DRAW: [&str; 14] = [
