@@ -87,6 +87,29 @@ pub struct Doubt {
     pub(super) parts: Vec<(OperationId, u32)>,
 }
 
+/// The files of a history, through all of which its lines are numbered.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LineNames {
+    /// The name of each file, and the number that was added to its lines. Empty for a single file.
+    pub(super) files: Vec<(String, u64)>,
+}
+
+impl LineNames {
+    /// Returns the file that has a line, and the line's number there. Returns `None` for a single file.
+    pub(super) fn locate(&self, line: u64) -> Option<(&str, u64)> {
+        let (name, start) = self.files.iter().rfind(|(_, start)| *start < line)?;
+        Some((name, line - start))
+    }
+
+    /// Returns `line 12`, or among several files `line 2 of FILE`.
+    pub fn name(&self, line: u64) -> String {
+        match self.locate(line) {
+            Some((file, line)) => format!("line {line} of {file}"),
+            None => format!("line {line}"),
+        }
+    }
+}
+
 /// A summary of how a history was imported. A history that was built in code has an empty one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Import {
@@ -115,6 +138,8 @@ pub struct Import {
     pub passed_fields: usize,
     /// The number of ignored fields by name, for at most sixteen names.
     pub passed_names: BTreeMap<String, usize>,
+    /// What to call its lines in a message.
+    pub line_names: LineNames,
     pub(super) notes: Vec<Note>,
     pub(super) doubts: Vec<Doubt>,
     #[cfg(feature = "formats")]

@@ -28,7 +28,7 @@ pub use disturbance::{DISTURBANCES_MAX, Disturbance};
 pub use formats::{
     EventOrder, Format, HistoryError, Keys, NotAValue, Place, ReadOptions, TimeUnit, edn, jepsen, jsonl,
 };
-pub use import::{Doubt, Import, Note};
+pub use import::{Doubt, Import, LineNames, Note};
 pub use interned::{ListId, TextId};
 pub use op::{OPERATIONS, Op, OpInfo, Output};
 pub use operation::{Operation, OperationId};

@@ -325,8 +325,12 @@ fn several_files_are_one_history() {
         assert_ends(&check_files(&[&reader, "", writer], ""), code, "3 operations");
     }
     let wrong = check_files(&[writer, "op,key,value,start,end\nget,k,1,9,8"], "");
-    assert_ends(&wrong, 3, "at line 2 of ");
-    assert_ends(&wrong, 3, "client's 1, column 1");
+    assert_ends(&wrong, 3, "client's 1: at line 2, column 1");
+    let header = "client,op,key,value,start,end";
+    let [first, second] = ["1,put,k,1,1,5", "1,put,k,2,2,6"].map(|row| format!("{header}\n{row}"));
+    let overlapping = check_files(&[&first, &second], "");
+    assert_ends(&overlapping, 3, "client's 1: at line 2, column 1");
+    assert_ends(&overlapping, 3, "its operation of line 2 of ");
 }
 
 #[test]

@@ -188,7 +188,7 @@ pub enum HistoryError {
     },
     /// One client has two operations in flight.
     #[error(
-        "at {place}: client {client} calls an operation at {call}, while its operation of line {other} is in flight until {returned}; a \
+        "at {place}: client {client} calls an operation at {call}, while its operation of {other} is in flight until {returned}; a \
          client does one thing at a time: give concurrent sessions different client numbers"
     )]
     Overlap {
@@ -200,8 +200,8 @@ pub enum HistoryError {
         call: u64,
         /// The response time of the earlier operation.
         returned: u64,
-        /// The line of the earlier operation.
-        other: u64,
+        /// The line of the earlier operation, as in `line 3`.
+        other: String,
     },
     /// The invocations and completions of a process do not pair up.
     #[error("at {place}: process {process} {what}")]
@@ -264,21 +264,27 @@ impl HistoryError {
 
     /// Moves the error of a syntax down by the `lines` of the files before its own.
     pub(super) fn after_lines(mut self, lines: u64) -> Self {
-        let error = match &mut self {
-            HistoryError::Advised { error, .. } => error,
-            error => error,
-        };
-        match error {
-            HistoryError::LineTooLong { line, .. } => *line += lines,
+        if let Some(line) = self.line_mut() {
+            *line += lines;
+        }
+        self
+    }
+
+    pub(super) fn line_mut(&mut self) -> Option<&mut u64> {
+        match self {
+            HistoryError::Advised { error, .. } => error.line_mut(),
+            HistoryError::LineTooLong { line, .. } => Some(line),
             HistoryError::UnknownFormat { place, .. }
             | HistoryError::NotText { place, .. }
             | HistoryError::TooLarge { place, .. }
             | HistoryError::Memory { place }
             | HistoryError::Filler { place }
             | HistoryError::Truncated { place, .. }
-            | HistoryError::Syntax { place, .. } => place.line += lines,
-            _ => {}
+            | HistoryError::Syntax { place, .. }
+            | HistoryError::ReturnBeforeCall { place, .. }
+            | HistoryError::Overlap { place, .. }
+            | HistoryError::Pairing { place, .. } => Some(&mut place.line),
+            HistoryError::Io(_) | HistoryError::Empty => None,
         }
-        self
     }
 }

@@ -62,6 +62,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
             .map(ControlFlow::Continue)
     })?;
     importer.builder.history.import.notes.extend(notes);
+    importer.builder.history.import.line_names = files.name_lines();
     importer.finish().map_err(|problem| Place::START.refuse(problem.what))
 }
 

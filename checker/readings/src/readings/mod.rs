@@ -217,7 +217,7 @@ impl Reading {
     fn adopt(&self, history: &mut History, context: &mut Context) -> Note {
         let is_assumed = context.assumes(&self.subject, self.meaning);
         if self.may_excuse && !is_assumed && context.before_guess.is_none() {
-            let refusal = describe(&[self], [Outcome::Fails, Outcome::Passes]);
+            let refusal = describe(history, &[self], [Outcome::Fails, Outcome::Passes]);
             context.before_guess = Some(Box::new((history.clone(), context.clone(), refusal)));
         }
         (self.edit)(history);
@@ -240,7 +240,7 @@ impl Reading {
     }
 }
 
-fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> Doubt {
+fn describe(history: &History, readings: &[&Reading], outcomes: [Outcome; 2]) -> Doubt {
     let [literal, other] = [0, 1].map(|side| {
         let clauses: Vec<&str> = readings.iter().map(|reading| &*reading.clauses[side]).collect();
         let verb = match outcomes[side] {
@@ -263,9 +263,9 @@ fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> Doubt {
         let options: Vec<String> = readings.iter().map(option).collect();
         options.join(" ")
     });
-    let place = readings[0]
-        .line
-        .map_or_else(String::new, |line| format!("at line {line}: "));
+    let place = readings[0].line.map_or_else(String::new, |line| {
+        format!("at {}: ", history.import().line_names.name(line))
+    });
     Doubt {
         what: format!(
             "{place}the history {literal}, but {other}; give `{first}` for the first, or `{second}` for the second"

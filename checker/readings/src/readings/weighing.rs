@@ -75,7 +75,7 @@ fn try_readings(
             });
         }
         if outcome == Outcome::Passes && trial[0].is_partial {
-            return Weighed::Depends(describe(trial, [outcome, Outcome::Undecided]));
+            return Weighed::Depends(describe(history, trial, [outcome, Outcome::Undecided]));
         }
         let mut other = history.clone();
         let mut variation = Variation::default();
@@ -103,7 +103,7 @@ fn try_readings(
                 let note = reading.adopt(&mut other, context);
                 return Weighed::Replaced(Box::new(other), note);
             }
-            (Some(found), _) => return Weighed::Depends(describe(trial, [outcome, found])),
+            (Some(found), _) => return Weighed::Depends(describe(history, trial, [outcome, found])),
         }
     }
     Weighed::Stands(open.len())
@@ -130,7 +130,7 @@ fn doubt_unread(history: &History, context: &Context, outcome: Outcome, check: &
     let mut context = context.clone();
     stated.adopt(&mut other, &mut context);
     if let Some(found) = check(&other, Variation::default()).filter(|found| *found != outcome) {
-        return Some(describe(&[&stated], [outcome, found]));
+        return Some(describe(history, &[&stated], [outcome, found]));
     }
     let survey = Survey::new(&other, &context, Shapes::of(&other), Some(outcome));
     find_doubt(&survey, UNREAD, outcome, check)

@@ -1,4 +1,4 @@
-//! The files of a history, which can be opened again after a refusal, and the lines that belong to each.
+//! The files of a history, which can be opened again after a refusal.
 
 use crate::error::CliError;
 use crate::terminal::options::Global;
@@ -30,8 +30,6 @@ pub(super) struct Inputs<'g> {
     pipes: RefCell<BTreeMap<PathBuf, Option<Rc<[u8]>>>>,
     /// The bytes of text that were read in all passes.
     pub(super) bytes_read: Cell<u64>,
-    /// The files of the last pass, each with the number that was added to its lines.
-    starts: RefCell<Vec<(PathBuf, u64)>>,
     /// Whether the history is only tried with other options, which prints nothing.
     pub(super) is_trial: bool,
 }
@@ -42,7 +40,6 @@ impl<'g> Inputs<'g> {
             global,
             pipes: RefCell::default(),
             bytes_read: Cell::new(0),
-            starts: RefCell::default(),
             is_trial: false,
         }
     }
@@ -77,26 +74,19 @@ impl<'g> Inputs<'g> {
             }),
         );
         files.can_reopen = paths.iter().all(|path| is_regular(path));
-        let result = read(&mut files);
-        self.starts
-            .replace(paths.iter().cloned().zip(files.starts().iter().copied()).collect());
-        let mut path = paths[0].display().to_string();
-        let error = match result {
+        files.names = paths.iter().map(|path| path.display().to_string()).collect();
+        let mut error = match read(&mut files) {
             Ok(value) => return Ok(value),
             Err(HistoryError::Io(error)) => match error.downcast::<FileError>() {
                 Ok(error) => return Err(error.into()),
-                Err(error) => {
-                    path = paths[files.starts().len() - 1].display().to_string();
-                    error.into()
-                }
+                Err(error) => error.into(),
             },
-            Err(error) => {
-                if files.starts().len() > 1 {
-                    path += &format!(" and {} more", paths.len() - 1);
-                }
-                error
-            }
+            Err(error) => error,
         };
+        let path = files.locate(&mut error).unwrap_or_else(|| match paths.len() {
+            1 => files.names[0].clone(),
+            count => format!("{} and {} more", files.names[0], count - 1),
+        });
         Err(LoadError::History {
             path,
             error: Box::new(error),
@@ -148,28 +138,6 @@ impl<'g> Inputs<'g> {
         }
         self.notice(&format!("{}: reading {} MiB", path.display(), size >> 20));
         Ok(Box::new(file))
-    }
-
-    /// Turns each `line 12` in a message about several files into `line 2 of FILE`.
-    pub(super) fn locate(&self, message: &str) -> String {
-        let starts = self.starts.borrow();
-        let mut located = String::new();
-        let mut rest = message;
-        while starts.len() > 1
-            && let Some((before, after)) = rest.split_once(" line ")
-        {
-            rest = after.trim_start_matches(|letter: char| letter.is_ascii_digit());
-            let digits = &after[..after.len() - rest.len()];
-            let line = digits.parse().unwrap_or(0);
-            located += before;
-            // What stands between backticks is the user's own text.
-            let is_quoted = located.matches('`').count() % 2 == 1;
-            located += &match starts.iter().rfind(|(_, start)| *start < line && !is_quoted) {
-                Some((path, start)) => format!(" line {} of {}", line - start, path.display()),
-                None => format!(" line {digits}"),
-            };
-        }
-        located + rest
     }
 }
 

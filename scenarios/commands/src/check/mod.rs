@@ -57,13 +57,13 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     session.inputs.is_trial = true;
     let others = folder::choose_test(&session, &mut args)?;
     session.inputs.is_trial = false;
-    let finish = |decided: Decided<'_>| report(global, &session.inputs, decided, others.as_ref());
+    let finish = |decided: Decided<'_>| report(global, decided, others.as_ref());
     let refused = match session.attempt(&args, finish) {
         Ok(exit_code) => return Ok(exit_code),
         Err(refused) => refused,
     };
     // The error comes first, since the search for commands takes a while.
-    output::print_error(&CliError::Usage(session.inputs.locate(&refused.error.to_string())));
+    output::print_error(&CliError::Usage(refused.error.to_string()));
     session.inputs.is_trial = true;
     // A command would be tried on this history alone, but would check the whole directory.
     if let Some(others) = others {
@@ -79,12 +79,9 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
 }
 
 /// Returns the notes of a verdict, with the commands that state its guesses.
-fn complete_notes(inputs: &Inputs<'_>, decided: &Decided<'_>, others: Option<&Others>) -> Vec<Note> {
+fn complete_notes(decided: &Decided<'_>, others: Option<&Others>) -> Vec<Note> {
     let args = decided.question.args;
     let mut notes = decided.notes.clone();
-    for note in &mut notes {
-        note.text = inputs.locate(&note.text);
-    }
     notes.extend(others.map(|others| others.note.clone()));
     if others.is_some_and(|others| !others.share_command) {
         return notes;
@@ -101,7 +98,7 @@ fn complete_notes(inputs: &Inputs<'_>, decided: &Decided<'_>, others: Option<&Ot
 }
 
 /// Prints the verdict, writes the files, and returns the exit code.
-fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>, others: Option<&Others>) -> u8 {
+fn report(global: &Global, decided: Decided<'_>, others: Option<&Others>) -> u8 {
     let Decided { question, source, .. } = decided;
     let args = question.args;
     let answer = &decided.started.answer;
@@ -112,7 +109,7 @@ fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>, others: Op
             Answer::Findings(report) => report.model,
             _ => question.model.unwrap_or_default(),
         },
-        notes: &complete_notes(inputs, &decided, others),
+        notes: &complete_notes(&decided, others),
         conclusion: decided.conclusion,
     };
     // The anomalies that a failure lists must be from the same start as the failure.

@@ -235,9 +235,9 @@ fn describe_misfit(args: &CheckArgs, history: &History) -> CliError {
     let nearest = models::nearest_mismatch(history).map_or_else(
         || "name one with --model".to_owned(),
         |mismatch| {
-            let place = history
-                .line(mismatch.id)
-                .map_or_else(String::new, |line| format!("at line {line}, "));
+            let place = history.line(mismatch.id).map_or_else(String::new, |line| {
+                format!("at {}, ", history.import().line_names.name(line))
+            });
             format!("the nearest is {}, and {place}{mismatch}", mismatch.model)
         },
     );

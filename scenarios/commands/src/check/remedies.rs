@@ -283,7 +283,7 @@ impl Search<'_> {
                 }
             }
             Err(refused) if may_be_mended(&refused) && refused.error.to_string() != stale => {
-                let error = self.session.inputs.locate(&refused.error.to_string());
+                let error = refused.error.to_string();
                 let draft = self.draft(args, &refused.stated);
                 self.branch(args, &refused, &draft, added, offers_max);
                 if !args.no_guess {

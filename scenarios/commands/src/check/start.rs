@@ -202,9 +202,9 @@ fn describe(history: &History, values: &[StartValue]) -> String {
         } else {
             start.value.to_string()
         };
-        let place = history
-            .line(start.shown_by)
-            .map_or_else(String::new, |line| format!(" (see line {line})"));
+        let place = history.line(start.shown_by).map_or_else(String::new, |line| {
+            format!(" (see {})", history.import().line_names.name(line))
+        });
         parts.push(format!("{key} starts with {value}{place}"));
     }
     if values.len() > SHOWN_MAX {

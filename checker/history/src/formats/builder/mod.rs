@@ -260,7 +260,9 @@ impl<'o> Builder<'o> {
 
     /// Chooses the scale of the times that were read. `unit` is the format's own, if it has one.
     pub(crate) fn settle_times(&mut self, unit: Option<TimeUnit>) -> Result<Scale, HistoryError> {
-        let (scale, note) = self.times.settle(self.options.unit.or(unit))?;
+        let (scale, note) = self
+            .times
+            .settle(self.options.unit.or(unit), &self.history.import.line_names)?;
         let import = &mut self.history.import;
         import.notes.extend(note);
         import.ticks_per_unit = (!scale.has_dates).then_some(scale.ticks);
@@ -275,9 +277,10 @@ impl<'o> Builder<'o> {
                 .map_err(|(line, what)| place_of(line).unwrap_or(Place::START).refuse(what))?;
         }
         if let Some((line, count)) = self.markers {
+            let line = self.history.import.line_names.name(line);
             self.note(Note::new(
                 "skipped",
-                format!("records with neither a client nor an operation: {count}, the first in line {line}"),
+                format!("records with neither a client nor an operation: {count}, the first in {line}"),
             ));
         }
         self.history.import.client_names = self.clients.names();

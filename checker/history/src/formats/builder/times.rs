@@ -9,6 +9,7 @@ use crate::formats::edn::Form;
 use crate::formats::error::{HistoryError, Place};
 use crate::formats::options::TimeUnit;
 use crate::formats::text::form::word;
+use crate::import::LineNames;
 use crate::import::Note;
 
 /// The decimal places of a [`Moment`].
@@ -249,7 +250,11 @@ impl Times {
     }
 
     /// Chooses the scale for all times, and says in a note what it assumes. `unit` is what the user or the format says.
-    pub(super) fn settle(&self, unit: Option<TimeUnit>) -> Result<(Scale, Option<Note>), HistoryError> {
+    pub(super) fn settle(
+        &self,
+        unit: Option<TimeUnit>,
+        lines: &LineNames,
+    ) -> Result<(Scale, Option<Note>), HistoryError> {
         self.refuse_unclear()?;
         let has_dates = self.kind.is_some_and(|kind| kind != Kind::Number);
         let span = i128::from(self.greatest) - self.least;
@@ -266,7 +271,7 @@ impl Times {
         }
         let unit = if has_dates { Some(TimeUnit::Seconds) } else { unit };
         if unit.is_none() {
-            self.refuse_mixed_units()?;
+            self.refuse_mixed_units(lines)?;
         }
         let clock = match unit {
             Some(TimeUnit::Milliseconds) => Some(Clock::Milliseconds),
@@ -307,7 +312,7 @@ impl Times {
     }
 
     /// Refuses a file whose times are all recent ones since 1970, but not in the same unit.
-    fn refuse_mixed_units(&self) -> Result<(), HistoryError> {
+    fn refuse_mixed_units(&self, lines: &LineNames) -> Result<(), HistoryError> {
         let names = ["seconds", "milliseconds", "microseconds", "nanoseconds"];
         let mut found = self
             .since_1970
@@ -316,9 +321,9 @@ impl Times {
             .filter_map(|(place, name)| Some(((*place)?, name)));
         match (found.next(), found.next()) {
             (Some((one, coarse)), Some((other, fine))) if !self.has_others => Err(other.refuse(format!(
-                "this time looks like {fine} since 1970, but that of line {} like {coarse}; write all times in one \
+                "this time looks like {fine} since 1970, but that of {} like {coarse}; write all times in one \
                  unit, or name it with `--unit` if they are",
-                one.line
+                lines.name(one.line)
             ))),
             _ => Ok(()),
         }

@@ -79,6 +79,7 @@ pub(super) fn read(
         importer.import(record).map(ControlFlow::Continue)
     })?;
     importer.builder.history.import.notes.extend(notes);
+    importer.builder.history.import.line_names = files.name_lines();
     // Jepsen counts nanoseconds, and so its own syntaxes do.
     let is_of_jepsen = matches!(syntax, Syntax::Edn | Syntax::Log) && !importer.builder.times.has_fractions();
     importer.finish(is_of_jepsen.then_some(TimeUnit::Nanoseconds))
@@ -501,7 +502,8 @@ impl Importer<'_> {
         if let Some(drain) = first.map(|(_, drain)| drain).filter(is_disturbed) {
             return Err(drain.place.refuse(values::UNKNOWN_DRAIN));
         }
-        self.builder.history.import.notes.extend(self.signs.list_notes());
+        let import = &mut self.builder.history.import;
+        import.notes.extend(self.signs.list_notes(&import.line_names));
         self.order.settle(&mut self.builder, unit)?;
         let history = &mut self.builder.history;
         let import = &mut history.import;

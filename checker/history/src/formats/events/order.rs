@@ -144,11 +144,14 @@ impl Order {
                         .find_field("client")
                         .or(options.find_field("process"))
                         .unwrap_or("process");
-                    return Err(stamp.place().refuse(format!(
-                        "this client's `time` runs backwards from line {}; give `--field client=@file+{name}` if each \
+                    return Err(stamp
+                        .place()
+                        .refuse(format!(
+                            "this client's `time` runs backwards from {}; give `--field client=@file+{name}` if each \
                          file numbers its own clients, or else name the files in their order",
-                        before.place().line
-                    )).offering(format!("--field client=@file+{name}")));
+                            builder.history.import.line_names.name(before.place().line)
+                        ))
+                        .offering(format!("--field client=@file+{name}")));
                 }
                 true
             }
@@ -258,8 +261,8 @@ impl Order {
             }
             return Ok(false);
         };
-        let (line, other) = (stamp.place().line, before.place().line);
-        let descent = format!("`time` runs backwards from line {other} to line {line}");
+        let [line, other] = [stamp, before].map(|it| builder.history.import.line_names.name(it.place().line));
+        let descent = format!("`time` runs backwards from {other} to {line}");
         if has_times && self.is_serial() && Order::find_descent(timed(), true, |stamp| stamp.time).is_none() {
             let text = format!(
                 "by `time`; {descent}, and the file's own order shows nothing concurrent (`--order file` overrides)"
@@ -271,12 +274,16 @@ impl Order {
             return Ok(false);
         }
         if let Some([earlier, later]) = self.find_contradiction() {
-            return Err(later.place().refuse(format!(
-                "`time` runs backwards: by the times, this operation ended before the one of line {} began, but the \
+            return Err(later
+                .place()
+                .refuse(format!(
+                    "`time` runs backwards: by the times, this operation ended before the one of {} began, but the \
                  file has them the other way round; give `--order time` if all times are from one clock, or `--order \
                  file` if events were written as they happened",
-                earlier.place().line
-            )).offering("--order time").offering("--order file"));
+                    builder.history.import.line_names.name(earlier.place().line)
+                ))
+                .offering("--order time")
+                .offering("--order file"));
         }
         if !has_times {
             return Err(stamp.place().refuse(format!(
@@ -302,7 +309,7 @@ impl Order {
             by_time[place as usize] = by_other;
         }
         builder.history.import.by_time = by_time;
-        builder.history.import.evidence.disordered_line = line;
+        builder.history.import.evidence.disordered_line = stamp.place().line;
         let text = format!("the file's, although {descent} (`--order time` overrides)");
         // No option names the order of the indices.
         let is_of_file = self.stamps.is_sorted_by_key(|stamp| stamp.position);

@@ -1,7 +1,7 @@
 //! What single events have shown that matters only for the file as a whole.
 
 use crate::formats::error::{HistoryError, Place};
-use crate::import::Note;
+use crate::import::{LineNames, Note};
 
 #[derive(Default)]
 pub(super) struct Signs {
@@ -24,7 +24,7 @@ pub(super) struct Signs {
 }
 
 impl Signs {
-    pub(super) fn list_notes(&self) -> Vec<Note> {
+    pub(super) fn list_notes(&self, lines: &LineNames) -> Vec<Note> {
         let mut notes = Vec::new();
         if self.uninvoked.is_some() {
             notes.push(Note::new(
@@ -51,7 +51,7 @@ impl Signs {
             ),
         ] {
             let describe =
-                |(first, count): (Place, usize)| format!("{what}: {count}, the first in line {}", first.line);
+                |(first, count): (Place, usize)| format!("{what}: {count}, the first in {}", lines.name(first.line));
             notes.extend(sign.map(|sign| Note::new("values", describe(sign))));
         }
         notes

@@ -1,6 +1,6 @@
 //! The files of one history, as one sequence of mapped records. Each file has its own syntax and header.
 //!
-//! A [`Place`] cannot name a file, so the lines are numbered through all files, and [`Files::starts`] tells them apart.
+//! A [`Place`] cannot name a file, so the lines are numbered through all files, and [`LineNames`] tells them apart.
 
 mod rewindable;
 
@@ -18,7 +18,7 @@ use super::syntax::objects::Objects;
 use super::syntax::{Syntax, Visit};
 use super::text::json;
 use super::text::name::is_same_name;
-use crate::import::Note;
+use crate::import::{LineNames, Note};
 use rewindable::Rewindable;
 
 /// Opens the text of the file with this index.
@@ -29,12 +29,15 @@ pub struct Files<'s> {
     open: Opener<'s>,
     /// Whether `open` may be called again for the same file, which a pipe does not allow.
     pub can_reopen: bool,
+    /// What messages call the files.
+    pub names: Vec<String>,
     /// The files that were opened so far; `None` for one that is empty, or that has been imported.
     opened: Vec<Option<OpenFile<'s>>>,
     /// The syntax of all files, if the caller knows it.
     known: Option<Syntax>,
     /// The syntax of the first file that is not empty.
     first: Option<Syntax>,
+    /// For each file that the last pass has reached, the number that was added to its lines.
     starts: Vec<u64>,
 }
 
@@ -49,6 +52,7 @@ impl<'s> Files<'s> {
             count,
             open,
             can_reopen: false,
+            names: Vec::new(),
             opened: Vec::new(),
             known: None,
             first: None,
@@ -70,9 +74,23 @@ impl<'s> Files<'s> {
         self.count
     }
 
-    /// Returns, for each file that the last pass has reached, the number that was added to its lines.
-    pub fn starts(&self) -> &[u64] {
-        &self.starts
+    pub(super) fn name_lines(&self) -> LineNames {
+        let files = self.names.iter().cloned().zip(self.starts.iter().copied());
+        LineNames {
+            files: files.filter(|_| self.count > 1).collect(),
+        }
+    }
+
+    /// Returns the name of the file that an error is about, and makes its place one in that file.
+    pub fn locate(&self, error: &mut HistoryError) -> Option<String> {
+        if let HistoryError::Io(_) = error {
+            return self.names.get(self.starts.len().checked_sub(1)?).cloned();
+        }
+        let names = self.name_lines();
+        let line = error.line_mut()?;
+        let (file, own_line) = names.locate(*line)?;
+        *line = own_line;
+        Some(file.to_owned())
     }
 
     pub(super) fn syntax(&self) -> Option<Syntax> {
@@ -171,7 +189,7 @@ impl<'s> Files<'s> {
             for mut note in self.read_file(index, &mut mapper, false, visit)? {
                 if index > 0 {
                     // Its lines are those of its own file, and must not pass for those of the first.
-                    note.text = format!("in file {}, {}", index + 1, note.text.replace("line ", "row "));
+                    note.text = format!("in file {}, {}", index + 1, note.text);
                 }
                 notes.push(note);
             }

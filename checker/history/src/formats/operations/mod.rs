@@ -53,6 +53,7 @@ pub(super) fn read(
         importer.import(record).map(ControlFlow::Continue)
     })?;
     importer.builder.history.import.notes.extend(notes);
+    importer.builder.history.import.line_names = files.name_lines();
     importer.finish()
 }
 
@@ -417,7 +418,10 @@ impl Importer<'_> {
                 client: history.operation(later).client,
                 call: history.call(later),
                 returned: history.returned(earlier).expect("it is in flight until then"),
-                other: Place::from(self.places[earlier.index()]).line,
+                other: history
+                    .import
+                    .line_names
+                    .name(Place::from(self.places[earlier.index()]).line),
             });
         }
         let places = self.places.iter().map(|&place| Place::from(place));

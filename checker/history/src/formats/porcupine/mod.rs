@@ -90,6 +90,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         builder.limit(bytes, record.place).map(ControlFlow::Continue)
     })?;
     builder.history.import.notes.extend(notes);
+    builder.history.import.line_names = files.name_lines();
     if bytes == 0 {
         return Err(HistoryError::Empty);
     }
