@@ -4,7 +4,7 @@
 use crate::sort;
 use serde::Serialize;
 
-use crate::history::{History, Operation, OperationId, Output};
+use crate::history::{Atom, History, Operation, OperationId, Output};
 
 /// The maximum number of examples of one kind of finding. The rest are only counted.
 pub const EXAMPLES_MAX: usize = 4;
@@ -78,6 +78,12 @@ pub struct Finding {
     pub count: usize,
     /// A sentence for each of the first [`EXAMPLES_MAX`] occurrences.
     pub examples: Vec<String>,
+    /// The operations that the first example cites, in ascending order.
+    #[serde(skip)]
+    pub shown_by: Vec<OperationId>,
+    /// For a set's unexpected elements, that of the first example.
+    #[serde(skip)]
+    pub element: Option<Atom>,
 }
 
 /// A named count.
@@ -128,6 +134,8 @@ impl Tally {
             is_forbidden: kind.is_forbidden,
             count: 0,
             examples: Vec::new(),
+            shown_by: Vec::new(),
+            element: None,
         };
         Tally(Report {
             model,
@@ -138,15 +146,18 @@ impl Tally {
         })
     }
 
-    fn finding(&mut self, kind: Kind) -> &mut Finding {
+    pub(crate) fn finding(&mut self, kind: Kind) -> &mut Finding {
         let mut findings = self.0.findings.iter_mut();
         let finding = findings.find(|finding| finding.name == kind.name);
         finding.expect("the check listed its kinds")
     }
 
-    /// Counts an occurrence of `kind`. `example` is called only if its sentence is kept.
-    pub(crate) fn record(&mut self, kind: Kind, example: impl FnOnce() -> String) {
+    /// Counts an occurrence of `kind`. `example` cites the operations `shown_by`, and is called only if it is kept.
+    pub(crate) fn record(&mut self, kind: Kind, shown_by: &[OperationId], example: impl FnOnce() -> String) {
         let finding = self.finding(kind);
+        if finding.count == 0 {
+            finding.shown_by = sort::distinct(shown_by.iter().copied());
+        }
         finding.count += 1;
         if finding.examples.len() < EXAMPLES_MAX {
             finding.examples.push(example());

@@ -165,7 +165,7 @@ impl<'h> Adds<'h> {
         let Some(observed) = self.observe(id) else { return true };
         let cited = || cite(self.history, id);
         if !observed.possible.contains(&observed.total) {
-            tally.record(IMPOSSIBLE, || {
+            tally.record(IMPOSSIBLE, &[id], || {
                 let possible = show(&observed.possible);
                 format!(
                     "{} is impossible: whichever of the adds called by then took effect, the total is {possible}.",
@@ -175,7 +175,7 @@ impl<'h> Adds<'h> {
             return false;
         }
         if !observed.fresh.contains(&observed.total) {
-            tally.record(STALE, || {
+            tally.record(STALE, &[id], || {
                 let fresh = show(&observed.fresh);
                 format!(
                     "{} is stale: with every add acknowledged before it, the total is {fresh}.",
@@ -214,7 +214,7 @@ impl<'h> Adds<'h> {
         match is_right {
             Some(true) => {}
             Some(false) if read.is_marked => {
-                tally.record(WRONG_FINAL, || {
+                tally.record(WRONG_FINAL, &[read.id], || {
                     format!("{} is marked as final, but {}.", cited(), expected())
                 });
                 // A total that no adds can make is another bug than a lost add.
@@ -225,7 +225,7 @@ impl<'h> Adds<'h> {
             Some(false) => {
                 if self.judge_on_the_way(read.id, tally) {
                     let reason = || format!("{} is a last read but not marked as final, and {}", cited(), expected());
-                    tally.record(UNSETTLED, || reason() + ".");
+                    tally.record(UNSETTLED, &[read.id], || reason() + ".");
                     tally.doubt(READ_AT_THE_END, reason);
                 }
             }
@@ -236,7 +236,9 @@ impl<'h> Adds<'h> {
                         cited()
                     )
                 };
-                tally.record(UNSETTLED, || format!("It is undecided, because {}.", reason()));
+                tally.record(UNSETTLED, &[read.id], || {
+                    format!("It is undecided, because {}.", reason())
+                });
                 tally.doubt("add smaller amounts, or spread the adds over more keys", reason);
             }
         }
@@ -251,7 +253,7 @@ impl<'h> Adds<'h> {
         if let Some((last, total)) = right.next()
             && let Some((other, _)) = right.find(|&(_, other)| other != total)
         {
-            tally.record(FINALS_DIFFER, || {
+            tally.record(FINALS_DIFFER, &[other, last], || {
                 let (other, last) = (cite(self.history, other), cite(self.history, last));
                 format!("{other} and {last} differ, which adds of unknown outcome can explain.")
             });

@@ -263,7 +263,7 @@ impl Judge<'_> {
         tally.add("attempted", usize::from(element.adds.first.is_some()));
         tally.add("acknowledged", usize::from(element.adds.acknowledged.is_some()));
         if let Some(read) = element.duplicated {
-            tally.record(DUPLICATED, || {
+            tally.record(DUPLICATED, &[read], || {
                 format!("{value} is more than once in {}.", cite(history, read))
             });
         }
@@ -271,7 +271,11 @@ impl Judge<'_> {
             && !element.is_initial
             && (element.adds.first).is_none_or(|add| history.returned(read) < Some(history.call(add)))
         {
-            tally.record(UNEXPECTED, || self.explain_unexpected(element, read));
+            tally.record(UNEXPECTED, &[read, element.adds.first.unwrap_or(read)], || {
+                self.explain_unexpected(element, read)
+            });
+            let first = &mut tally.finding(UNEXPECTED).element;
+            *first = first.or_else(|| history.atom(value));
         } else if element.removes.first.is_some() {
             self.judge_removed(element, tally);
         } else {
@@ -306,6 +310,9 @@ impl Judge<'_> {
             };
             format!("{value} {since}, but is missing from {}", cite(history, read.id))
         };
+        let list_cited = |witness: Option<OperationId>, read: &Read| {
+            [read.id, witness.filter(|_| !element.is_initial).unwrap_or(read.id)]
+        };
 
         let missed = self.reads.get(element.streak).filter(|read| follows(known, read));
         let seen_call = element.last_seen.map(|id| history.call(id));
@@ -313,18 +320,20 @@ impl Judge<'_> {
         let mut open = (self.closing.get(element.streak_closing)).filter(|read| follows(known, read));
         match (missed, element.last_seen) {
             (Some(read), _) if seen_call < Some(read.call) && self.is_last_final => {
-                return tally.record(LOST, || format!("{}, the last read.", tell(known, read)));
+                return tally.record(LOST, &list_cited(known, read), || {
+                    format!("{}, the last read.", tell(known, read))
+                });
             }
             (Some(read), Some(later)) if seen_call > Some(read.call) => {
                 tally.add("stable", 1);
-                tally.record(STALE, || {
+                tally.record(STALE, &[known.unwrap_or(later), read.id, later], || {
                     format!("{}; the later {} holds it.", tell(known, read), cite(history, later))
                 });
             }
             // The last read is not final, or two reads began last and disagree.
             (Some(read), _) => open = Some(read),
             (None, Some(_)) => tally.add("stable", 1),
-            (None, None) => tally.record(NEVER_READ, || match element.adds.first {
+            (None, None) => tally.record(NEVER_READ, element.adds.first.as_slice(), || match element.adds.first {
                 Some(add) => format!("No read holds {value}, the element of {}.", cite(history, add)),
                 None => format!("No read holds {value}, which is in the initial value."),
             }),
@@ -333,12 +342,12 @@ impl Judge<'_> {
         // An add of unknown outcome may take effect between two final reads, so only an acknowledgement binds them all.
         let acknowledged = element.adds.acknowledged;
         if let Some(read) = (self.marked.get(element.streak_marked)).filter(|read| follows(acknowledged, read)) {
-            tally.record(DIVERGED, || {
+            tally.record(DIVERGED, &list_cited(acknowledged, read), || {
                 format!("{}, which is marked as final.", tell(acknowledged, read))
             });
         } else if let Some(read) = open {
             let reason = || format!("{}, and nothing shows whether it would have arrived", tell(known, read));
-            tally.record(UNSETTLED, || reason() + ".");
+            tally.record(UNSETTLED, &list_cited(known, read), || reason() + ".");
             tally.doubt(READ_AT_THE_END, reason);
         }
     }
@@ -365,7 +374,7 @@ impl Judge<'_> {
                 cite(history, read.id)
             )
         };
-        tally.record(UNSETTLED, || reason() + ".");
+        tally.record(UNSETTLED, &[read.id], || reason() + ".");
         tally.doubt(
             "compare that element with the set's own rule, or record a test without removes",
             reason,

@@ -119,7 +119,7 @@ impl<'h> Log<'h> {
         if let Some(slot) = self.slots.get_mut(&(key, offset)) {
             // Sends are placed before polls, so a send that finds its slot taken shares it with another send.
             if (slot.value != value || !is_polled) && !std::mem::replace(&mut slot.is_contested, true) {
-                tally.record(INCONSISTENT_OFFSETS, || {
+                tally.record(INCONSISTENT_OFFSETS, &[slot.by, by], || {
                     let [key, first, second] = [key, slot.value, value].map(|atom| history.value(atom));
                     let (one, other) = (cite(history, slot.by), cite(history, by));
                     format!("Offset {offset} of key {key} holds {first} for {one}, and also {second} for {other}.")
@@ -141,7 +141,7 @@ impl<'h> Log<'h> {
         let (first, first_by) = *message.first.get_or_insert((offset, by));
         message.offsets += 1;
         if message.offsets == message.sends.max(1) + 1 {
-            tally.record(DUPLICATE, || {
+            tally.record(DUPLICATE, &[first_by, by], || {
                 let (one, other) = (cite(history, first_by), cite(history, by));
                 let more = match message.sends {
                     0 | 1 => String::new(),
@@ -172,18 +172,18 @@ impl<'h> Log<'h> {
             format!("{name} was polled at offset {offset} by {poll}, {but}.")
         };
         match (message.sender, message.failed) {
-            (None, None) => tally.record(UNEXPECTED, || tell("but nobody sent it")),
-            (None, Some(index)) => tally.record(ABORTED_READ, || {
+            (None, None) => tally.record(UNEXPECTED, &[claim.by], || tell("but nobody sent it")),
+            (None, Some(index)) => tally.record(ABORTED_READ, &[claim.by], || {
                 let send = cite_failed(history, &accesses.failed[index].operation);
                 tell(&format!("but every send of it failed, such as {send}"))
             }),
             (Some(send), _) if history.returned(claim.by) < Some(history.call(send)) => {
-                tally.record(UNEXPECTED, || {
+                tally.record(UNEXPECTED, &[claim.by, send], || {
                     tell(&format!("before it was sent by {}", cite(history, send)))
                 });
             }
             (Some(send), _) if send == claim.by && message.sends == 1 => {
-                tally.record(PRECOMMITTED_READ, || {
+                tally.record(PRECOMMITTED_READ, &[claim.by], || {
                     tell("which sent it itself and had not committed yet")
                 });
             }
@@ -207,6 +207,11 @@ impl<'h> Log<'h> {
         let start = self.offsets.partition_point(|&other| other <= (key, from));
         let end = self.offsets.partition_point(|&other| other < (key, to));
         &self.offsets[start..end]
+    }
+
+    /// Returns the operation that saw what is at a known offset.
+    pub(super) fn find_witness(&self, key: Atom, offset: i64) -> OperationId {
+        self.slots[&(key, offset)].by
     }
 
     /// Says what is at a known offset, and who saw it there.
@@ -241,14 +246,14 @@ impl<'h> Log<'h> {
             let is_later = |poll: &&OperationId| history.returned(access.id) < Some(history.call(**poll));
             if accesses.unrecorded.is_some() {
                 // That poll may have returned it.
-                tally.record(NEVER_POLLED, || format!("No recorded {}.", tell()));
+                tally.record(NEVER_POLLED, &[access.id], || format!("No recorded {}.", tell()));
             } else if let Some(highest) = self.highest.get(&key).filter(passes) {
-                tally.record(LOST_WRITE, || {
+                tally.record(LOST_WRITE, &[access.id, highest.by], || {
                     let (poll, reached) = (cite(history, highest.by), highest.record.offset);
                     format!("No {}, although {poll} reached offset {reached}.", tell())
                 });
             } else if let Some(&poll) = empty_polls.get(&key).filter(is_later) {
-                tally.record(UNSEEN, || {
+                tally.record(UNSEEN, &[access.id, poll], || {
                     let poll = cite(history, poll);
                     format!("No {}; the later {poll} found nothing more in that key.", tell())
                 });
@@ -259,7 +264,7 @@ impl<'h> Log<'h> {
                         tell()
                     )
                 };
-                tally.record(NEVER_POLLED, || format!("N{}.", &reason()[1..]));
+                tally.record(NEVER_POLLED, &[access.id], || format!("N{}.", &reason()[1..]));
                 tally.doubt(
                     "end the test by assigning every key from its beginning and polling until nothing more comes",
                     reason,

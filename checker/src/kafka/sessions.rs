@@ -145,17 +145,18 @@ impl Judge<'_> {
             }
         };
         if to.offset <= from.offset {
-            self.tally.record(back, || tell() + ".");
+            self.tally.record(back, &[from.by, to.by], || tell() + ".");
         } else if let Some(skip) = skip
             && let skipped @ [(_, first), ..] = log.list_between(key, from.offset, to.offset)
         {
-            self.tally.record(skip, || {
-                let slot = log.describe_slot(key, *first);
-                match skipped.len() {
-                    1 => format!("{}, although {slot}.", tell()),
-                    count => format!("{}, over {count} known offsets: {slot}.", tell()),
-                }
-            });
+            self.tally
+                .record(skip, &[from.by, to.by, log.find_witness(key, *first)], || {
+                    let slot = log.describe_slot(key, *first);
+                    match skipped.len() {
+                        1 => format!("{}, although {slot}.", tell()),
+                        count => format!("{}, over {count} known offsets: {slot}.", tell()),
+                    }
+                });
         }
     }
 

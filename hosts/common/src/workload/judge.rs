@@ -106,16 +106,23 @@ fn read_exchanges(records: &[&OperationRecord]) -> Vec<Exchange> {
 /// Checks the logs, and then where each poll began.
 fn judge_kafka(records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let checked = kafka::check(history).map_err(|error| error.to_string());
-    let mut findings = read_report(checked, history);
+    let mut findings = read_report(checked);
     findings.extend(list_misplaced_polls(&read_exchanges(records)));
     findings
 }
 
 /// Checks that a set or a counter has converged by the final reads.
+/// Returns the element, as JSON, that the failure `unexpected` of a set is about.
+pub(super) fn find_unexpected_element(history: &History) -> Option<String> {
+    let report = eventual::check(history, Some("set"), None, Some(history.import().final_reads())).ok()?;
+    let element = report.findings.iter().find_map(|finding| finding.element)?;
+    Some(history.value(element).to_string())
+}
+
 fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let model = if service.is_set() { "set" } else { "counter" };
     let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
-    let mut findings = read_report(checked.map_err(|error| error.to_string()), history);
+    let mut findings = read_report(checked.map_err(|error| error.to_string()));
     // For a wrong sum, the checker cites only the read. If there are few adds, as in a minimized run, those that ended
     // before the read are cited too.
     let adds: Vec<usize> = history
@@ -214,7 +221,7 @@ fn read_anomaly(anomaly: &Anomaly, demanded: &str) -> Finding {
 }
 
 /// Takes the forbidden findings from a check that counts anomalies, worst first.
-fn read_report(checked: Result<Report, String>, history: &History) -> Vec<Finding> {
+fn read_report(checked: Result<Report, String>) -> Vec<Finding> {
     let report = match checked {
         Ok(report) => report,
         Err(why) => return vec![Finding::undecided(why)],
@@ -223,18 +230,12 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Vec<Findin
         return vec![Finding::undecided(reason)];
     }
     let forbidden = report.findings.into_iter().filter(|finding| finding.is_forbidden);
-    forbidden.map(|finding| read_finding(finding, history)).collect()
+    forbidden.map(read_finding).collect()
 }
 
-fn read_finding(finding: findings::Finding, history: &History) -> Finding {
+fn read_finding(finding: findings::Finding) -> Finding {
     let example = finding.examples.into_iter().next().unwrap_or_default();
-    // The example is only a sentence, so the operations in it are recognised by their clients and their times.
-    let is_cited = |id: &OperationId| {
-        let operation = history.operation(*id);
-        let interval = history.clock().interval(operation.call, operation.returned);
-        example.contains(&format!("by client {} {interval}", operation.client))
-    };
-    let cited = history.ids().filter(is_cited).map(OperationId::index).collect();
+    let cited = finding.shown_by.into_iter().map(OperationId::index).collect();
     Finding {
         details: format!("Count of {}: {}.\n", finding.meaning, finding.count),
         ..Finding::new(finding.name, example, cited)

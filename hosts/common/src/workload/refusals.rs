@@ -12,9 +12,6 @@ use squall_engine::system::own_workload::OperationRecord;
 use squall_engine::verdict::{Failure, FailureKind};
 use std::collections::BTreeSet;
 
-/// How the check of a set ends its sentence about an element without an add.
-const NOBODY_ADDED: &str = "nobody added it.";
-
 /// A key and a value in it, as JSON. A set has the key `null`.
 pub(super) type Item = (String, String);
 
@@ -29,16 +26,21 @@ pub(super) fn explain(
         return;
     }
     let service = workload.settings.service;
+    // A read of a set may hold many unexpected elements, and the failure is about one.
+    let element = (service.is_set() && failure.rule() == "unexpected")
+        .then(|| judge::find_unexpected_element(&history::record(&workload.settings, &Vec::from_iter(records))));
+    let element = element.flatten();
     let found = if service.is_counter() {
         find_counted(workload, records)
     } else {
-        find_seen(service, records, failure)
+        find_seen(service, records, failure, element.as_ref())
     };
     let Some(refused) = found else { return };
     let request = to_body(&refused.operation).unwrap_or_default();
     let error = find_code(refused).map_or_else(|| "a definite error".to_owned(), |code| format!("error {code}"));
-    if let Some(start) = failure.message.strip_suffix(NOBODY_ADDED) {
-        failure.message = format!("{start}its add was answered with {error}.");
+    if let Some(element) = element {
+        let element = plain::line(&element);
+        failure.message = format!("{element} is in a read of the set, but its add was answered with {error}.");
     }
     let sent = format!(
         "c{} sent {} at t={},\nwhich was answered with {error}. That means that it has certainly failed,",
@@ -76,15 +78,20 @@ fn find_counted<'a>(workload: &Workload, records: &'a [OperationRecord]) -> Opti
     (!is_wrong).then_some(refused)
 }
 
-/// Finds a refused operation that is the only source of something that an operation of the failure has seen.
-fn find_seen<'a>(service: Service, records: &'a [OperationRecord], failure: &Failure) -> Option<&'a OperationRecord> {
+/// Finds a refused operation that is the only source of something that an operation of the failure has seen. Of a
+/// set, only `element` counts.
+fn find_seen<'a>(
+    service: Service,
+    records: &'a [OperationRecord],
+    failure: &Failure,
+    element: Option<&String>,
+) -> Option<&'a OperationRecord> {
     let cited = records.iter().filter(|it| failure.operations.contains(&it.event));
     for read in cited.filter(|record| !record.is_refused()) {
         let Some(end) = read.end else { continue };
         let mut unexplained = list_seen(service, read);
-        // A read of a set may hold many such elements, and the failure is about one.
         if service.is_set() {
-            unexplained.retain(|(_, element)| failure.message.starts_with(&format!("{element} is in ")));
+            unexplained.retain(|(_, seen)| Some(seen) == element);
         }
         let earlier = records.iter().filter(|record| record.event < end);
         for record in earlier.clone().filter(|record| !record.is_refused()) {

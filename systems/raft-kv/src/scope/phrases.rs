@@ -144,8 +144,10 @@ fn changes(before: &Node, after: &Node) -> Vec<String> {
 
 /// Describes the messages sent: each kind once, with all its recipients.
 fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
-    let mut kinds: Vec<(&str, Vec<usize>)> = Vec::new();
+    let mut kinds: Vec<((&str, &str), Vec<usize>)> = Vec::new();
     for (to, message) in &step.sent {
+        let is_question = matches!(message.body, Body::PreVote { .. } | Body::RequestVote { .. });
+        let verb = if is_question { "asks" } else { "sends" };
         let kind = match &message.body {
             Body::PreVote { .. } => "for a pre-vote from",
             Body::RequestVote { .. } => "for a vote from",
@@ -163,14 +165,13 @@ fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
             Body::ReadIndex { .. } => "a read to",
             Body::ReadIndexReply { .. } => "a read index reply to",
         };
-        match kinds.iter_mut().find(|(known, _)| *known == kind) {
+        match kinds.iter_mut().find(|(known, _)| *known == (verb, kind)) {
             Some((_, all)) if !all.contains(to) => all.push(*to),
             Some(_) => {}
-            None => kinds.push((kind, vec![*to])),
+            None => kinds.push(((verb, kind), vec![*to])),
         }
     }
-    let sentence = |(kind, to): (&str, Vec<usize>)| {
-        let verb = if kind.starts_with("for ") { "asks" } else { "sends" };
+    let sentence = |((verb, kind), to): ((&str, &str), Vec<usize>)| {
         let nodes: Vec<String> = to.iter().map(|node| format!("n{node}")).collect();
         format!("{verb} {kind} {}", listed(&nodes))
     };
