@@ -23,7 +23,7 @@
 //! | `work`, `worked` | `token` | the event being handled; the `work` |
 //! | `cut`, `mend`, `hold-links`, `release`, `network`, `replay-old`, `disk`, `settings`, `heal`, `skip` | the action's parameters | none |
 //!
-//! [`json_schema`] is the machine-readable form of this table.
+//! `squall schema trace` prints the machine-readable form of this table.
 //!
 //! `from` and `to` are endpoints such as `"n0"` and `"c0"`. [`mod@events`] declares the events that processes, clients
 //! and the harness emit about logs, terms, votes, operations and verdicts. Any other kind is a system's [`OwnEvent`].
@@ -40,10 +40,12 @@ mod states;
 pub use held::HeldLines;
 pub(crate) use object::object;
 pub(crate) use recorder::Recorder;
+#[cfg(feature = "schema")]
+pub use simulator_trace::json_schema;
 #[doc(inline)]
 pub use simulator_trace::{
     EventLine, Fields, LogLevel, LogRecord, OwnEvent, StateChange, StateUpdate, TraceEvent, events, format,
-    format_value, json_schema,
+    format_value,
 };
 
 /// Returns whether the world calls a handler of a node or a client for events of this kind.

@@ -12,8 +12,6 @@
 //! Nodes and clients are identified by number.
 
 use super::TraceEvent;
-pub use super::form::Field;
-use super::form::Form;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -44,14 +42,15 @@ macro_rules! vocabulary {
     ($(
         $(#[doc = $doc:literal])+
         $name:ident = $kind:literal {
-            $($(#[doc = $said:literal])+ pub $field:ident: $form:ty,)+
+            $($(#[$attribute:meta])+ pub $field:ident: $form:ty,)+
         }
     )+) => {
         $(
             $(#[doc = $doc])+
             #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+            #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
             pub struct $name {
-                $($(#[doc = $said])+ pub $field: $form,)+
+                $($(#[$attribute])+ pub $field: $form,)+
             }
 
             impl TypedEvent for $name {
@@ -60,22 +59,17 @@ macro_rules! vocabulary {
             }
         )+
 
-        /// The kind and description of every event in the vocabulary.
-        pub const VOCABULARY: &[(&str, &str)] = &[$(($name::KIND, $name::ABOUT)),+];
-
-        /// The fields of every event of the vocabulary, in the order of [`VOCABULARY`].
-        pub fn fields() -> Vec<(&'static str, Vec<Field>)> {
-            vec![$(($name::KIND, vec![$(Field {
-                name: stringify!($field),
-                about: concat!($($said),+).trim_ascii(),
-                form: <$form as Form>::form(),
-            }),+])),+]
+        /// Returns the kind and the schema of every event of the vocabulary.
+        #[cfg(feature = "schema")]
+        pub(super) fn list_schemas(generator: &mut schemars::SchemaGenerator) -> Vec<(&'static str, schemars::Schema)> {
+            vec![$(($kind, generator.subschema_for::<$name>())),+]
         }
     };
 }
 
 /// A node's role in leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum TracedRole {
     /// Follows a leader, or waits for one.
@@ -90,6 +84,7 @@ pub enum TracedRole {
 
 /// One position in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LogMark {
     /// Index of the entry; 0 before the first.
     pub index: u64,
@@ -102,6 +97,7 @@ pub type TermSpans = Vec<(u64, u64)>;
 
 /// The part of the log that a node retains: the compaction point and the terms of the entries after it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RetainedLog {
     /// The entry just before the first retained one.
     pub start: LogMark,
@@ -305,6 +301,9 @@ vocabulary! {
         pub entries: Vec<u64>,
         /// The client operations involved, identified by the event numbers of their invocations.
         pub operations: Vec<u64>,
+        /// The events that the property names as evidence; omitted if it names none.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub witnesses: Vec<Witness>,
     }
 
     /// The run failed for a reason that is not tied to a single event.
@@ -343,8 +342,19 @@ vocabulary! {
     }
 }
 
+/// An earlier event that a property names as evidence of its violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct Witness {
+    /// The number of the event.
+    pub seq: u64,
+    /// What happened in it.
+    pub about: String,
+}
+
 /// The result of checking a history against a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum HistoryVerdict {
     /// The history has a linearization.
@@ -363,23 +373,5 @@ mod tests {
     fn an_event_that_leaves_something_out_says_nothing() {
         let line = r#"{"seq":1,"t":1,"node":0,"kind":"append","last":4,"term":1,"was":3}"#;
         assert_eq!(Append::read(&serde_json::from_str(line).unwrap()), None);
-    }
-
-    #[test]
-    fn no_kind_is_declared_twice_and_each_says_what_it_means() {
-        let mut kinds: Vec<&str> = VOCABULARY.iter().map(|(kind, _)| *kind).collect();
-        kinds.sort_unstable();
-        kinds.dedup();
-        assert_eq!(kinds.len(), VOCABULARY.len());
-        assert!(VOCABULARY.iter().all(|(_, about)| about.ends_with('.')));
-        let declared = fields();
-        assert!(
-            declared
-                .iter()
-                .map(|(kind, _)| *kind)
-                .eq(VOCABULARY.iter().map(|(kind, _)| *kind))
-        );
-        let mut all = declared.iter().flat_map(|(_, fields)| fields);
-        assert!(all.all(|field| field.about.ends_with(['.', ';']) && !field.form.is_null()));
     }
 }

@@ -71,14 +71,12 @@ impl Fields {
 
     /// Returns each field's unquoted name and value as JSON text. Does not build the tree.
     pub fn texts(&self) -> Vec<(Cow<'_, str>, Cow<'_, str>)> {
-        let mut texts = Vec::new();
-        let take = |name, value| {
-            if !RESERVED.contains(&name) {
-                texts.push((Cow::Borrowed(name), Cow::Borrowed(value)));
+        match self.line.as_deref().map(scan::split) {
+            Some(Ok(items)) => {
+                let fields = items.into_iter().filter_map(|(name, value)| Some((name?, value)));
+                let own = fields.filter(|(name, _)| !RESERVED.contains(name));
+                own.map(|(name, value)| (name.into(), value.into())).collect()
             }
-        };
-        match self.line.as_deref().map(|line| scan::each_field(line, take)) {
-            Some(Ok(())) => texts,
             _ => {
                 let text = |(name, value): (&String, &Value)| {
                     let name = Value::from(name.as_str()).to_string();

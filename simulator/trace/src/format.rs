@@ -1,6 +1,6 @@
 //! The trace file format: JSON Lines, with a header, one line per event, and a footer.
 //!
-//! Read errors give a position and a remedy. A file of `squall-trace/1` is read through a migration. One with an
+//! Read errors give a position and a remedy. The events of earlier releases are migrated. A file with an
 //! unknown schema version is rejected, naming that version, before anything else is parsed. Blank lines, `#` comments
 //! and byte order marks are skipped.
 
@@ -29,14 +29,16 @@ pub const LINE_LIMIT: usize = 16 << 20;
 
 /// The first line: what was run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TraceHeader {
-    /// [`SCHEMA`], unless the trace was read from a file of [the first schema](Self::is_first_schema).
+    /// `squall-trace/2`, unless the trace was read from a file of `squall-trace/1`.
     pub schema: String,
     /// The name and version of the tool that wrote the trace.
     pub tool: String,
     /// The name of the scenario.
     pub scenario: String,
     /// The seed as `0x` and 16 hexadecimal digits, because not all JSON parsers preserve 64-bit integers.
+    #[cfg_attr(feature = "schema", schemars(pattern("^0x[0-9a-f]{16}$")))]
     pub seed: String,
     /// The number of nodes.
     pub nodes: u16,
@@ -82,8 +84,9 @@ impl TraceHeader {
 
 /// The last line of a trace, with the run's result. Unlike an event, it has a `verdict` and no `seq`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TraceFooter {
-    /// The harness's verdict on the run.
+    /// `pass`, or the signature of the failure: property/rule.
     pub verdict: String,
     /// The digest of the world, in hexadecimal.
     pub digest: String,
@@ -91,7 +94,7 @@ pub struct TraceFooter {
     pub events: u64,
     /// The true time at the end, in nanoseconds.
     pub end: u64,
-    /// Counts of exposure and of other situations, by name.
+    /// How often each fault and situation occurred, and the run's `exit-code`.
     #[serde(default)]
     pub counts: BTreeMap<String, u64>,
 }
@@ -270,8 +273,7 @@ pub struct Reader<R> {
     is_lenient: bool,
     /// Number and time of the last event.
     last: Option<(u64, u64)>,
-    /// Present if the trace has the first schema.
-    migration: Option<Migration>,
+    migration: Migration,
 }
 
 impl<R: BufRead> Reader<R> {
@@ -285,7 +287,7 @@ impl<R: BufRead> Reader<R> {
         let header = parse_header(lines.next()?.ok_or(TraceError::Empty)?)?;
         Ok(Self {
             lines,
-            migration: header.is_first_schema().then(Migration::default),
+            migration: Migration::new(&header),
             header,
             events: 0,
             footer: None,
@@ -344,9 +346,7 @@ impl<R: BufRead> Reader<R> {
         match TraceEvent::of_line(self.text()) {
             Ok(mut event) => {
                 self.note_event(event.seq, event.t)?;
-                if let Some(migration) = &mut self.migration {
-                    migration.migrate(&mut event);
-                }
+                self.migration.migrate(&mut event);
                 if self.abbreviates {
                     event.abbreviate_long();
                 }

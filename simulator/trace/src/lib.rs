@@ -7,19 +7,20 @@
 
 pub mod events;
 mod fields;
-mod form;
 pub mod format;
 mod lines;
 mod migration;
 mod own;
 mod remarks;
 mod scan;
+#[cfg(feature = "schema")]
 mod schema;
 mod words;
 
 pub use fields::Fields;
 pub use own::OwnEvent;
 pub use remarks::{LogLevel, LogRecord, StateChange, StateUpdate};
+#[cfg(feature = "schema")]
 pub use schema::json_schema;
 pub use words::format_value;
 
@@ -28,7 +29,7 @@ pub use words::format_value;
 pub mod internal {
     pub use crate::own::choose_kind;
     pub use crate::remarks::{LOG, STATE, make_log_record};
-    pub use crate::scan::{Unclear, abbreviated, split};
+    pub use crate::scan::{abbreviated, split};
     pub use crate::words::TEXT_MAX;
 }
 
@@ -189,16 +190,19 @@ impl TraceEvent {
 
 /// The keys common to all events.
 #[derive(Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Outline<'a> {
+    /// The number of the event, ascending.
     seq: u64,
+    /// The true time.
     t: u64,
-    #[serde(default)]
+    /// The node at which it occurred, if any.
     node: Option<u16>,
-    #[serde(default)]
+    /// The client at which it occurred, if any.
     client: Option<u16>,
     #[serde(borrow)]
     kind: Cow<'a, str>,
-    #[serde(default)]
+    /// The event that caused it, if any.
     cause: Option<u64>,
 }
 

@@ -97,13 +97,13 @@ impl fmt::Display for OwnEvent {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::json_schema;
 
     #[test]
+    #[cfg(feature = "schema")]
     fn every_kind_of_the_schema_is_fixed_or_has_our_prefix() {
         assert!(OURS.is_sorted());
         assert_eq!(OURS.len(), 69, "a new kind must begin with `{OUR_PREFIX}`");
-        for kind in json_schema()["$defs"]["event"]["allOf"].as_array().unwrap() {
+        for kind in crate::json_schema()["$defs"]["event"]["allOf"].as_array().unwrap() {
             let kind = kind["if"]["properties"]["kind"]["const"].as_str().unwrap();
             assert!(
                 is_ours(kind),

@@ -16,6 +16,7 @@ pub const LOG: &str = "squall:log";
 
 /// What an event did to the state that its node shows to `World::show_state`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct StateUpdate {
@@ -37,6 +38,7 @@ pub struct StateUpdate {
 
 /// One value of a node's state that changed, appeared or went. It displays as one short line.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct StateChange {
     /// The field names, keys and list positions that lead to the value.
@@ -56,6 +58,7 @@ fn read_present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Val
 
 /// A record of the `log` or `tracing` crate. Its time is that of its event. It displays as one short line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct LogRecord {
     /// How severe it is.
@@ -73,6 +76,7 @@ pub fn make_log_record(level: LogLevel, target: String, text: String) -> LogReco
 
 /// The level of a [`LogRecord`]. The most severe is the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "they are the levels of both crates")]
@@ -182,9 +186,21 @@ impl fmt::Display for LogLevel {
     }
 }
 
+impl LogRecord {
+    /// Formats its text alone, as one short line.
+    pub fn format_text(&self) -> String {
+        shorten(&self.text, TEXT_MAX)
+    }
+}
+
 impl fmt::Display for LogRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (target, text) = (shorten(&self.target, VALUE_MAX), shorten(&self.text, TEXT_MAX));
-        write!(f, "{} {target}: {text}", self.level)
+        write!(
+            f,
+            "{} {}: {}",
+            self.level,
+            shorten(&self.target, VALUE_MAX),
+            self.format_text()
+        )
     }
 }

@@ -1,14 +1,14 @@
-//! Scans text that is known to be valid JSON, without parsing it into values.
-//!
-//! The scanner finds fields of an object and abbreviates lines. It returns an error on unexpected input.
-//!
-//! A story scans each line many times, and a user's profile leaves this crate unoptimised. So the loops over bytes use
-//! indexes: an iterator would cost several calls for each byte.
+//! Takes JSON text apart without parsing it into values: finds the fields of an object, and abbreviates lines.
+
+use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
+use serde_json::{Result, Value};
+use std::fmt;
 
 /// The maximum length in bytes of a string that abbreviation leaves intact.
 const TEXT_MAX: usize = 256;
 /// The number of characters kept from a longer string.
-const TEXT_LEFT: usize = 48;
+const TEXT_LEFT: usize = 47;
 /// The maximum number of scalars that abbreviation keeps in a list.
 const LIST_MAX: usize = 32;
 /// Nesting beyond this is left out of an abbreviated line.
@@ -17,68 +17,63 @@ const DEPTH_MAX: u32 = 100;
 /// The most memory that one line may take as a tree of values, in bytes. A list of numbers that fills a line fits.
 const TREE_BYTES_MAX: usize = 320 << 20;
 
-/// The error for input that needs a full parser.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unclear;
+/// Passes on the JSON text of each item of a list or an object, and that of its name if it has one.
+struct EachItem<'t, 'a>(&'t mut dyn FnMut(Option<&'a str>, &'a str));
 
-type At = Result<usize, Unclear>;
+impl<'a> Visitor<'a> for EachItem<'_, 'a> {
+    type Value = ();
 
-/// Returns the raw value of a field of the object in `line`. If the name is repeated, the last field wins.
-pub(super) fn field<'a>(line: &'a str, name: &str) -> Result<Option<&'a str>, Unclear> {
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a list or an object")
+    }
+
+    fn visit_seq<A: SeqAccess<'a>>(self, mut list: A) -> std::result::Result<(), A::Error> {
+        while let Some(item) = list.next_element::<&RawValue>()? {
+            self.0(None, item.get());
+        }
+        Ok(())
+    }
+
+    fn visit_map<A: MapAccess<'a>>(self, mut object: A) -> std::result::Result<(), A::Error> {
+        while let Some((name, item)) = object.next_entry::<&RawValue, &RawValue>()? {
+            self.0(Some(&name.get()[1..name.get().len() - 1]), item.get());
+        }
+        Ok(())
+    }
+}
+
+/// Calls `take` with each item of a list or an object. A name comes without its quotes, and with its escapes.
+fn each_item<'a>(text: &'a str, take: &mut dyn FnMut(Option<&'a str>, &'a str)) -> Result<()> {
+    serde_json::Deserializer::from_str(text).deserialize_any(EachItem(take))
+}
+
+/// Returns the JSON text of a field of the object in `line`. If the name is repeated, the last field wins.
+pub(super) fn field<'a>(line: &'a str, name: &str) -> Result<Option<&'a str>> {
     let mut found = None;
-    each_field(line, |key, value| {
-        if key == name {
+    each_item(line, &mut |key, value| {
+        if key.is_some_and(|key| is_named(key, name)) {
             found = Some(value);
         }
     })?;
     Ok(found)
 }
 
-/// Calls `take` with the raw name and value of each field of an object.
-pub(super) fn each_field<'a>(object: &'a str, mut take: impl FnMut(&'a str, &'a str)) -> Result<(), Unclear> {
-    let bytes = object.as_bytes();
-    let mut at = space_end(bytes, 0);
-    expect(bytes, at, b'{')?;
-    at = space_end(bytes, at + 1);
-    while bytes.get(at) != Some(&b'}') {
-        expect(bytes, at, b'"')?;
-        let end = string_end(bytes, at)?;
-        let key = &object[at + 1..end - 1];
-        // A name with escapes may be any name.
-        if key.contains('\\') {
-            return Err(Unclear);
-        }
-        at = space_end(bytes, end);
-        expect(bytes, at, b':')?;
-        at = space_end(bytes, at + 1);
-        let end = value_end(bytes, at)?;
-        take(key, &object[at..end]);
-        at = space_end(bytes, end);
-        if bytes.get(at) == Some(&b',') {
-            at = space_end(bytes, at + 1);
-        }
+/// Returns whether a name with its escapes is `name`.
+fn is_named(escaped: &str, name: &str) -> bool {
+    if escaped.contains('\\') {
+        return serde_json::from_str::<String>(&format!("\"{escaped}\"")).is_ok_and(|it| it == name);
     }
-    Ok(())
+    escaped == name
 }
 
-/// Returns the items of a list, or the raw names and values of an object, in text without white space.
-pub fn split(text: &str) -> Result<Vec<(Option<&str>, &str)>, Unclear> {
-    let bytes = text.as_bytes();
-    let is_object = expect(bytes, 0, b'[').is_err();
-    if is_object {
-        expect(bytes, 0, b'{')?;
-    }
-    let (mut items, mut at) = (Vec::new(), 1);
-    while at + 1 < bytes.len() {
-        let mut key = None;
-        if is_object {
-            let end = string_end(bytes, at)?;
-            (key, at) = (Some(&text[at + 1..end - 1]), end + 1);
-        }
-        let end = value_end(bytes, at)?;
-        items.push((key, &text[at..end]));
-        at = end + 1;
-    }
+/// Returns the JSON text of each item of a list or an object, with its escaped name if it has one.
+///
+/// # Errors
+///
+/// Fails if `text` is neither a list nor an object.
+pub fn split(text: &str) -> Result<Vec<(Option<&str>, &str)>> {
+    let mut items = Vec::new();
+    each_item(text, &mut |name, item| items.push((name, item)))?;
     Ok(items)
 }
 
@@ -92,208 +87,84 @@ pub(super) fn is_tree_small(text: &str) -> bool {
     if text.len() <= TREE_BYTES_MAX / OBJECT {
         return true;
     }
-    let bytes = text.as_bytes();
-    let (mut at, mut size) = (0, 0);
-    while at < bytes.len() && size <= TREE_BYTES_MAX {
-        match bytes[at] {
-            b'"' => at = string_end(bytes, at).unwrap_or(bytes.len()) - 1,
+    let mut size = 0;
+    let mut is_in_string = false;
+    let mut bytes = text.bytes();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => _ = bytes.next(),
+            _ if is_in_string => {}
             b'{' => size += OBJECT,
             b'[' => size += LIST,
             b',' => size += VALUE,
             _ => {}
         }
-        at += 1;
     }
     size <= TREE_BYTES_MAX
 }
 
-fn expect(bytes: &[u8], at: usize, byte: u8) -> Result<(), Unclear> {
-    if at < bytes.len() && bytes[at] == byte {
-        Ok(())
-    } else {
-        Err(Unclear)
-    }
-}
-
-fn space_end(bytes: &[u8], mut at: usize) -> usize {
-    while at < bytes.len() && bytes[at].is_ascii_whitespace() {
-        at += 1;
-    }
-    at
-}
-
-/// Returns the offset just past the string whose opening quote is at `at`.
-fn string_end(bytes: &[u8], at: usize) -> At {
-    // Most strings end before this, sooner than a search could begin.
-    let search_from = at + 16;
-    let mut next = at + 1;
-    while next < bytes.len() {
-        match bytes[next] {
-            b'"' => return Ok(next + 1),
-            b'\\' => next += 2,
-            _ if next < search_from => next += 1,
-            _ => next += memchr::memchr2(b'"', b'\\', &bytes[next..]).ok_or(Unclear)?,
-        }
-    }
-    Err(Unclear)
-}
-
-/// Returns the offset just past the value that begins at `at`.
-fn value_end(bytes: &[u8], at: usize) -> At {
-    let mut depth = 0_usize;
-    let mut next = at;
-    while next < bytes.len() {
-        match bytes[next] {
-            b'"' => next = string_end(bytes, next)?,
-            b'{' | b'[' => {
-                depth += 1;
-                next += 1;
-            }
-            b'}' | b']' if depth > 0 => {
-                depth -= 1;
-                next += 1;
-            }
-            b',' | b':' if depth > 0 => next += 1,
-            b',' | b'}' | b']' => return Err(Unclear),
-            byte if byte.is_ascii_whitespace() => next += 1,
-            _ => next = scalar_end(bytes, next),
-        }
-        if depth == 0 {
-            return Ok(next);
-        }
-    }
-    Err(Unclear)
-}
-
-/// Returns the offset just past the number or word that begins at `at`.
-fn scalar_end(bytes: &[u8], mut at: usize) -> usize {
-    while at < bytes.len() && !matches!(bytes[at], b',' | b'}' | b']' | b' ' | b'\n' | b'\r' | b'\t') {
-        at += 1;
-    }
-    at
-}
-
 /// Returns `line` with its `message` abbreviated: long strings and long lists of scalars are reduced to a prefix and a
 /// count. Other fields are unchanged.
-pub fn abbreviated(line: &str) -> Result<String, Unclear> {
-    let mut out = String::from("{");
-    let mut is_clear = Ok(());
-    each_field(line, |name, value| {
-        if out.len() > 1 {
-            out.push(',');
-        }
-        out.push('"');
-        out.push_str(name);
-        out.push_str("\":");
-        if name == "message" {
-            is_clear = is_clear.and(copy(value, 0, &mut out).map(|_| ()));
+///
+/// # Errors
+///
+/// Fails if `line` is not a JSON object.
+pub fn abbreviated(line: &str) -> Result<String> {
+    let mut fields = Vec::new();
+    for (name, value) in split(line)? {
+        let name = name.unwrap_or_default();
+        let value = if name == "message" {
+            abbreviate(value, 0)?
         } else {
-            out.push_str(value);
+            value.to_owned()
+        };
+        fields.push(format!("\"{name}\":{value}"));
+    }
+    Ok(format!("{{{}}}", fields.join(",")))
+}
+
+fn abbreviate(value: &str, depth: u32) -> Result<String> {
+    let (open, close) = match value.as_bytes()[0] {
+        b'"' if value.len() > TEXT_MAX => return Ok(abbreviate_text(value)),
+        b'{' | b'[' if depth >= DEPTH_MAX => return Ok("\"…\"".to_owned()),
+        b'{' => ('{', '}'),
+        b'[' => ('[', ']'),
+        _ => return Ok(value.to_owned()),
+    };
+    let mut items = Vec::new();
+    let mut scalars = 0;
+    each_item(value, &mut |name, item| {
+        let is_scalar = name.is_none() && !item.starts_with(['{', '[']);
+        scalars += usize::from(is_scalar);
+        if !is_scalar || scalars <= LIST_MAX {
+            items.push((name, item));
         }
     })?;
-    is_clear?;
-    out.push('}');
-    Ok(out)
-}
-
-/// Copies and abbreviates the value that begins at `at`, and returns its end.
-fn copy_at(text: &str, at: usize, depth: u32, out: &mut String) -> At {
-    let bytes = text.as_bytes();
-    match bytes.get(at).ok_or(Unclear)? {
-        b'"' => {
-            let end = string_end(bytes, at)?;
-            copy_text(&text[at..end], out);
-            Ok(end)
-        }
-        b'{' | b'[' if depth >= DEPTH_MAX => {
-            out.push_str("\"…\"");
-            value_end(bytes, at)
-        }
-        open @ (b'{' | b'[') => copy_items(text, at, *open == b'{', depth, out),
-        _ => {
-            let end = value_end(bytes, at)?;
-            out.push_str(&text[at..end]);
-            Ok(end)
-        }
-    }
-}
-
-fn copy(value: &str, depth: u32, out: &mut String) -> At {
-    copy_at(value, 0, depth, out)
-}
-
-fn copy_items(text: &str, at: usize, is_object: bool, depth: u32, out: &mut String) -> At {
-    let bytes = text.as_bytes();
-    let (open, close) = if is_object { ('{', b'}') } else { ('[', b']') };
-    out.push(open);
-    let mut next = space_end(bytes, at + 1);
-    let (mut scalars, mut is_first) = (0, true);
-    while *bytes.get(next).ok_or(Unclear)? != close {
-        let is_scalar = !is_object && !matches!(bytes[next], b'{' | b'[');
-        scalars += usize::from(is_scalar);
-        if is_scalar && scalars > LIST_MAX {
-            next = value_end(bytes, next)?;
-        } else {
-            if !std::mem::take(&mut is_first) {
-                out.push(',');
-            }
-            if is_object {
-                expect(bytes, next, b'"')?;
-                let end = string_end(bytes, next)?;
-                out.push_str(&text[next..end]);
-                next = space_end(bytes, end);
-                expect(bytes, next, b':')?;
-                out.push(':');
-                next = space_end(bytes, next + 1);
-            }
-            next = copy_at(text, next, depth + 1, out)?;
-        }
-        next = space_end(bytes, next);
-        if bytes.get(next) == Some(&b',') {
-            next = space_end(bytes, next + 1);
-        }
+    let mut texts = Vec::new();
+    for (name, item) in items {
+        let name = name.map_or_else(String::new, |name| format!("\"{name}\":"));
+        texts.push(name + &abbreviate(item, depth + 1)?);
     }
     if scalars > LIST_MAX {
-        out.push_str(&format!(",\"… ({} more)\"", scalars - LIST_MAX));
+        texts.push(format!("\"… ({} more)\"", scalars - LIST_MAX));
     }
-    out.push(char::from(close));
-    Ok(next + 1)
+    Ok(format!("{open}{}{close}", texts.join(",")))
 }
 
-/// Copies a quoted string. A long string is reduced to a prefix and its length in characters.
-fn copy_text(quoted: &str, out: &mut String) {
-    if quoted.len() <= TEXT_MAX {
-        out.push_str(quoted);
-        return;
-    }
-    let (mut left, mut chars) = (TEXT_LEFT, quoted.chars());
-    while left > 0
-        && let Some(c) = chars.next()
-    {
-        out.push(c);
-        left -= 1;
-        // Never split an escape: `\u` has four digits.
-        if c == '\\' {
-            let escape = chars.next();
-            out.extend(escape);
-            if escape == Some('u') {
-                // Nor a surrogate pair, whose first half alone is not JSON that `serde_json` reads.
-                let unit = chars.as_str().get(..4).map(|digits| u16::from_str_radix(digits, 16));
-                let is_first_half = matches!(unit, Some(Ok(0xd800..0xdc00)));
-                let is_pair = is_first_half && chars.as_str()[4..].starts_with("\\u");
-                out.extend(chars.by_ref().take(if is_pair { 10 } else { 4 }));
-            }
-        }
-    }
-    let length = quoted.chars().count() - 2;
-    out.push_str(&format!("… ({length})\""));
+/// Reduces a quoted string to a prefix and its length in characters.
+fn abbreviate_text(quoted: &str) -> String {
+    // Only half a surrogate pair makes a string unreadable, and Squall writes none.
+    let text: String = serde_json::from_str(quoted).unwrap_or_default();
+    let prefix: String = text.chars().take(TEXT_LEFT).collect();
+    Value::from(format!("{prefix}… ({})", quoted.chars().count() - 2)).to_string()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     fn value() -> impl Strategy<Value = Value> {
         let leaf = prop_oneof![
@@ -315,9 +186,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_value_ends_where_it_ends(value in value(), rest in "[,}\\]]?") {
+        fn a_value_ends_where_it_ends(value in value()) {
             for text in [value.to_string(), serde_json::to_string_pretty(&value).unwrap()] {
-                prop_assert_eq!(value_end(format!("{text}{rest}").as_bytes(), 0), Ok(text.len()));
+                let line = format!(r#"{{"a": {text} ,"b":{text}}}"#);
+                prop_assert_eq!([field(&line, "a").unwrap(), field(&line, "b").unwrap()], [Some(&*text); 2]);
             }
         }
 

@@ -8,6 +8,7 @@ use super::Cluster;
 use super::survivors::Nodes;
 use super::watched::{UNSEEN, Watched};
 use crate::verdict::FailureKind;
+pub(crate) use simulator::trace::events::Witness;
 use simulator::{NodeId, Process, Step, Time};
 use std::rc::Rc;
 
@@ -81,13 +82,6 @@ pub(crate) struct Evidence {
     pub details: String,
     pub line: Option<String>,
     pub witnesses: Vec<Witness>,
-}
-
-/// An earlier event that shows a violation, as the trace has it.
-#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Witness {
-    pub seq: u64,
-    pub about: String,
 }
 
 impl Broken {
