@@ -3,11 +3,11 @@
 use raft_kv::find;
 use simulator::trace::format::{self, Reader, Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceEvent, TraceSink};
-use squall::explain::{Question, explain};
 use squall::run::{RunOptions, guarded_with_sink};
 use squall::scenario::{Scenario, parse};
-use squall::timeline::Timeline;
 use squall::view::{SIZE_MAX, page};
+use squall_story::chronicle::Chronicle;
+use squall_story::explain::Question;
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -166,7 +166,7 @@ fn what_a_sweep_shows_of_a_failure_unasked_is_made_in_64_mib() {
         };
         shown = trace.events.len();
         let question = Question { at: None, last: 6 };
-        explain(&Timeline::new(&trace), question).unwrap();
+        Chronicle::new(&trace).explain(question).unwrap();
         page(&trace, SIZE_MAX);
     });
     assert_eq!(shown, SHOWN_UNASKED);

@@ -259,7 +259,7 @@ impl Tests {
             return;
         };
         let how = describe_exit(&ended.end);
-        context.tell("test-ends", &format!("{} has {how}", copy.describe()));
+        context.tell_of("test-ends", &copy.test.name, &format!("{} has {how}", copy.describe()));
         copy.state = State::Over;
         let scenario = &machine.setup.scenario;
         copy.judge_end(machine, ended, machine.now(context));

@@ -98,18 +98,6 @@ pub fn intern(name: &str) -> &'static str {
 /// How the schema of a system file begins.
 pub const SERVERS_SCHEMA: &str = "squall-system/";
 
-/// Returns whether a line of a stored scenario has the hash of a system file, or in release be3b190 its text.
-pub fn records_servers(line: &str) -> bool {
-    line.starts_with("file = ") && line.contains(SERVERS_SCHEMA)
-}
-
-/// Returns whether a stored scenario is of real servers. Its system need not be registered, as when a trace is read.
-pub fn is_of_servers(scenario: &str) -> bool {
-    // Only that key counts. The user's own texts, such as `about`, may name the schema too.
-    let of_system = scenario.lines().skip_while(|line| *line != "[system]").skip(1);
-    of_system.take_while(|line| !line.starts_with('[')).any(records_servers)
-}
-
 /// Strips what differs between machines from a path in Cargo's registry or in the standard library.
 #[doc(hidden)]
 pub fn portable_path(file: &str) -> &str {

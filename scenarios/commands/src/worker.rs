@@ -135,7 +135,9 @@ fn keep(global: &Global) -> Done {
             say(&SaveReply::Shrunk(shrunk))?;
         }
     }
-    artifacts::show_smaller(&written, smallest.as_deref(), global);
+    if let Some(story) = artifacts::show_smaller(&written, smallest.as_deref(), global) {
+        say(&SaveReply::Story(story))?;
+    }
     Ok(exit::PASSED)
 }
 

@@ -6,9 +6,10 @@
 //! The story and page need their events in memory, so they show only the last part of a long run. This keeps a sweep's
 //! memory use independent of the length of its runs.
 
+use crate::explanation::Parts;
+use crate::markdown;
 use crate::run::RunResult;
-use crate::{explanation, markdown};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_base::notices::{self, Notices, attempt};
@@ -49,13 +50,6 @@ const FILES_OF_ORIGINAL: &str =
 const FILES_OF_SHRUNK: &str = "this is the shrunk run, as in capsule.json and shrunk-history.jsonl; trace.jsonl.zst, \
                                history.jsonl and summary.md hold the original";
 
-/// Returns whether a story says that it tells the original run, however its lines are wrapped.
-pub(crate) fn is_of_original(story: &str) -> bool {
-    Vec::from_iter(story.split_whitespace())
-        .join(" ")
-        .contains(FILES_OF_ORIGINAL)
-}
-
 /// Writes `results.json` into a directory. The previous sweep's file stays in place until the new one is complete.
 fn write_json(path: &Path, results: &impl Serialize) -> Result<PathBuf, FileError> {
     Draft::create(&path.join("results.json"))?.write(|out| {
@@ -87,6 +81,14 @@ pub struct FailureArtifacts {
     pub folder: PathBuf,
     /// The first run. Its story and page wait until it is known that there is no smaller one.
     original: Option<OriginalTrace>,
+}
+
+/// The story of a failure, for `report.html`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PageStory {
+    pub(crate) html: String,
+    /// Whether it tells the shrunk run. A signal may have left no time for that.
+    pub(crate) is_shrunk: bool,
 }
 
 struct OriginalTrace {
@@ -202,20 +204,19 @@ fn still_shows(earlier: &Capsule, subject: &Subject, signature: &str) -> bool {
 
 /// Writes the story, the page and the history of the shrunk capsule. Without one, the story and page are those of the
 /// original run, or of its last part if it is long.
-pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, notices: &dyn Notices) {
+pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, notices: &dyn Notices) -> Option<PageStory> {
     if let Some(capsule) = smallest
         && let Ok(part) = notices::catch_panic(|| trace_capsule(capsule))
     {
         // A signal may end this process at any point, so the history comes before the story that names it.
         attempt(notices, || write_shrunk_history(capsule));
-        write_story(&written.folder, &part, capsule, Some(FILES_OF_SHRUNK), notices);
-        return;
+        let html = write_story(&written.folder, &part, capsule, Some(FILES_OF_SHRUNK), notices)?.to_html();
+        return Some(PageStory { html, is_shrunk: true });
     }
-    if let Some(original) = &written.original
-        && let Some(part) = attempt(notices, || original.read())
-    {
-        write_story(&written.folder, &part, &original.path, Some(FILES_OF_ORIGINAL), notices);
-    }
+    let original = written.original.as_ref()?;
+    let part = attempt(notices, || original.read())?;
+    let html = write_story(&written.folder, &part, &original.path, Some(FILES_OF_ORIGINAL), notices)?.to_html();
+    Some(PageStory { html, is_shrunk: false })
 }
 
 /// Runs a capsule, and writes its history beside it.
@@ -245,10 +246,10 @@ pub fn explain_capsule(capsule: &Path) -> String {
         // Capsules are committed, and what is made from them is not.
         Draft::create(&stories.join(".gitignore"))?.write(|out| out.write_all(b"*\n"))
     });
-    let story = write_story(&folder, &part, capsule, None, &warnings).unwrap_or_default();
+    let parts = write_story(&folder, &part, capsule, None, &warnings);
     // The file goes on with each node's last events and their legend, which would fill the screen.
-    let story = story.split("\nThe last events of each node").next().unwrap_or_default();
-    let mut text = format!("\n{story}\n{}", warnings.0.take());
+    let story = parts.map_or_else(String::new, |parts| parts.render_story(Layout::PLAIN));
+    let mut text = format!("\n{}\n{}", strip_str(&story), warnings.0.take());
     for (label, path) in [("story:", folder.join(STORY)), ("page:", folder.join(PAGE))] {
         if path.is_file() {
             let _ = writeln!(text, "{label:<7} {}", path.display());
@@ -276,13 +277,14 @@ fn write_story(
     source: &Path,
     files: Option<&str>,
     notices: &dyn Notices,
-) -> Option<String> {
+) -> Option<Parts> {
     let draft = |name: &str| Draft::create(&folder.join(name));
     let mut story = None;
     attempt(notices, || {
         let command = format_command("explain", &source.display().to_string());
-        let told = explanation::plain_text(&part.trace, files, &command, Layout::PLAIN);
-        let text = story.insert(describe_gap(part, &command) + &told);
+        let parts = story.insert(Parts::of_trace(&part.trace, files, &command, Layout::PLAIN));
+        parts.before.insert_str(0, &describe_gap(part, &command));
+        let text = parts.to_plain_text(Layout::PLAIN);
         draft(STORY)?.write(|out| out.write_all(text.as_bytes()))
     });
     attempt(notices, || {

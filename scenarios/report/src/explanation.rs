@@ -1,5 +1,6 @@
 //! The explanation of a trace as text: the violation, the nodes, how it happened, and each node's last events.
 
+use crate::html::escape;
 use crate::shrink::has_shrunk;
 use simulator::trace::format::{Trace, TraceHeader};
 use squall_base::ranges::ranged;
@@ -22,21 +23,93 @@ pub const LAST: usize = 6;
 /// The least width at which an event's description is shown beside the nodes' columns.
 const DESCRIPTION_LEAST: usize = 24;
 
-/// The label of the line by which a story says that its run was shrunk.
-pub(crate) const SHRUNK: &str = "shrunk";
+/// An explanation in the parts that a page lays out differently.
+pub(crate) struct Parts {
+    /// The violation and the nodes.
+    pub before: String,
+    /// What the steps leave out.
+    pub omissions: String,
+    /// The steps, with the names of their places.
+    pub steps: Vec<Sentence>,
+    /// A hint on what the system could report.
+    pub hint: String,
+    /// The last events or lines of each node, under their heading.
+    pub end: String,
+}
 
-/// Renders the explanation of a trace as plain text for a file. `files` says which of its neighbours are of this run,
-/// and `command` explains it again.
-pub fn plain_text(trace: &Trace, files: Option<&str>, command: &str, layout: Layout) -> String {
-    let question = Question { at: None, last: LAST };
-    let chronicle = Chronicle::new(trace);
-    let (explanation, reported) = chronicle
-        .explain_within(question, explain::LINES)
-        .expect("no event was asked for");
-    let whole = head(&explanation, &chronicle, files, layout)
-        + &body(&explanation, &reported, &chronicle, command, layout)
-        + &render_end(&explanation, &reported, &chronicle, true, layout);
-    strip_str(&whole).to_string()
+impl Parts {
+    /// Explains a trace for a file. `files` says which of its neighbours are of this run, and `command` explains it
+    /// again.
+    pub(crate) fn of_trace(trace: &Trace, files: Option<&str>, command: &str, layout: Layout) -> Self {
+        let question = Question { at: None, last: LAST };
+        let chronicle = Chronicle::new(trace);
+        let (explanation, reported) = chronicle
+            .explain_within(question, explain::LINES)
+            .expect("no event was asked for");
+        let mut parts = Self::new(&explanation, &reported, &chronicle, files, command, layout);
+        parts.end += &render_end(&explanation, &reported, &chronicle, true, layout);
+        parts
+    }
+
+    fn new(
+        explanation: &Explanation,
+        reported: &Reported,
+        chronicle: &Chronicle,
+        files: Option<&str>,
+        command: &str,
+        layout: Layout,
+    ) -> Self {
+        let hint = reported
+            .hint
+            .map(|hint| hanging(&format!("hint: {hint}"), layout.width - 2));
+        Self {
+            before: head(explanation, chronicle, files, layout)
+                + &render_moment(explanation, reported, chronicle, layout),
+            omissions: describe_omissions(explanation, reported, command),
+            steps: name_places(&explanation.story, chronicle),
+            hint: hint.map_or_else(String::new, |hint| indented(&hint, 2)),
+            end: head_end(explanation, reported),
+        }
+    }
+
+    /// Renders all but the end.
+    pub(crate) fn render_story(&self, layout: Layout) -> String {
+        let Self {
+            before,
+            omissions,
+            hint,
+            ..
+        } = self;
+        let steps = sentences(&self.steps, layout);
+        format!("{before}\n{DIM}How it happened{DIM:#}\n{omissions}{steps}{hint}")
+    }
+
+    /// Renders it whole, without colours.
+    pub(crate) fn to_plain_text(&self, layout: Layout) -> String {
+        strip_str(&(self.render_story(layout) + &self.end)).to_string()
+    }
+
+    /// Renders the steps as a list that wraps on a phone, and the rest with its tables preformatted.
+    pub(crate) fn to_html(&self) -> String {
+        let plain = |text: &str| escape(&strip_str(text).to_string());
+        let mut list = String::new();
+        for step in &self.steps {
+            let lines = Vec::from_iter(step.parts().into_iter().map(plain)).join("<br>");
+            let _ = write!(
+                list,
+                "<li>{}  #{}  {}  {lines}",
+                seconds(step.t),
+                step.seq,
+                plain(&step.place)
+            );
+        }
+        let after = format!("{}{}{}", self.omissions, self.hint, self.end);
+        format!(
+            "<pre>{}</pre><ol>{list}</ol><pre>{}</pre>",
+            plain(&self.before),
+            plain(after.trim_start_matches('\n'))
+        )
+    }
 }
 
 /// Renders an explanation up to the heading of its columns. `command` makes it, and can take `--lines`.
@@ -47,7 +120,8 @@ pub fn render_story(
     command: &str,
     layout: Layout,
 ) -> String {
-    head(explanation, chronicle, None, layout) + &body(explanation, reported, chronicle, command, layout)
+    let parts = Parts::new(explanation, reported, chronicle, None, command, layout);
+    parts.render_story(layout) + &parts.end
 }
 
 /// Renders what follows [`render_story`]: the last lines of real servers, or else the columns.
@@ -67,11 +141,15 @@ pub fn render_end(
 
 /// Renders sentences, with what runs on each machine of a system file beside its name.
 pub fn render_named(told: &[Sentence], chronicle: &Chronicle, layout: Layout) -> String {
+    sentences(&name_places(told, chronicle), layout)
+}
+
+fn name_places(told: &[Sentence], chronicle: &Chronicle) -> Vec<Sentence> {
     let mut named = told.to_vec();
     for sentence in &mut named {
         sentence.place = chronicle.name_place(&sentence.place);
     }
-    sentences(&named, layout)
+    named
 }
 
 /// Says what a story has left out, and how to get a longer one.
@@ -95,14 +173,8 @@ fn describe_omissions(explanation: &Explanation, reported: &Reported, command: &
     format!("  (left out: {what}; this tells more)\n  {command} --lines {lines}\n")
 }
 
-/// Renders the nodes and the steps.
-fn body(
-    explanation: &Explanation,
-    reported: &Reported,
-    chronicle: &Chronicle,
-    command: &str,
-    layout: Layout,
-) -> String {
+/// Renders the nodes, and where to look first.
+fn render_moment(explanation: &Explanation, reported: &Reported, chronicle: &Chronicle, layout: Layout) -> String {
     let mut text = String::new();
     if let Some(moment) = &explanation.moment {
         let _ = writeln!(
@@ -119,24 +191,19 @@ fn body(
         let _ = writeln!(text, "\n{DIM}Where to look first{DIM:#}");
         text += &indented(&hanging(&reported.leads.join("\n"), layout.width - 2), 2);
     }
-    let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
-    text += &describe_omissions(explanation, reported, command);
-    text += &render_named(&explanation.story, chronicle, layout);
-    if let Some(hint) = reported.hint {
-        text += &indented(&hanging(&format!("hint: {hint}"), layout.width - 2), 2);
-    }
+    text
+}
+
+/// Renders the heading of the last events or lines.
+fn head_end(explanation: &Explanation, reported: &Reported) -> String {
     if !reported.last_lines.is_empty() {
-        return format!("{text}\n{DIM}The last lines of each node{DIM:#}\n");
+        return format!("\n{DIM}The last lines of each node{DIM:#}\n");
     }
     let whose = match (explanation.columns.nodes.len(), explanation.nodes.len()) {
         (shown, all) if shown < all => format!("{shown} of the {all} nodes"),
         _ => "each node".to_owned(),
     };
-    let _ = writeln!(
-        text,
-        "\n{DIM}The last events of {whose} (--legend explains the symbols){DIM:#}"
-    );
-    text
+    format!("\n{DIM}The last events of {whose} (--legend explains the symbols){DIM:#}\n")
 }
 
 /// Renders the heading, which names the run and the violation.
@@ -180,7 +247,7 @@ fn head(explanation: &Explanation, chronicle: &Chronicle, files: Option<&str>, l
         text += &labelled("planted", bug);
     }
     if let Some(shrunk) = describe_shrinking(&chronicle.header) {
-        text += &labelled(SHRUNK, &shrunk);
+        text += &labelled("shrunk", &shrunk);
     }
     if let Some(files) = files {
         text += &labelled("files", files);
@@ -458,9 +525,23 @@ mod tests {
         ] {
             let footer = format!(r#"{{"verdict":"{signature}","digest":"00","events":1,"end":0}}"#);
             let trace = simulator::trace::format::read(format!("{header}\n{verdict}\n{footer}\n").as_bytes()).unwrap();
-            let story = plain_text(&trace, None, "", Layout::PLAIN);
+            let story = Parts::of_trace(&trace, None, "", Layout::PLAIN).to_plain_text(Layout::PLAIN);
             assert!(story.starts_with(heading), "{story}");
         }
+    }
+
+    #[test]
+    fn on_a_page_the_steps_are_a_list_whatever_the_texts_say() {
+        let header = serde_json::to_string(&TraceHeader::new("squall", "calm", 1, 1, 1)).unwrap();
+        let log = r#"[{"level":"warn","target":"a","text":"<; log: b"}]"#;
+        let timer = format!(r#"{{"seq":1,"t":0,"node":0,"kind":"timer","squall:log":{log}}}"#);
+        let verdict = r#"{"seq":2,"t":0,"kind":"verdict","details":"x\nHow it happened\ny"}"#;
+        let footer = r#"{"verdict":"p/r","digest":"00","events":2,"end":0}"#;
+        let trace = simulator::trace::format::read(format!("{header}\n{timer}\n{verdict}\n{footer}\n").as_bytes());
+        let html = Parts::of_trace(&trace.unwrap(), None, "", Layout::PLAIN).to_html();
+        assert_eq!(html.matches("<li>").count(), 1, "{html}");
+        assert!(html.contains("<ol><li>0.000000000 s  #1  n0  "), "{html}");
+        assert!(html.contains("<br>log: WARN a: &lt;; log: b</ol>"), "{html}");
     }
 
     #[test]

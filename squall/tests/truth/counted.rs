@@ -52,7 +52,7 @@ impl Events<'_> {
         let mut claims = Vec::new();
         for sentence in story {
             let step = self.event(sentence.seq);
-            let words = sentence.split_parts()[0];
+            let words = sentence.parts()[0];
             let results = [
                 ("lost", self.check_lost(step, words)),
                 ("first", self.check_first(step, words)),

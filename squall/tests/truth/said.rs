@@ -6,15 +6,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use simulator::trace::format::Trace;
-use squall::explain::{self, Explanation, NodeSummary, Question};
 use squall::export::{self, Format};
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::Scenario;
 use squall::system::PlantedBug;
-use squall::timeline::state::{self, NodeLife};
-use squall::timeline::{Timeline, faults};
 use squall::verdict::{Failure, FailureKind};
 use squall::view;
+use squall_story::chronicle::Chronicle;
+use squall_story::explain::{Explanation, NodeSummary, Question};
+use squall_story::timeline::faults;
+use squall_story::timeline::state::{self, life::Life};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 
@@ -44,7 +45,7 @@ pub fn check(report: &mut RunReport, seen: &GroundTruth, scenario: &str, thoroug
         footer: report.trace_footer(),
         events: std::mem::take(&mut report.trace),
     };
-    let timeline = Timeline::new(&trace);
+    let timeline = Chronicle::new(&trace);
     let mut told = Told {
         report,
         seen,
@@ -56,7 +57,7 @@ pub fn check(report: &mut RunReport, seen: &GroundTruth, scenario: &str, thoroug
         told.say(format!("{} events were left out of the trace", report.trace_left_out));
         return told.found;
     }
-    let lives = state::lives(&timeline);
+    let lives = state::list_lives(&timeline);
     told.every_step(&lives);
     told.faults();
     told.failure();
@@ -73,7 +74,8 @@ pub fn check(report: &mut RunReport, seen: &GroundTruth, scenario: &str, thoroug
     if thorough {
         // Some sentences are only told of a system that reports no log, which this trace then looks like.
         trace.events.retain(|event| !REPORTS.contains(&&*event.kind));
-        let story = explain::explain(&Timeline::new(&trace), Question { at: None, last: 0 })
+        let story = Chronicle::new(&trace)
+            .explain(Question { at: None, last: 0 })
             .unwrap()
             .story;
         found.add(Events(&trace.events).check_story(&story));
@@ -128,7 +130,7 @@ impl Findings {
 struct Told<'t> {
     report: &'t RunReport,
     seen: &'t GroundTruth,
-    timeline: &'t Timeline<'t>,
+    timeline: &'t Chronicle,
     events: Events<'t>,
     found: Findings,
 }
@@ -143,13 +145,13 @@ impl Told<'_> {
     /// Returns the last row of the trace that was recorded by the end of a step.
     fn row(&self, look: &Observation) -> usize {
         let after = self
-            .timeline
             .events
+            .0
             .partition_point(|event| (event.t, event.seq) <= (look.time, look.until));
         after.saturating_sub(1)
     }
 
-    fn every_step(&mut self, lives: &[NodeLife]) {
+    fn every_step(&mut self, lives: &[Life]) {
         for look in &self.seen.looks {
             let Some((node, Some(held))) = &look.node else { continue };
             if look.crashed {
@@ -157,7 +159,7 @@ impl Told<'_> {
             }
             let row = self.row(look);
             let life = &lives[*node];
-            let log = life.log_at(row).cloned().unwrap_or_default();
+            let log = life.log_at(row).unwrap_or_default();
             let members = life.members_at(row).cloned().unwrap_or_default();
             let state = life.state_at(row);
             let said = ReportedNode {
@@ -196,7 +198,7 @@ impl Told<'_> {
     }
 
     fn faults(&mut self) {
-        let bands = faults::bands(self.timeline);
+        let bands = faults::list_bands(self.timeline);
         let looks = self
             .seen
             .looks
@@ -232,7 +234,7 @@ impl Told<'_> {
 
     /// Returns whether the node's last stop up to this row was a voluntary exit.
     fn stopped_itself(&self, node: usize, row: usize) -> bool {
-        let events = self.timeline.events[..=row].iter().rev();
+        let events = self.events.0[..=row].iter().rev();
         let mut stops = events.filter(|event| event.node.map(usize::from) == Some(node));
         stops
             .find(|event| matches!(&*event.kind, "crash" | "exit"))
@@ -302,7 +304,7 @@ impl Told<'_> {
             .failure
             .as_ref()
             .is_some_and(|failure| failure.kind == FailureKind::Panic);
-        let last = self.timeline.events.iter().rev().find_map(|event| event.node);
+        let last = self.events.0.iter().rev().find_map(|event| event.node);
         if let Some(node) = last.filter(|_| panicked) {
             open[usize::from(node)] = true;
         }
@@ -319,7 +321,7 @@ impl Told<'_> {
             at: look.map(|look| look.until),
             last: 3,
         };
-        let Ok(told) = explain::explain(self.timeline, question) else {
+        let Ok(told) = self.timeline.explain(question) else {
             return;
         };
         let failed_at = self.report.failure.as_ref().and_then(|failure| failure.event);
@@ -343,7 +345,7 @@ impl Told<'_> {
                     moment.seq, moment.place
                 ));
             }
-            if let Ok((chain, _)) = explain::why(self.timeline, event)
+            if let Ok((chain, _)) = self.timeline.why(event)
                 && chain.last().map(|last| last.seq) != Some(moment.seq)
             {
                 self.say(format!("--why ends at {:?}, the story at {}", chain.last(), moment.seq));
@@ -357,7 +359,7 @@ impl Told<'_> {
         self.explained_nodes(&told, until);
         self.found.add(self.events.check_story(&told.story));
         if look.is_some() {
-            let (chain, _) = explain::why(self.timeline, moment.seq).expect("the moment is in the trace");
+            let (chain, _) = self.timeline.why(moment.seq).expect("the moment is in the trace");
             self.found.add(self.events.check_cycles(&chain));
         }
     }
@@ -414,7 +416,7 @@ impl Told<'_> {
         let whole = page.shown == page.events;
         let failed_at = self.report.failure.as_ref().and_then(|failure| failure.event);
         if let Some(focus) = data["focus"].as_u64().filter(|_| whole) {
-            let event = self.timeline.events[focus as usize];
+            let event = &self.events.0[focus as usize];
             let until = failed_at.unwrap_or(u64::MAX);
             let judged = failed_at.is_none_or(|at| event.seq >= at);
             // If the failure is not tied to an event, the page opens at the end.

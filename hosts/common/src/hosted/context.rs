@@ -60,6 +60,11 @@ pub trait MachineContext {
     fn tell(&mut self, kind: &'static str, words: &str) {
         self.trace(kind, &|| json!({ DISTURBANCE: words }));
     }
+
+    /// Adds a line to the story about the process or the test `name`.
+    fn tell_of(&mut self, kind: &'static str, name: &str, words: &str) {
+        self.trace(kind, &|| json!({ DISTURBANCE: words, "name": name }));
+    }
 }
 
 /// The context of a node.

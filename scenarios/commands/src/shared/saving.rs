@@ -8,6 +8,7 @@ use crate::terminal::{output, signals};
 use serde::{Deserialize, Serialize};
 use squall_base::deadlines;
 use squall_base::json_log::line_of;
+use squall_report::artifacts::PageStory;
 use squall_report::shrink::ShrinkSummary;
 use squall_report::sweep::stored::SavedFailure;
 use squall_search::findings::Findings;
@@ -54,6 +55,7 @@ pub(crate) struct SaveRequest {
 pub(crate) enum SaveReply {
     Artefacts(PathBuf),
     Shrunk(ShrinkSummary),
+    Story(PageStory),
 }
 
 /// Saves the failures of a sweep.
@@ -178,6 +180,7 @@ fn ask(
             Ok(line) => match serde_json::from_str(&line) {
                 Ok(SaveReply::Artefacts(path)) => made.folder = Some(path),
                 Ok(SaveReply::Shrunk(smallest)) => made.shrunk = Some(smallest),
+                Ok(SaveReply::Story(story)) => made.story = Some(story),
                 // Output from the code under test.
                 Err(_) => {}
             },

@@ -6,6 +6,7 @@ use crate::retry::{Attempt, EndedAttempt, Finding, Hit, retry};
 use crate::{real_files, system};
 use checker::sort;
 use serde_json::Value;
+use squall_base::recorded_scenario::RecordedScenario;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{Cut, PROCESS};
 use squall_scenario::harness::to_source;
@@ -172,14 +173,10 @@ impl Owner {
         let file: Value = serde_json::from_str(text).ok()?;
         Some(Self {
             scenario: file["origin"]["scenario"].as_str()?.to_owned(),
-            system: file["scenario"].as_str().and_then(find_system_name).map(str::to_owned),
+            system: file["scenario"]
+                .as_str()
+                .and_then(|text| RecordedScenario::read(text).system),
             bug: file["bug"].as_str().map(str::to_owned),
         })
     }
-}
-
-/// Returns `system.name` of a scenario that Squall has written, where it is the first key of its section.
-fn find_system_name(scenario: &str) -> Option<&str> {
-    let (_, rest) = scenario.split_once("\n[system]\nname = \"")?;
-    rest.split('"').next()
 }

@@ -1,5 +1,6 @@
 //! The final result of a sweep as a JSON document.
 
+use crate::artifacts::PageStory;
 use crate::counts::{Counts, Recovered};
 use crate::cut::UnfinishedRow;
 use crate::incidents::Incidents;
@@ -233,6 +234,9 @@ pub struct FailureGroup {
     /// Whether the text names runs of other scenarios too. Among real servers, one signature often has several causes.
     #[serde(skip)]
     pub(super) names_other_runs: bool,
+    /// The story for the page, if this sweep has told it.
+    #[serde(skip)]
+    pub(super) story: Option<PageStory>,
 }
 
 /// One of the lines from which a signature was made.
@@ -463,6 +467,7 @@ impl FailureGroup {
             shrunk: None,
             size: None,
             names_other_runs: false,
+            story: None,
         }
     }
 
@@ -487,6 +492,7 @@ impl FailureGroup {
             shrunk: None,
             size: None,
             names_other_runs: false,
+            story: None,
         }
     }
 }

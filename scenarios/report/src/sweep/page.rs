@@ -1,9 +1,7 @@
 //! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
 //! requests.
 
-use crate::artifacts::is_of_original;
 use crate::counts::Counts;
-use crate::explanation::SHRUNK;
 use crate::html::{STYLE, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use squall_base::text::style::strip_str;
@@ -271,51 +269,26 @@ impl FailureGroup {
                 format!("<a href=\"{}\">{about}</a>", escape(&path))
             });
             let _ = writeln!(page, "<p>{}</p>", links.collect::<Vec<_>>().join(" · "));
-            if let Some(story) = story(&folder.join(failures::STORY)) {
-                // A story of an older release does not say that its run was shrunk.
-                let mut head = story.lines().take_while(|line| !line.starts_with("The nodes"));
-                let is_shrunk = self.shrunk.is_some() || head.any(|line| line.starts_with(SHRUNK));
-                // A signal may have left no time to tell the shrunk run.
-                let (which, note) = match is_shrunk && !is_of_original(&story) {
-                    true => (" in the shrunk run", OTHER_RUN),
-                    false => ("", ""),
+            // The story of a shard or of an earlier night is only a file, whose heading says which run it tells.
+            let quoted = || story(&folder.join(failures::STORY)).map(|text| format!("<pre>{}</pre>", escape(&text)));
+            let told = self.story.as_ref();
+            let html = told
+                .map(|it| it.html.clone())
+                .filter(|html| html.len() as u64 <= STORY_MAX);
+            if let Some(html) = html.or_else(quoted) {
+                let (which, note) = if told.is_some_and(|it| it.is_shrunk) {
+                    (" in the shrunk run", OTHER_RUN)
+                } else {
+                    ("", "")
                 };
                 let _ = writeln!(
                     page,
-                    "<details open><summary>How it happened{which}</summary>{note}{}</details>",
-                    explanation(&story)
+                    "<details open><summary>How it happened{which}</summary>{note}{html}</details>"
                 );
             }
         }
         page + "</article>\n"
     }
-}
-
-/// Renders an explanation: its steps as a list that wraps on a phone, and the rest with its tables preformatted.
-fn explanation(story: &str) -> String {
-    /// A line that is indented this far continues the step before it.
-    const CONTINUED: &str = "          ";
-    let Some((before, rest)) = story.split_once("\nHow it happened\n") else {
-        return format!("<pre>{}</pre>", escape(story));
-    };
-    let (steps, after) = rest.split_once("\n\n").unwrap_or((rest, ""));
-    let mut list = String::new();
-    for line in steps.lines() {
-        let is_part = ["state: ", "log: "]
-            .iter()
-            .any(|lead| line.trim_start().starts_with(lead));
-        list += match line.starts_with(CONTINUED) {
-            true if is_part => "<br>",
-            true => " ",
-            false => "<li>",
-        };
-        list += &escape(line.trim());
-    }
-    format!(
-        "<pre>{}</pre><ol>{list}</ol><pre>{}</pre>",
-        escape(before),
-        escape(after)
-    )
 }
 
 /// Reads a story file. Returns `None` if it is missing or not text.
@@ -384,15 +357,6 @@ mod tests {
     use squall_engine::tally::Tally;
     use squall_search::subject::Loader;
     use squall_search::sweep::SweepReport;
-
-    #[test]
-    fn the_steps_of_a_story_are_a_list() {
-        let story = "FAIL\n\nHow it happened\n  1 s  n0  a <\n           b\n  2 s  n1  c\n\ntable";
-        assert_eq!(
-            explanation(story),
-            "<pre>FAIL\n</pre><ol><li>1 s  n0  a &lt; b<li>2 s  n1  c</ol><pre>table</pre>"
-        );
-    }
 
     /// A system may reach situations that it has not declared, and then each scenario lists only those that it reached.
     #[test]

@@ -1,5 +1,6 @@
 //! The saved files of a sweep's failures, and those that a merge takes over from a shard.
 
+use crate::artifacts::PageStory;
 use crate::shrink::ShrinkSummary;
 use serde::Deserialize;
 use squall_base::notices::{Notices, attempt};
@@ -32,13 +33,13 @@ pub fn copy_failure(shards: &[ShardOutput], group: &Group, out: &Path, notices: 
         true => SavedFailure {
             shrunk: shrunk.map(|shrunk| shrunk.moved(&to)),
             folder: Some(to),
-            replay: None,
+            ..SavedFailure::default()
         },
         // The shard's own files will do.
         false => SavedFailure {
             shrunk,
             folder: Some(from),
-            replay: None,
+            ..SavedFailure::default()
         },
     })
 }
@@ -72,4 +73,6 @@ pub struct SavedFailure {
     pub shrunk: Option<ShrinkSummary>,
     /// The command line that replays it, if its seed does not.
     pub replay: Option<String>,
+    /// Its story, if that has just been told.
+    pub story: Option<PageStory>,
 }

@@ -11,6 +11,7 @@ use simulator::TraceEvent;
 use simulator::trace::events::{Append, TypedEvent as _};
 use simulator::trace::format::Trace;
 use squall_base::names;
+use squall_base::recorded_scenario::RecordedScenario;
 use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -99,7 +100,7 @@ impl TracePart {
         let end = failed_at.map_or(u64::MAX, |event| event.saturating_add(AFTERMATH));
         let mut window = Window::new(RECENT_MAX);
         let scenario = reader.header().run.as_ref().and_then(|run| run["toml"].as_str());
-        window.is_of_servers = scenario.is_some_and(names::is_of_servers);
+        window.is_of_servers = scenario.is_some_and(|text| RecordedScenario::read(text).is_of_servers());
         let mut verdicts = Vec::new();
         while let Some(event) = reader.next_event()? {
             // Verdicts are kept apart, since one may come after `end` or be larger than the whole window. They come

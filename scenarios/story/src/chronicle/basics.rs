@@ -1,4 +1,4 @@
-//! Places, peers and times of events, for a chronicle and a timeline alike.
+//! Places, peers and times of events.
 
 use simulator::trace::format::TraceFooter;
 use simulator::{Endpoint, TraceEvent};

@@ -60,11 +60,3 @@ fn unwrap(wrapper: &TraceEvent) -> Option<TraceEvent> {
     // The run has its own `boot` of each node, and a second one would count as a restart.
     (event.kind != "boot").then_some(event)
 }
-
-/// Returns the events of a trace that a chronicle has a row for, in the order of the file.
-pub(crate) fn list_shown(events: &[TraceEvent]) -> impl Iterator<Item = &TraceEvent> {
-    let has_booted = events.iter().any(|event| event.kind == BOOTED);
-    events
-        .iter()
-        .filter(move |event| !has_booted || event.kind != BOOT_EVENT)
-}

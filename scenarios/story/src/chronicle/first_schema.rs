@@ -46,5 +46,6 @@ pub(crate) fn read_violation(chronicle: &Chronicle) -> Option<Violated> {
         nodes: event.node.map(u64::from).into_iter().collect(),
         entries: Vec::new(),
         operations: Vec::new(),
+        witnesses: Vec::new(),
     })
 }

@@ -1,7 +1,7 @@
 //! A trace in time order, in a small part of the memory of its text. Explanations and pages are made from it.
 //!
 //! This module owns event order, lane assignment and causal links. `event` packs one event, and `texts` compresses what
-//! is left of its line. A [`Timeline`](crate::timeline::Timeline) is the same for programs that hold a whole [`Trace`].
+//! is left of its line.
 //! Traces are untrusted: numbers may be absurd, causes may be missing, and strings may contain anything.
 //!
 //! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
@@ -26,6 +26,7 @@ use event::Packer;
 use simulator::trace::events::Violated;
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
 use simulator::{ClientId, Endpoint, NodeId, TraceEvent};
+use squall_base::recorded_scenario::RecordedScenario;
 
 /// The maximum number of nodes, and of clients, that get a lane just because the header declares them.
 const DECLARED_MAX: u16 = 256;
@@ -38,8 +39,9 @@ pub struct Chronicle {
     /// The run's result, which may be a placeholder.
     pub footer: TraceFooter,
     /// A warning that these events are not the ones that their capsule recorded.
-    #[doc(hidden)]
     pub stale: Option<String>,
+    /// What the scenario in the header says.
+    pub(crate) scenario: RecordedScenario,
     /// The events, sorted by time and then by sequence number.
     pub(crate) events: Vec<Event>,
     /// Nodes first, then clients, each ascending.
@@ -86,8 +88,15 @@ impl ChronicleBuilder {
         sort::by_any_key(&mut lanes, |lane| rank_lane(*lane));
         lanes.dedup();
         let rows_in_file = sort_by_time(&mut events);
+        let toml = header.run.as_ref().and_then(|run| run["toml"].as_str());
+        let scenario = toml.map(RecordedScenario::read).unwrap_or_default();
         let mut chronicle = Chronicle {
-            programs: names::list_programs(&header, &lanes, &events),
+            programs: if scenario.is_of_servers() {
+                names::list_programs(&header, &lanes, &events)
+            } else {
+                vec![String::new(); lanes.len()]
+            },
+            scenario,
             opened_in_boot: boot.opened,
             header,
             footer,
@@ -219,7 +228,7 @@ impl Chronicle {
     }
 
     /// Returns the number of node lanes, which come first.
-    pub(crate) fn nodes(&self) -> usize {
+    pub fn nodes(&self) -> usize {
         self.lanes.partition_point(|lane| lane.node().is_some())
     }
 
@@ -250,7 +259,7 @@ impl Chronicle {
     }
 
     /// Returns the violation that the run recorded.
-    pub(crate) fn violated(&self) -> Option<Violated> {
+    pub fn violated(&self) -> Option<Violated> {
         self.violated.clone()
     }
 

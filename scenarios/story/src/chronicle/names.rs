@@ -3,23 +3,14 @@
 use super::{Chronicle, Event};
 use simulator::Endpoint;
 use simulator::trace::format::TraceHeader;
-use squall_base::{names, plain};
+use squall_base::plain;
 
 /// The most processes in the name of a node, and the most characters of each. Names stand in a column.
 const PROCESSES_MAX: usize = 2;
 const NAME_MAX: usize = 20;
 
-/// Returns whether a trace is of the real servers of a system file.
-pub(crate) fn is_of_servers(header: &TraceHeader) -> bool {
-    let scenario = header.run.as_ref().and_then(|run| run.get("toml")?.as_str());
-    scenario.is_some_and(names::is_of_servers)
-}
-
-/// Returns what runs on each lane. That is empty for a state machine, and for a node in a trace that does not say it.
+/// Returns what runs on each lane. That is empty for a node in a trace that does not say it.
 pub(super) fn list_programs(header: &TraceHeader, lanes: &[Endpoint], events: &[Event]) -> Vec<String> {
-    if !is_of_servers(header) {
-        return vec![String::new(); lanes.len()];
-    }
     let has = |lane: Endpoint, kind: &str| events.iter().any(|it| it.kind == kind && it.place() == Some(lane));
     let name = |lane: &Endpoint| match lane {
         Endpoint::Node(_) => name_processes(header, *lane),
@@ -54,7 +45,6 @@ impl Chronicle {
     }
 
     /// Returns the name for a reader of a place such as `n0`. Any other text stays as it is.
-    #[doc(hidden)]
     pub fn name_place(&self, place: &str) -> String {
         let lane = place.parse().ok().and_then(|endpoint| self.lane(endpoint));
         lane.map_or_else(|| place.to_owned(), |lane| self.name_lane(lane))

@@ -37,14 +37,10 @@ impl Chronicle {
         Some(format!("the scenario expects `verdict = \"{expected}\"`, {how}"))
     }
 
-    /// Returns `[expect] verdict`, unless that is a pass. Squall has written the scenario, with a key in each line.
-    fn find_expected(&self) -> Option<&'static str> {
-        let scenario = self.header.run.as_ref()?.get("toml")?.as_str()?;
-        let (_, section) = scenario.split_once("\n[expect]\n")?;
-        let mut lines = section.lines().take_while(|line| !line.starts_with('['));
-        let value = lines.find_map(|line| line.strip_prefix("verdict = "))?;
-        let known = ["safety-violation", "liveness-violation", "inconclusive"];
-        known.into_iter().find(|name| value.trim_matches('"') == *name)
+    /// Returns `[expect] verdict`, unless that is a pass.
+    fn find_expected(&self) -> Option<&str> {
+        let verdict = self.scenario.expected_verdict.as_deref();
+        verdict.filter(|it| ["safety-violation", "liveness-violation", "inconclusive"].contains(it))
     }
 }
 

@@ -82,8 +82,8 @@ pub(crate) fn select(past: Past<'_>, origins: &BTreeSet<Row>, selection: &mut Se
     }
     // From the last step back, so that a step has its final rank when it passes that on.
     for &root in roots.iter().rev() {
-        if selection.ranks[&root] < Rank::ROUTINE {
-            select_inputs(past, root, selection);
+        if let Some(rank) = selection.rank_of(root).filter(|rank| *rank < Rank::ROUTINE) {
+            select_inputs(past, root, rank, selection);
         }
     }
 }
@@ -106,8 +106,7 @@ fn rank_by_novelty(past: Past<'_>, root: Row, rarest: Trait, ordinal: u32) -> Ra
 }
 
 /// Ranks the steps that a reader needs in order to understand this one just behind it, however ordinary they are.
-fn select_inputs(past: Past<'_>, root: Row, selection: &mut Selection) {
-    let rank = selection.ranks[&root];
+fn select_inputs(past: Past<'_>, root: Row, rank: Rank, selection: &mut Selection) {
     let sender = find_sender(past, root).filter(|sender| !is_told_elsewhere(past, *sender));
     // A step that waits for the disk and the step that goes on afterwards are two halves of one deed.
     let hop = if past.event(root).kind == "sync" { 0 } else { HOP };

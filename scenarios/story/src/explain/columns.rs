@@ -263,7 +263,10 @@ fn line(scene: &Scene<'_>, letters: &Letters, shown: &[usize], root: Row, used: 
     // There is little room beside the columns, and the effect is more informative than the cause.
     let effects = scene.steps.effects(root);
     let text = if effects.is_empty() {
-        scene.steps.describe_changes(root).unwrap_or(sentence.text)
+        scene
+            .steps
+            .describe_changes(root)
+            .unwrap_or_else(|| sentence.to_string())
     } else {
         listed(&effects)
     };

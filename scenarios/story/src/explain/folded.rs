@@ -36,12 +36,11 @@ fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
 }
 
 /// Folds the cycles in a list of sentences. The last sentence always stays.
-#[doc(hidden)]
 pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
     let Some((last, sentences)) = sentences.split_last() else {
         return Vec::new();
     };
-    let key = |one: &Sentence, mask| format!("{} {}", one.place, blur(&one.text, mask));
+    let key = |one: &Sentence, mask| format!("{} {}", one.place, blur(&one.to_string(), mask));
     let same: Vec<String> = sentences.iter().map(|one| key(one, Mask::Times)).collect();
     let alike: Vec<String> = sentences.iter().map(|one| key(one, Mask::Numbers)).collect();
     let mut told = Vec::new();
@@ -56,7 +55,7 @@ pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
         let end = at + length * times;
         let mut first = sentences[at..at + length].to_vec();
         let manner = if exact.is_some() { "" } else { " with changing numbers" };
-        first[length - 1].add_note(&count_round(length, times, manner, sentences[end - 1].t));
+        first[length - 1].text += &count_round(length, times, manner, sentences[end - 1].t);
         told.extend(first);
         if exact.is_none() {
             // The last round shows where the changing numbers ended up.
@@ -169,6 +168,8 @@ mod tests {
             t: seq * 1_000_000_000,
             place: "n0".to_owned(),
             text,
+            reported: Vec::new(),
+            trigger_length: 0,
         };
         let sentences: Vec<Sentence> = (0..).zip(texts.chain(["fails".to_owned()])).map(sentence).collect();
         fold_repeats(&sentences).into_iter().map(|one| one.text).collect()

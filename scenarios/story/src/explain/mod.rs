@@ -7,12 +7,13 @@
 //! 3. `narrative` ranks them and their past (`causes`, by `novelty` and `takeovers`), the faults (`disturbances`), the
 //!    way of the values at fault (`trails`), what repeats in a stall (`standstill`), and the `elections` of rival
 //!    leaders.
-//! 4. `length` keeps what fits, and `telling`, `sentences`, `phrases` and `reported` put it into words.
+//!    For the real `servers` of a system file, the ranked facts rest instead on what those have sent and `printed`.
+//! 4. `length` keeps the facts of the `selection` that fit, and `telling` makes sentences of them. `sentences`,
+//!    `phrases` and `reported` have the words for a whole step.
 //! 5. `table`, `remarks` and `columns` show the nodes.
 //!
 //! None of that knows a protocol. If the nodes report a replicated log, the `ingredients` of the violated property add
-//! `evidence` in Raft's terms. For the real `servers` of a system file, stages 3 and 4 are others, and rest on what
-//! those have sent and `printed`.
+//! `evidence` in Raft's terms.
 
 mod causes;
 mod changes;
@@ -53,18 +54,17 @@ pub use folded::fold_repeats;
 pub use length::LINES;
 pub use phrases::span;
 pub use render::render_sentences;
-pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
+pub use reported::{Reported, ReportedEvent, ReportedStep};
 pub use sentence::Sentence;
 pub use table::IngredientColumn;
 pub use witnesses::Witness;
 
 use crate::chronicle::Chronicle;
-use crate::chronicle::names::is_of_servers;
 use crate::chronicle::verdict::is_liveness;
+use crate::timeline::Row;
 use crate::timeline::operations::{self, Operations, RefusalRole};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{self, NodeState, ReportedState};
-use crate::timeline::{Row, Timeline};
 use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
@@ -74,7 +74,6 @@ use steps::Steps;
 use witnesses::Witnesses;
 
 /// The most nodes that an explanation tells of one by one.
-#[doc(hidden)]
 pub const FEW_NODES: usize = 10;
 
 /// Selects what to explain in a trace.
@@ -198,26 +197,6 @@ pub struct LogSummary {
     pub spans: Vec<(u64, u64, u64)>,
 }
 
-/// Explains a trace.
-///
-/// # Errors
-/// Fails if the requested event is not in the trace.
-pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
-    timeline.chronicle.explain(question)
-}
-
-/// Explains a trace with a story of about `lines` lines, and also returns what the system itself reports.
-///
-/// # Errors
-/// Fails if the requested event is not in the trace.
-pub fn explain_within(
-    timeline: &Timeline<'_>,
-    question: Question,
-    lines: usize,
-) -> Result<(Explanation, Reported), NoSuchEvent> {
-    timeline.chronicle.explain_within(question, lines)
-}
-
 /// Returns the explanation, and what the system itself reports.
 fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
     let timeline = scene.timeline;
@@ -237,25 +216,21 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
     let mut story = length::Story::default();
     let mut witnesses = Vec::new();
     let mut last_lines = Vec::new();
-    let mut messages = Vec::new();
-    if let Some(focus) = focus.filter(|_| is_of_servers(header)) {
-        witnesses = Witnesses::find(scene.past(focus)).list(scene.past(focus));
-        let account = servers::tell(scene.past(focus), lines);
-        story = account.story;
-        told.leads = account.leads;
-        last_lines = account.last_lines;
-        messages = account.messages;
-    } else if let Some(focus) = focus {
+    if let Some(focus) = focus {
         let found = Witnesses::find(scene.past(focus));
         witnesses = found.list(scene.past(focus));
-        scene.steps.values_at_fault = trails::list_values(scene.past(focus), &found);
-        // When a cluster fails to recover, the last event is no more to blame than any other.
-        told = if question.at.is_none() && is_liveness(&verdict) {
-            narrative::select_for_stall(scene.past(focus), &found)
+        if timeline.scenario.is_of_servers() {
+            (told, last_lines) = servers::select(scene.past(focus), lines);
         } else {
-            narrative::select(scene.past(focus), &found)
-        };
-        told.leads.extend(printed::point_to_warnings(scene.past(focus)));
+            scene.steps.values_at_fault = trails::list_values(scene.past(focus), &found);
+            // When a cluster fails to recover, the last event is no more to blame than any other.
+            told = if question.at.is_none() && is_liveness(&verdict) {
+                narrative::select_for_stall(scene.past(focus), &found)
+            } else {
+                narrative::select(scene.past(focus), &found)
+            };
+            told.leads.extend(printed::point_to_warnings(scene.past(focus)));
+        }
         scene.steps.terse = length::list_terse(&told, lines);
         story = length::fit(scene.past(focus), &told, lines);
     }
@@ -290,7 +265,7 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
         leads: told.leads,
         witnesses,
         last_lines,
-        messages,
+        messages: story.messages,
         story_is_abridged: story.is_abridged,
         lines_allowed: lines,
         hint: reported::suggest_reports(timeline).filter(|_| !scene.tells.log),
@@ -299,28 +274,9 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
     Ok((explanation, reported))
 }
 
-/// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
-///
-/// # Errors
-/// Fails if the event is not in the trace.
-pub fn why(timeline: &Timeline<'_>, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
-    timeline.chronicle.why(seq)
-}
-
-/// Returns the true time of the failure in nanoseconds, or `None` if the run passed or has no events.
-pub fn failed_at(timeline: &Timeline<'_>) -> Option<u64> {
-    timeline.chronicle.failed_at()
-}
-
-/// Describes the state changes and faults in the true-time interval `(after, until]`, in nanoseconds. If there are
-/// none, describes every step in the interval.
-pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence> {
-    timeline.chronicle.between(after, until)
-}
-
 impl Chronicle {
     /// Explains the trace, with a story of the default length.
-    pub(crate) fn explain(&self, question: Question) -> Result<Explanation, NoSuchEvent> {
+    pub fn explain(&self, question: Question) -> Result<Explanation, NoSuchEvent> {
         Ok(tell(&mut Scene::new(self), question, LINES)?.0)
     }
 
@@ -382,28 +338,6 @@ fn property(signature: &str) -> PropertyDescription {
         about,
         source: known.map(|property| property.source),
     }
-}
-
-/// Puts each paragraph of a refusal, the checker's account of an impossible history, on one line, so that it can be
-/// wrapped for its reader. Older traces hold it wrapped at 100 columns, and its main paragraph, `sentence`, unwrapped.
-fn unwrap_refusal(whole: &str, sentence: &str) -> String {
-    // Wrapping has put line breaks in place of spaces, so the sentence has kept its length.
-    let Some(start) = whole.replace('\n', " ").find(sentence).filter(|_| !sentence.is_empty()) else {
-        return whole.to_owned();
-    };
-    let before = unwrap_last_paragraph(&whole[..start], "\nmeanwhile: ");
-    // The items of the list after the sentence go on in lines that are indented by four.
-    let after = whole[start + sentence.len()..].replace("\n    ", " ");
-    format!("{before}{sentence}{}", unwrap_last_paragraph(&after, "\nit "))
-}
-
-/// Joins the lines from `opening` to the end of a text.
-fn unwrap_last_paragraph(text: &str, opening: &str) -> String {
-    let Some((head, rest)) = text.split_once(opening) else {
-        return text.to_owned();
-    };
-    let (paragraph, line_break) = rest.split_at(rest.trim_end().len());
-    format!("{head}{opening}{}{line_break}", paragraph.replace('\n', " "))
 }
 
 /// Replaces control characters other than newlines with spaces.
@@ -477,8 +411,8 @@ impl<'t> Scene<'t> {
 
     /// Returns the run's account of which operations contradict each other.
     fn contradiction(&self) -> Option<String> {
-        if let Some((sentence, whole)) = &self.operations.refusal {
-            return Some(printable(&unwrap_refusal(whole, sentence)));
+        if let Some((_, whole)) = &self.operations.refusal {
+            return Some(printable(whole));
         }
         let verdict = self.timeline.events.iter().rfind(|event| event.kind == "verdict")?;
         let details = verdict.fields.text("details").filter(|text| !text.is_empty())?;
@@ -507,7 +441,7 @@ impl<'t> Scene<'t> {
         let state = self.state(node, row);
         // The oldest traces do not say what a node recovered, and it may not be what it held before its crash.
         let is_known = !crate::timeline::first_schema::is_unknown(self.timeline, node, row);
-        let has_processes = is_of_servers(&self.timeline.header);
+        let has_processes = self.timeline.scenario.is_of_servers();
         let ended = has_processes.then(|| servers::describe_ended(self.past(row), node));
         let stand = match ended.flatten() {
             // Another process may still give the node a role.
@@ -548,20 +482,5 @@ impl<'t> Scene<'t> {
     fn chain(&self, row: Row, whole: bool) -> (Vec<Sentence>, bool) {
         let (roots, more) = self.steps.chain(row, whole);
         (self.steps.sentences(&roots), more)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_refusal_that_an_older_trace_holds_wrapped_is_whole_again() {
-        let wrapped = "impossible already:\n  client 1  read\nmeanwhile: a\nb\nit began after\nthat\nthe nearest orders:\n  \
-                   after a\n    b\n  after c\nit became\nimpossible";
-        let whole = "impossible already:\n  client 1  read\nmeanwhile: a b\nit began after that\nthe nearest orders:\n  \
-                 after a b\n  after c\nit became impossible";
-        assert_eq!(unwrap_refusal(wrapped, "it began after that"), whole);
-        assert_eq!(unwrap_refusal(whole, "it began after that"), whole);
     }
 }

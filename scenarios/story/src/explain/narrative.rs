@@ -18,7 +18,7 @@ pub(crate) fn select(past: Past<'_>, witnesses: &Witnesses) -> Selection {
     let mut selection = begin(past, witnesses);
     selection.has_cause = true;
     selection.add(past, Rank::ANCHOR, [past.focus]);
-    let mut origins: BTreeSet<Row> = selection.ranks.keys().copied().collect();
+    let mut origins: BTreeSet<Row> = selection.roots().collect();
     selection.add(past, Rank::EVIDENCE.plus(INVOCATION), witnesses.calls.iter().copied());
     let mut nodes = witnesses.nodes.clone();
     nodes.extend(origins.iter().filter_map(|root| past.node_of(*root)));
@@ -55,7 +55,7 @@ pub(crate) fn select_for_stall(past: Past<'_>, witnesses: &Witnesses) -> Selecti
     let mut selection = begin(past, witnesses);
     let healed = past.scene.find_end_of_faults(past.focus);
     selection.add(past, Rank::ANCHOR, healed);
-    let mut origins: BTreeSet<Row> = selection.ranks.keys().copied().collect();
+    let mut origins: BTreeSet<Row> = selection.roots().collect();
     origins.extend(past.nodes().filter_map(|node| find_last_step(past, node)));
     let evidence = evidence::of_recovery(past).unwrap_or_default();
     selection.add(past, Rank::EVIDENCE, evidence.events);
@@ -68,7 +68,7 @@ pub(crate) fn select_for_stall(past: Past<'_>, witnesses: &Witnesses) -> Selecti
 }
 
 fn begin(past: Past<'_>, witnesses: &Witnesses) -> Selection {
-    let mut selection = Selection::default();
+    let mut selection = Selection::new(Rank::ROUTINE.0, Rank::ROUTINE.0);
     selection.add(past, Rank::WITNESS, witnesses.steps.keys().copied());
     selection.add(past, Rank::EVIDENCE, witnesses.requests.iter().copied());
     // The failing step ends the story anyway, and needs no pointer if it is the only witness.

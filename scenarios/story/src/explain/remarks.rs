@@ -8,7 +8,6 @@ use super::phrases::{self, span};
 use super::selection::Selection;
 use super::steps::listed;
 use super::{Row, Scene};
-use crate::chronicle::names::is_of_servers;
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{ActiveMembers, RoleName};
 use crate::timeline::{faults, first_schema};
@@ -56,7 +55,7 @@ fn faults_in_force(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> Strin
         if fault.is_in_force(focus) {
             let node = fault.lanes.first().map_or_else(String::new, |lane| name(*lane));
             let label = match &*fault.kind {
-                "cut" if is_of_servers(&scene.timeline.header) => {
+                "cut" if scene.timeline.scenario.is_of_servers() => {
                     format!("the network is cut {}", faults::name_cut(scene.timeline, fault.row))
                 }
                 "cut" => format!("cut {}", phrases::plain(&fault.label)),

@@ -8,7 +8,6 @@ use squall_base::text::{hanging, wrapped};
 use std::fmt::Write as _;
 
 /// Renders each sentence with its time, event number and location, wrapped as needed.
-#[doc(hidden)]
 pub fn render_sentences(sentences: &[Sentence], layout: Layout) -> String {
     let widest =
         |text: &dyn Fn(&Sentence) -> String| sentences.iter().map(|one| text(one).chars().count()).max().unwrap_or(0);
@@ -20,10 +19,8 @@ pub fn render_sentences(sentences: &[Sentence], layout: Layout) -> String {
     let mut text = String::new();
     for one in sentences {
         let room = layout.width.saturating_sub(indent).max(40);
-        let parts = one.split_parts();
-        let mut lines = wrapped(parts[0], room);
-        // The later parts are the node's changes of state and its log records. Each begins a line.
-        lines.extend(hanging(&parts[1..].join("\n"), room).lines().map(str::to_owned));
+        let mut lines = wrapped(&one.text, room);
+        lines.extend(hanging(&one.reported.join("\n"), room).lines().map(str::to_owned));
         let _ = writeln!(
             text,
             "  {DIM}{:>time_width$}  #{:<seq_width$}{DIM:#}  {:<place_width$}  {}",

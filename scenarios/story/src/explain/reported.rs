@@ -2,13 +2,13 @@
 //! them into a step's sentence, and collects them as data.
 
 use super::changes::{Change, Group, describe_group, read_changes};
-use super::sentence::{LEADS, Sentence};
+use super::sentence::Sentence;
 use super::steps::Steps;
 use super::table::IngredientColumn;
 use super::witnesses::Witness;
 use super::{Explanation, phrases};
 use crate::chronicle::Chronicle;
-use crate::timeline::{Row, Timeline};
+use crate::timeline::Row;
 use crate::values;
 use checker::sort;
 use serde::Serialize;
@@ -27,16 +27,14 @@ const CELL_MAX: usize = 44;
 
 /// What the system itself reports of the nodes and steps in an [`Explanation`].
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Reported {
-    /// Sentences that point to the steps that matter most, such as those by which a value at fault travelled. Only
-    /// [`explain_within`](super::explain_within) finds them.
+    /// Sentences that point to the steps that matter most, such as those by which a value at fault travelled.
     pub leads: Vec<String>,
-    /// The steps that show the failure, from which the story is traced back. Like `leads`, they may be missing.
+    /// The steps that show the failure, from which the story is traced back.
     pub witnesses: Vec<Witness>,
-    /// Whether the story omits any step, even one that does not seem to matter. It is set along with `leads`.
+    /// Whether the story omits any step, even one that does not seem to matter.
     pub story_is_abridged: bool,
-    /// The length in lines that the story was allowed. It is set along with `leads`.
+    /// The length in lines that the story was allowed.
     #[serde(skip)]
     pub lines_allowed: usize,
     /// The last lines that each real server has printed.
@@ -57,7 +55,6 @@ pub struct Reported {
 
 /// What the system reports in one step.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct ReportedStep {
     /// The sequence number of the step's first event, as in the story.
     pub seq: u64,
@@ -71,17 +68,11 @@ pub struct ReportedStep {
 
 /// An event that the system named itself.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct ReportedEvent {
     /// Its name.
     pub name: String,
     /// Its fields.
     pub fields: Map<String, Value>,
-}
-
-/// Collects what the system reports of the moment and the steps of an explanation of this timeline.
-pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> Reported {
-    collect(&Steps::new(&timeline.chronicle), explanation)
 }
 
 /// Collects the state at the explained moment, and what the system reports in each step of the story.
@@ -189,12 +180,13 @@ fn is_echo(record: &LogRecord) -> bool {
 
 /// Says how a failing system that shows nothing of its state could get a better story.
 pub(super) fn suggest_reports(timeline: &Chronicle) -> Option<&'static str> {
-    let scenario = timeline.header.run.as_ref()?.get("toml")?.as_str()?;
+    // A trace that another tool has written has no scenario, and Squall's advice does not apply to it.
+    timeline.header.run.as_ref()?.get("toml")?;
     if !timeline.failed() || timeline.events.iter().any(|event| event.state_update().is_some()) {
         return None;
     }
     // A program or a real server has no adapter, and can only log.
-    if scenario.lines().any(|line| line == "name = \"program\"") || super::is_of_servers(&timeline.header) {
+    if timeline.scenario.system.as_deref() == Some("program") || timeline.scenario.is_of_servers() {
         let is_silent = timeline
             .events
             .iter()
@@ -213,13 +205,12 @@ impl Steps<'_> {
     }
 
     /// Returns the end of a step's sentence: what it changed in the node's state, and what it logged.
-    pub(crate) fn describe_reported(&self, root: Row) -> String {
-        let [state, log] = LEADS;
-        let mut text = String::new();
+    pub(crate) fn describe_reported(&self, root: Row) -> Vec<String> {
+        let mut parts = Vec::new();
         if let Some(changes) = self.describe_changes(root) {
             let is_restart = self.timeline.events[root].kind == "restart";
             let since = if is_restart { "since before it stopped, " } else { "" };
-            text += &format!("{state}{since}{changes}");
+            parts.push(format!("state: {since}{changes}"));
         }
         let all = self.list_telling_records(root);
         let mut distinct = Vec::new();
@@ -230,11 +221,11 @@ impl Steps<'_> {
             }
         }
         let (records, more) = keep_first_by(distinct, RECORDS_MAX);
-        text.extend(records.iter().map(|record| format!("{log}{record}")));
-        if more > 0 {
-            text += &format!(" (and {})", squall_base::text::counted(more as u64, "more record"));
+        parts.extend(records.iter().map(|record| format!("log: {record}")));
+        if let Some(last) = parts.last_mut().filter(|_| more > 0) {
+            *last += &format!(" (and {})", squall_base::text::counted(more as u64, "more record"));
         }
-        text
+        parts
     }
 
     /// Lists a step's changes. If there are too many, those that bear on the failure are kept.
@@ -286,7 +277,10 @@ impl Steps<'_> {
 
 fn describe_record(record: &LogRecord, times: usize) -> String {
     // A program's standard error has no levels.
-    let text = phrases::plain(record.to_string().trim_start_matches("INFO stderr: "));
+    let text = match (record.level, record.target.as_str()) {
+        (LogLevel::Info, "stderr") => phrases::plain(&record.format_text()),
+        _ => phrases::plain(&record.to_string()),
+    };
     match times {
         1 => text,
         _ => format!("{text} ({times} times)"),

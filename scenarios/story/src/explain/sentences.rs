@@ -66,20 +66,22 @@ impl Steps<'_> {
         // A client acts, and a service's reply reaches a program, on a timer of the harness, which is not worth a word.
         let is_reply = self.members(root).any(|row| phrases::is_reply_of_service(&events[row]));
         let is_harness_timer = event.kind == "timer" && (event.client.is_some() || is_reply);
-        let text = if reactions.is_empty() {
+        let mut text = if reactions.is_empty() {
             let resent = self.of_kind(root, "send").next().filter(|_| self.is_retry(root));
             self.describe_trigger(resent.unwrap_or(root), story.is_some())
         } else if is_harness_timer {
             reactions.join(", ")
         } else {
-            let trigger = self.describe_trigger(root, story.is_some());
-            format!("{trigger}: {}", listed(&reactions))
+            self.describe_trigger(root, story.is_some())
         };
+        let trigger_length = if is_harness_timer { 0 } else { text.len() };
+        if !reactions.is_empty() && !is_harness_timer {
+            text += &format!(": {}", listed(&reactions));
+        }
         Sentence {
-            seq: event.seq,
-            t: event.t,
-            place: phrases::at(event),
-            text: text + &self.describe_reported(root),
+            reported: self.describe_reported(root),
+            trigger_length,
+            ..Sentence::at(event, text)
         }
     }
 
@@ -275,7 +277,7 @@ impl Steps<'_> {
             }
         }
         for (writer, note) in notes {
-            sentences.entry(writer).and_modify(|sentence| sentence.add_note(&note));
+            sentences.entry(writer).and_modify(|sentence| sentence.text += &note);
         }
         sentences
     }

@@ -58,8 +58,8 @@ pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Select
             continue;
         }
         for repeated in &steps[1..] {
-            if let Some(rank) = selection.ranks.get_mut(repeated).filter(|rank| **rank > Rank::EVIDENCE) {
-                *rank = Rank::ROUTINE;
+            if selection.rank_of(*repeated) > Some(Rank::EVIDENCE) {
+                selection.set_rank(*repeated, Rank::ROUTINE);
             }
         }
         let alike = told_alike.entry(summary).or_default();

@@ -1,20 +1,21 @@
-//! Turns chosen steps into a story, which says each thing once: a step that several nodes take alike is one sentence,
-//! and the repetitions of a step are a count.
+//! Turns chosen facts into a story, which says each thing once: the facts of a step are one sentence, as is a step that
+//! several nodes take alike, and the repetitions of a step are a count.
 
 use super::causes::is_idle;
 use super::folded::abridge;
 use super::novelty::summarize;
 use super::past::Past;
 use super::progress;
-use super::selection::{Rank, Selection};
+use super::selection::{Fact, Form, Rank, Selection};
 use super::sends::StoryContext;
 use super::sentence::Sentence;
 use super::steps::listed;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
+use checker::sort;
 use litemap::LiteMap;
 use squall_base::text::grouped;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The least number of repetitions that are worth a count.
 const REPEATS_LEAST: usize = 5;
@@ -40,7 +41,7 @@ impl<'s> Telling<'s> {
         // A copy of a lost message may still arrive after the explained event.
         for row in 0..scene.timeline.events.len() {
             let cause = scene.timeline.cause(row);
-            let Some(cause) = cause.filter(|cause| selection.ranks.contains_key(&scene.steps.root(*cause))) else {
+            let Some(cause) = cause.filter(|cause| selection.rank_of(scene.steps.root(*cause)).is_some()) else {
                 continue;
             };
             match &*past.event(row).kind {
@@ -53,7 +54,7 @@ impl<'s> Telling<'s> {
         let mut latest = LookupMap::default();
         let mut repetitions = LookupMap::default();
         // Only some of the idle steps are in the selection, so a count of them would be wrong.
-        for &root in selection.ranks.keys().filter(|root| !is_idle(past, **root)) {
+        for root in selection.roots().filter(|root| !is_idle(past, *root)) {
             let Some(lane) = past.node_of(root) else {
                 continue;
             };
@@ -75,8 +76,46 @@ impl<'s> Telling<'s> {
         }
     }
 
-    /// Tells these steps, which may come in any order.
-    pub(crate) fn tell(&self, roots: &[Row]) -> Vec<Sentence> {
+    /// Tells these facts of the selection, which may come in any order.
+    pub(crate) fn tell(&self, facts: &[&Fact]) -> Vec<Sentence> {
+        let (steps, mut worded): (Vec<&Fact>, Vec<&Fact>) = facts.iter().partition(|fact| fact.form == Form::Step);
+        let mut story = self.tell_steps(&Vec::from_iter(steps.iter().map(|step| step.row)));
+        // The facts of one event keep the order that they have in the selection.
+        sort::by_any_key(&mut worded, |fact| (fact.row, std::ptr::from_ref(*fact)));
+        let mut by_step: BTreeMap<Row, Vec<&Fact>> = BTreeMap::new();
+        for fact in worded {
+            by_step.entry(find_step(self.past, fact.row)).or_default().push(fact);
+        }
+        for (row, facts) in by_step {
+            story.entry(row).or_insert_with(|| self.join_facts(row, &facts));
+        }
+        story.into_values().collect()
+    }
+
+    /// Makes one sentence of the deeds and the lines of the step that is told under the event `row`.
+    fn join_facts(&self, row: Row, facts: &[&Fact]) -> Sentence {
+        let mut deeds: Vec<&Fact> = Vec::new();
+        for fact in facts.iter().filter(|fact| fact.form == Form::Deed) {
+            match deeds.iter_mut().find(|known| known.text == fact.text) {
+                Some(known) if known.note.is_empty() => *known = fact,
+                Some(_) => {}
+                None => deeds.push(fact),
+            }
+        }
+        let deeds = Vec::from_iter(deeds.iter().map(|deed| format!("{}{}", deed.text, deed.note)));
+        let mut lines = facts.iter().filter(|fact| fact.form == Form::Line);
+        let text = match deeds.is_empty().then(|| lines.next()).flatten() {
+            Some(line) => line.text.clone(),
+            None => deeds.join("; "),
+        };
+        Sentence {
+            reported: lines.map(|line| format!("log: {}", line.text)).collect(),
+            ..Sentence::at(self.past.event(row), text)
+        }
+    }
+
+    /// Describes whole steps, and returns each sentence under the first event of its step.
+    fn tell_steps(&self, roots: &[Row]) -> BTreeMap<Row, Sentence> {
         let Past { scene, focus } = self.past;
         let syncs = roots.iter().filter_map(|root| self.syncs.get(root));
         let told: BTreeSet<Row> = roots.iter().chain(syncs).copied().collect();
@@ -87,17 +126,17 @@ impl<'s> Telling<'s> {
         let sentences = scene
             .steps
             .describe_all(&Vec::from_iter(told.iter().copied()), Some(&context));
-        let mut story = Vec::new();
+        let mut story = BTreeMap::new();
         for (root, mut sentence) in self.join_twins(sentences) {
             if let Some(fate) = scene.steps.describe_fate_of_write(root, focus) {
-                sentence.add_note(&fate);
+                sentence.text += &fate;
             }
             let note = self.selection.notes.get(&root).cloned();
             // The steps that matter most only look like their predecessors.
-            let is_essential = self.selection.ranks.get(&root) <= Some(&Rank::EVIDENCE);
+            let is_essential = self.selection.rank_of(root) <= Some(Rank::EVIDENCE);
             let note = note.or_else(|| self.count_repetitions(root, &told).filter(|_| !is_essential));
             for note in progress::note_brief_lead(self.past, root).into_iter().chain(note) {
-                sentence.add_note(&format!("; {note}"));
+                sentence.text += &format!("; {note}");
             }
             // A panic is no event. It happened in the last step, which the node was handling.
             if root == scene.steps.root(focus)
@@ -105,9 +144,9 @@ impl<'s> Telling<'s> {
                 && self.past.event(root).place().is_some()
                 && scene.timeline.footer.verdict.starts_with("panic/")
             {
-                sentence.add_note(", and panics");
+                sentence.text += ", and panics";
             }
-            story.push(sentence);
+            story.insert(root, sentence);
         }
         story
     }
@@ -119,14 +158,14 @@ impl<'s> Telling<'s> {
         let mut firsts = LookupMap::default();
         let mut twins: LiteMap<Row, Vec<String>> = LiteMap::new();
         for (root, sentence) in sentences {
-            let is_witness = self.selection.ranks.get(&root) <= Some(&Rank::WITNESS);
+            let is_witness = self.selection.rank_of(root) <= Some(Rank::WITNESS);
             if self.past.event(root).kind == "deliver"
                 && !is_witness
                 && let Some(sent) = scene.timeline.cause(root)
             {
                 let fate = scene.steps.describe_fate_of_write(root, self.past.focus);
                 let first = *firsts
-                    .entry((scene.steps.root(sent), sentence.text.clone(), fate))
+                    .entry((scene.steps.root(sent), sentence.to_string(), fate))
                     .or_insert(root);
                 if self.past.node_of(first) != self.past.node_of(root) {
                     twins
@@ -140,7 +179,7 @@ impl<'s> Telling<'s> {
         }
         for (first, names) in twins {
             let note = format!("; likewise {}", listed(&abridge(names, "nodes")));
-            joined.entry(first).and_modify(|sentence| sentence.add_note(&note));
+            joined.entry(first).and_modify(|sentence| sentence.text += &note);
         }
         joined
     }
@@ -153,4 +192,12 @@ impl<'s> Telling<'s> {
         let bound = if self.selection.has_gaps { "at least " } else { "" };
         (count >= REPEATS_LEAST).then(|| format!("after {bound}{} similar steps", grouped(count as u64)))
     }
+}
+
+/// Returns the event under whose number a fact is told: the first of its step.
+pub(crate) fn find_step(past: Past<'_>, row: Row) -> Row {
+    let root = past.scene.steps.root(row);
+    // A change of roles may be noticed in the step of another node.
+    let is_there = past.event(root).place() == past.event(row).place();
+    if is_there { root } else { row }
 }

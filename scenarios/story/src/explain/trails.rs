@@ -144,7 +144,7 @@ fn follow(past: Past<'_>, text: &str, nodes: &BTreeSet<usize>, selection: &Selec
         // A request that a node only answers may have been turned away. One that it acts on counts each time, since
         // the second may carry it out again.
         let is_request = event.kind == "request";
-        let is_witness = selection.ranks.contains_key(&root);
+        let is_witness = selection.rank_of(root).is_some();
         let acts = is_witness || gain.is_some() || past.scene.steps.members(root).any(|row| !past.is_answer(row));
         // To a node involved it may come again in another type of message, such as a whole log, and then be lost.
         let way = (node, nodes.contains(&node).then(|| past.name_kind(root)));

@@ -73,23 +73,23 @@ impl<'a> Step<'a> {
         let Some(at) = self.at else {
             // An event without a place, such as a partition, is noted across all nodes.
             if chronicle.lanes.is_empty() {
-                return writeln!(out, "    %% {}", escape(&self.sentence.text));
+                return writeln!(out, "    %% {}", escape(&self.sentence.to_string()));
             }
             let last = chronicle.nodes().saturating_sub(1);
             let over = format!("{},{}", chronicle.lanes[0], chronicle.lanes[last]);
-            return writeln!(out, "    Note over {over}: {}", escape(&self.sentence.text));
+            return writeln!(out, "    Note over {over}: {}", escape(&self.sentence.to_string()));
         };
         let name = chronicle.lanes[at];
         let Some(from) = self.from else {
-            return writeln!(out, "    Note over {name}: {}", escape(&self.sentence.text));
+            return writeln!(out, "    Note over {name}: {}", escape(&self.sentence.to_string()));
         };
         let label = self.event.fields.text("type").unwrap_or(self.event.kind.to_string());
         let arrow = if self.event.kind == "drop" { "-x" } else { "->>" };
         writeln!(out, "    {}{arrow}{name}: {}", chronicle.lanes[from], escape(&label))?;
-        // The sentence reads `arrival: reaction`. The arrow has shown the first part, and a note shows the second.
-        match self.sentence.text.split_once(": ") {
-            Some((_, effects)) => writeln!(out, "    Note over {name}: {}", escape(effects)),
-            None => Ok(()),
+        // The arrow has shown the arrival, and a note shows the rest.
+        match self.sentence.describe_reaction().as_str() {
+            "" => Ok(()),
+            reaction => writeln!(out, "    Note over {name}: {}", escape(reaction)),
         }
     }
 }

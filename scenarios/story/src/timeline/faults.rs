@@ -2,7 +2,7 @@
 //!
 //! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
-use super::{Row, Timeline, place};
+use super::{Row, place};
 use crate::chronicle::{Chronicle, Event};
 use crate::lookup::LookupMap;
 use serde_json::Value;
@@ -121,13 +121,8 @@ fn is_fault_action(event: &Event) -> bool {
     event.t > 0 && event.kind != "skip" && event.cause().is_none() && event.fields.text("action").is_some()
 }
 
-/// Returns all faults, ordered by start.
-pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
-    list_bands(&timeline.chronicle)
-}
-
 /// Returns all faults, ordered by start, by pairing the events that begin and end them.
-pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
+pub fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
     let mut bands = Vec::new();
     // The indices of the bands that have not ended.
     let mut open: LookupMap<FaultKey, Vec<usize>> = LookupMap::default();
@@ -205,8 +200,8 @@ fn begin_band(chronicle: &Chronicle, event: &TraceEvent, row: Row) -> Band {
     let own_lane = Vec::from_iter(find_lane(chronicle, event));
     let (label, lanes) = match &*event.kind {
         "cut" => describe_cut(chronicle, event),
-        "impair-links" => describe_impairment(chronicle, event),
-        "hold-links" => describe_hold(chronicle, event),
+        "impair-links" => (describe_impairment(event).to_label(), affected_lanes(chronicle, event)),
+        "hold-links" => (describe_hold(event).to_label(), affected_lanes(chronicle, event)),
         "network" => ("network settings changed".to_owned(), Vec::new()),
         "clock" => (describe_clock(event), own_lane),
         STOP => (describe_stop(event), own_lane),
@@ -283,8 +278,27 @@ fn list_names(endpoints: &[Endpoint]) -> String {
     ranged(&names).join(" ")
 }
 
-/// Describes which messages are held back on which links, and returns the affected lanes.
-fn describe_hold(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
+/// What a fault does to links or to their messages, as in `links of n1` and `impaired: 5% lost`.
+pub(crate) struct LinkFault {
+    subject: String,
+    is_singular: bool,
+    state: String,
+}
+
+impl LinkFault {
+    fn to_label(&self) -> String {
+        format!("{} {}", self.subject, self.state)
+    }
+
+    /// Returns it as a sentence, in which `adverb` follows the verb.
+    pub(crate) fn with_verb(&self, adverb: &str) -> String {
+        let verb = if self.is_singular { "is" } else { "are" };
+        format!("{} {verb}{adverb} {}", self.subject, self.state)
+    }
+}
+
+/// Describes which messages are held back on which links.
+pub(crate) fn describe_hold(event: &TraceEvent) -> LinkFault {
     let chosen = event
         .fields
         .get("chosen")
@@ -309,10 +323,11 @@ fn describe_hold(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usiz
         skip => format!(", except the first {skip}"),
     };
     let order = if chosen.reversed { ", to arrive in reverse" } else { "" };
-    (
-        format!("{what} {links} held back{after}{order}"),
-        affected_lanes(chronicle, event),
-    )
+    LinkFault {
+        subject: format!("{what} {links}"),
+        is_singular: chosen.count == Some(1),
+        state: format!("held back{after}{order}"),
+    }
 }
 
 /// Describes the links between two sides.
@@ -335,8 +350,8 @@ fn affected_lanes(chronicle: &Chronicle, event: &TraceEvent) -> Vec<usize> {
     }
 }
 
-/// Describes which links are impaired and how, and returns the affected lanes.
-fn describe_impairment(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
+/// Describes which links are impaired and how.
+pub(crate) fn describe_impairment(event: &TraceEvent) -> LinkFault {
     let one_way = event.fields.get("one_way");
     let links = match (event.node, one_way.and_then(Value::as_str)) {
         (Some(node), Some("in")) => format!("links to n{node}"),
@@ -360,10 +375,11 @@ fn describe_impairment(chronicle: &Chronicle, event: &TraceEvent) -> (String, Ve
         (by.bandwidth > 0).then(|| format!("{} bytes/s", by.bandwidth)),
     ];
     let effects: Vec<String> = effects.into_iter().flatten().collect();
-    (
-        format!("{links} impaired: {}", effects.join(", ")),
-        affected_lanes(chronicle, event),
-    )
+    LinkFault {
+        subject: links,
+        is_singular: event.node.is_none(),
+        state: format!("impaired: {}", effects.join(", ")),
+    }
 }
 
 /// Describes a cut and returns the lanes of its smaller side.

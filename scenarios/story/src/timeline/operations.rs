@@ -1,14 +1,13 @@
 //! Client operations, their responses, and their linearization points.
 //!
 //! Pairs invocations with returns and annotates them with the verdict in the trace: a linearization, or the operation
-//! that cannot be placed. Nothing is checked again here, so the result matches the run's verdict for every model. The
-//! trace's history has the same operations as the run's, in the same order.
+//! that cannot be placed. Nothing is checked again here, so the result matches the run's verdict for every model.
 
-use super::{Row, Timeline};
+use super::Row;
 use crate::chronicle::{Chronicle, Event};
 use crate::lookup::LookupMap;
-use crate::values::operations::{answered, asked, read_output};
-use checker::history::{self, History, Op, Output};
+use crate::values::operations::{answered, asked};
+use checker::history::{self, Op, Output};
 use checker::sort;
 use serde_json::Value;
 use simulator::TraceEvent;
@@ -74,52 +73,14 @@ pub struct Operations {
     pub refusal: Option<(String, String)>,
 }
 
-/// Extracts all operations from a trace.
-pub fn operations(timeline: &Timeline<'_>) -> Operations {
-    list_operations(&timeline.chronicle)
-}
-
 /// Returns all operations, with what the run's check of its history said of them.
-pub(crate) fn list_operations(chronicle: &Chronicle) -> Operations {
+pub fn list_operations(chronicle: &Chronicle) -> Operations {
     let mut found = Operations {
         list: pair_calls_with_returns(chronicle),
         ..Operations::default()
     };
     add_verdict(chronicle, &mut found);
     found
-}
-
-/// Returns the trace's history, or `None` if it has no operation that a history can represent.
-pub fn history(timeline: &Timeline<'_>) -> Option<History> {
-    build_history(&timeline.chronicle)
-}
-
-/// Builds a history of the reads, writes, appends and compare-and-sets, or returns `None` if there are none.
-fn build_history(chronicle: &Chronicle) -> Option<History> {
-    let mut history = History::new();
-    for operation in pair_calls_with_returns(chronicle) {
-        let event = &chronicle.events[operation.call].restore();
-        // The operator's commands, such as changes of membership, are no part of a history.
-        let Some(key) = read_key(event).filter(|_| event.kind == "invoke") else {
-            continue;
-        };
-        let Some(op) = read_op(event, &key) else { continue };
-        let returned = operation.returned.map(|row| chronicle.events[row].restore());
-        let returned = returned.as_ref();
-        let reply = returned.and_then(|event| event.fields.get("reply"));
-        if reply.is_some_and(is_refusal) {
-            continue;
-        }
-        let id = history.invoke(event.client.map_or(operation.process, u32::from), event.t, op);
-        // Without a fitting reply the operation stays open: it may or may not have taken effect.
-        if let Some(returned) = returned
-            && let Some(output) = reply.and_then(read_output)
-            && fits(&op, &output)
-        {
-            history.complete(id, returned.t, output);
-        }
-    }
-    (!history.is_empty()).then_some(history)
 }
 
 /// A client returns a refusal only if it takes it as final, and the operation is then no part of the history.

@@ -1,22 +1,14 @@
 //! Follows the state that a system shows of its nodes, in its own terms. See `state` for the state that Squall
 //! understands: roles, terms and logs.
 
-use super::{Row, Timeline};
+use super::Row;
 use crate::chronicle::Chronicle;
 use serde_json::Value;
-
-impl Timeline<'_> {
-    /// Returns the whole state that the node in `lane` shows after the step that `row` belongs to. Returns `None` if
-    /// the node is down or shows none, or if the trace does not tell.
-    pub fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
-        self.chronicle.state_at(lane, row)
-    }
-}
 
 impl Chronicle {
     /// Rebuilds the state that the node with index `lane` shows after the event with index `row`. Returns `None` if the
     /// node is down or shows none, or if the trace does not tell.
-    pub(crate) fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
+    pub fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
         let node = self.lanes.get(lane)?.node()?.0;
         // Most updates hold only changes. Go back to one that has the whole state, and apply them forward from there.
         // Also stop at a gap, where the trace had no room for the state, since nothing before it helps.

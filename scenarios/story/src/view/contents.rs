@@ -1,7 +1,6 @@
 //! What a page can show of one trace, and which of its events it keeps.
 
 use crate::chronicle::Chronicle;
-use crate::chronicle::names::is_of_servers;
 use crate::explain::{Explanation, LINES, Question, Reported};
 use crate::lookup::LookupSet;
 use crate::timeline::Row;
@@ -43,7 +42,7 @@ impl<'a> Contents<'a> {
     /// Returns the numbers of the events that the story of real servers tells or quotes. They may lie anywhere.
     pub(crate) fn list_told(&self) -> LookupSet<u64> {
         let mut told = LookupSet::default();
-        if let Some((explanation, reported)) = self.story.as_ref().filter(|_| is_of_servers(&self.timeline.header)) {
+        if let Some((explanation, reported)) = self.story.as_ref().filter(|_| self.timeline.scenario.is_of_servers()) {
             told.extend(explanation.story.iter().map(|step| step.seq));
             told.extend(reported.messages.iter().map(|(seq, _)| *seq));
         }
@@ -79,7 +78,7 @@ impl<'a> Contents<'a> {
 /// Returns the faults. For real servers, those of disks get the words that the story has for them.
 fn list_bands(timeline: &Chronicle) -> Vec<Band> {
     let mut bands = faults::list_bands(timeline);
-    if is_of_servers(&timeline.header) {
+    if timeline.scenario.is_of_servers() {
         // If such a crash comes, it has a band of its own.
         bands.retain(|band| !faults::is_plan_of_crash(timeline, band));
         for band in bands.iter_mut().filter(|band| band.kind == "disk") {

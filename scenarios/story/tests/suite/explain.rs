@@ -11,13 +11,13 @@ use crate::fixtures::{run_of, traced, written};
 use crate::timeline::STALE;
 use serde_json::Value;
 use squall_engine::system::PlantedBug;
+use squall_story::chronicle::Chronicle;
 use squall_story::explain::*;
-use squall_story::timeline::Timeline;
 
 const QUESTION: Question = Question { at: None, last: 6 };
 
 fn explained(trace: &simulator::trace::format::Trace) -> Explanation {
-    explain(&Timeline::new(trace), QUESTION).unwrap()
+    Chronicle::new(trace).explain(QUESTION).unwrap()
 }
 
 fn bug(name: &str) -> Option<&'static PlantedBug> {
@@ -143,20 +143,20 @@ fn an_impossible_answer_is_told_with_the_operations_that_it_contradicts() {
 #[test]
 fn why_goes_back_to_the_first_cause() {
     let (trace, _) = traced("calm", 1, None);
-    let timeline = Timeline::new(&trace);
-    let leader = timeline.events.iter().find(|event| {
+    let timeline = Chronicle::new(&trace);
+    let leader = trace.events.iter().find(|event| {
         event.kind == "role" && event.fields.get("role").and_then(|role| role.as_str()) == Some("leader")
     });
-    let (chain, more) = why(&timeline, leader.expect("somebody led").seq).unwrap();
+    let (chain, more) = timeline.why(leader.expect("somebody led").seq).unwrap();
     assert!(
         !more && chain.last().unwrap().text.contains("becomes leader"),
         "{chain:#?}"
     );
-    let first = timeline.events.iter().find(|event| event.seq == chain[0].seq).unwrap();
+    let first = trace.events.iter().find(|event| event.seq == chain[0].seq).unwrap();
     assert!(first.cause.is_none(), "{chain:#?}");
     let votes = chain.iter().filter(|one| one.text.contains("request-vote")).count();
     assert_eq!(votes, 1, "a message is one hop: {chain:#?}");
-    let error = why(&timeline, 1 << 40).unwrap_err().to_string();
+    let error = timeline.why(1 << 40).unwrap_err().to_string();
     assert!(
         error.starts_with("the trace has no event 1099511627776: its events are numbered 1 to "),
         "{error}"
@@ -234,7 +234,7 @@ fn a_system_that_is_no_log_is_told_in_its_own_words() {
     );
     let cells: Vec<&str> = told.columns.lines.iter().map(|line| line.cell.as_str()).collect();
     assert_eq!(cells, ["P1^o", "b1^o", "x*", "P2!^"]);
-    let (why, _) = why(&Timeline::new(&written(&TAKEN_OVER, "x")), 6).unwrap();
+    let (why, _) = Chronicle::new(&written(&TAKEN_OVER, "x")).why(6).unwrap();
     assert_eq!(
         why.last().unwrap().text,
         "receives forward (number 7, value v1) from n0, sent 10 ns earlier"
@@ -295,8 +295,8 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
     );
     for seq in 1..=6 {
         let question = Question { at: Some(seq), last: 3 };
-        explain(&Timeline::new(&trace), question).unwrap();
-        why(&Timeline::new(&trace), seq).unwrap();
+        Chronicle::new(&trace).explain(question).unwrap();
+        Chronicle::new(&trace).why(seq).unwrap();
     }
 }
 

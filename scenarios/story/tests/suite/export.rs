@@ -250,9 +250,8 @@ fn edn_is_read_back_with_the_same_verdict() {
         .collect();
     let fresh = written(&fresh.iter().map(String::as_str).collect::<Vec<_>>(), "pass");
     assert_eq!(read(&exported(&fresh, Format::Edn, Some("k1"))), (true, 3));
-    let (trace, _) = traced("calm", 1, None);
-    let timeline = squall_story::timeline::Timeline::new(&trace);
-    let whole = squall_story::timeline::operations::history(&timeline).unwrap();
+    let (trace, report) = traced("calm", 1, None);
+    let whole = report.history;
     assert!(judged(&whole).0);
     let keys: BTreeSet<String> = whole
         .operations()

@@ -1,5 +1,6 @@
 use crate::fixtures::{REMARKED, traced, written};
 use serde_json::Value;
+use squall_story::chronicle::Chronicle;
 use squall_story::timeline::operations::{self, OperationStatus, RefusalRole};
 use squall_story::timeline::*;
 
@@ -65,42 +66,17 @@ fn the_schema_of_traces_describes_all_that_runs_tell() {
 }
 
 #[test]
-fn the_history_of_a_trace_is_the_history_of_the_run() {
-    let (trace, report) = traced("storm", 5, None);
-    let history = operations::history(&Timeline::new(&trace)).expect("clients were at work");
-    let lines = |history: &checker::history::History| -> Vec<_> {
-        let line = |id| {
-            (
-                history.operation(id).client,
-                history.operation(id).call,
-                history.operation(id).returned,
-                history.describe(id),
-            )
-        };
-        history.ids().map(line).collect()
-    };
-    assert!(report.operations > 20, "{}", report.operations);
-    assert_eq!(lines(&history), lines(&report.history));
-    assert!(
-        report.unknown_outcomes > 0,
-        "a client goes on under its number after a timeout"
-    );
-    assert!(history.operations().all(|one| one.client < trace.header.clients.into()));
-}
-
-#[test]
 fn linearization_points_lie_within_their_operations_and_ascend_within_a_key() {
     let (trace, _) = traced("storm", 5, None);
-    let timeline = Timeline::new(&trace);
-    let found = operations::operations(&timeline);
+    let timeline = Chronicle::new(&trace);
+    let found = operations::list_operations(&timeline);
     assert!(
         found.verdict.ends_with("linearizable") && found.refusal.is_none(),
         "{found:?}"
     );
-    let time = |row: Row| timeline.events[row].t;
+    let time = |row: Row| trace.events[row].t;
     for operation in &found.list {
-        let answered =
-            operation.outcome == OperationStatus::Answered && timeline.events[operation.call].kind == "invoke";
+        let answered = operation.outcome == OperationStatus::Answered && trace.events[operation.call].kind == "invoke";
         assert!(operation.point.is_some() || !answered, "{operation:?}");
         if let Some((_, point)) = operation.point {
             let until = operation.returned.filter(|_| answered).map_or(u64::MAX, time);
@@ -112,7 +88,7 @@ fn linearization_points_lie_within_their_operations_and_ascend_within_a_key() {
 #[test]
 fn the_first_operation_that_cannot_be_placed_is_marked() {
     let trace = written(&STALE, "linearizable/kv");
-    let found = operations::operations(&Timeline::new(&trace));
+    let found = operations::list_operations(&Chronicle::new(&trace));
     let parts: Vec<RefusalRole> = found.list.iter().map(|operation| operation.part).collect();
     assert_eq!(
         parts,
@@ -128,9 +104,9 @@ fn the_first_operation_that_cannot_be_placed_is_marked() {
 #[test]
 fn every_copy_of_a_message_has_one_end() {
     let (trace, _) = traced("storm", 1, None);
-    let timeline = Timeline::new(&trace);
+    let timeline = Chronicle::new(&trace);
     let passages = timeline.passages();
-    let ends = timeline
+    let ends = trace
         .events
         .iter()
         .filter(|event| matches!(&*event.kind, "deliver" | "request" | "response" | "drop"));
@@ -138,12 +114,12 @@ fn every_copy_of_a_message_has_one_end() {
         passages.iter().filter(|passage| passage.ended.is_some()).count(),
         ends.count()
     );
-    let lost = timeline.events.iter().filter(|event| event.kind == "drop").count();
+    let lost = trace.events.iter().filter(|event| event.kind == "drop").count();
     assert!(lost > 0);
     assert_eq!(passages.iter().filter(|passage| passage.lost).count(), lost);
     for passage in &passages {
-        let end = passage.ended.map(|row| timeline.events[row]);
-        assert!(end.is_none_or(|end| end.t >= timeline.events[passage.sent].t));
+        let end = passage.ended.map(|row| &trace.events[row]);
+        assert!(end.is_none_or(|end| end.t >= trace.events[passage.sent].t));
     }
 }
 
@@ -159,8 +135,8 @@ fn a_fault_lasts_from_its_event_to_the_one_that_ends_it() {
         ],
         "pass",
     );
-    let timeline = Timeline::new(&trace);
-    let bands: Vec<_> = faults::bands(&timeline)
+    let timeline = Chronicle::new(&trace);
+    let bands: Vec<_> = faults::list_bands(&timeline)
         .into_iter()
         .map(|band| (band.label, band.from, band.to, band.lanes))
         .collect();
@@ -191,15 +167,15 @@ fn a_trace_that_makes_no_sense_is_read_all_the_same() {
         ],
         "x",
     );
-    let timeline = Timeline::new(&trace);
+    let timeline = Chronicle::new(&trace);
     assert_eq!(
-        timeline.events.last().map(|event| event.t),
+        timeline.between(8, u64::MAX).last().map(|last| last.t),
         Some(u64::MAX),
         "in the order of time"
     );
-    state::lives(&timeline);
-    faults::bands(&timeline);
-    assert!(operations::operations(&timeline).refusal.is_none());
+    state::list_lives(&timeline);
+    faults::list_bands(&timeline);
+    assert!(operations::list_operations(&timeline).refusal.is_none());
     timeline.passages();
     squall_story::view::page(&trace, squall_story::view::SIZE_MAX);
 }
@@ -207,7 +183,7 @@ fn a_trace_that_makes_no_sense_is_read_all_the_same() {
 #[test]
 fn a_shown_state_is_followed_until_a_crash_and_afresh_after_it() {
     let trace = written(&REMARKED, "pass");
-    let timeline = Timeline::new(&trace);
+    let timeline = Chronicle::new(&trace);
     let states = [0, 2, 3, 4, 5].map(|row| timeline.state_at(0, row));
     let expected = r#"[{"log":[],"view":0},{"log":[],"view":1},{"log":[4],"view":1},null,{"view":1}]"#;
     assert_eq!(serde_json::to_string(&states).unwrap(), expected);
@@ -220,7 +196,7 @@ fn a_users_own_command_and_reply_keep_their_words() {
         r#"{"seq":1,"t":10,"client":0,"kind":"invoke","process":0,"operation":{"op":"Find","value":{"order":7}}}"#,
         r#"{"seq":2,"t":20,"client":0,"kind":"return","process":0,"reply":{"own-reply":"unknown"}}"#,
     ];
-    let found = operations::operations(&Timeline::new(&written(&lines, "linearizable/commands")));
+    let found = operations::list_operations(&Chronicle::new(&written(&lines, "linearizable/commands")));
     let operation = &found.list[0];
     assert_eq!((&*operation.asked, &*operation.answer), ("Find (order 7)", "unknown"));
     assert_eq!(operation.outcome, OperationStatus::Answered);

@@ -97,36 +97,43 @@ impl Executable {
     /// | `serve+0x4b` | with a symbol |
     /// | `tickets+0x12ab` | without a name: the file, and the address for `objdump` or `addr2line` |
     pub fn describe(&self, offset: u64) -> String {
+        self.describe_with_function(offset).0
+    }
+
+    /// Returns that description, and the name of the function in it if the file has one.
+    pub fn describe_with_function(&self, offset: u64) -> (String, Option<String>) {
         let Some(function) = self.find_function(offset) else {
-            return self.name_address(offset);
+            return (self.name_address(offset), None);
         };
         let distance = offset - self.functions()[function].offset;
-        if let Some(description) = self.describe_go(function, distance) {
-            return description;
+        if let Some((description, name)) = self.describe_go(function, distance) {
+            return (description, Some(name));
         }
-        let name = match self.table().name(function) {
-            Some(name) if distance == 0 => name.show(),
-            Some(name) => format!("{}+{distance:#x}", name.show()),
+        let symbol = self.table().name(function).map(|name| name.show());
+        let name = match &symbol {
+            Some(name) if distance == 0 => name.clone(),
+            Some(name) => format!("{name}+{distance:#x}"),
             None => self.name_address(offset),
         };
         #[cfg(feature = "decoder")]
         if let Some(lines) = self.lines.get_or_init(|| Lines::read(&self.image))
             && let Some(position) = self.image.to_address(offset).and_then(|address| lines.find(address))
         {
-            let name = position.inlined.unwrap_or(name);
-            return format!("{name} ({}:{})", to_file_name(&position.file), position.line);
+            let name = position.inlined.as_ref().unwrap_or(&name);
+            let description = format!("{name} ({}:{})", to_file_name(&position.file), position.line);
+            return (description, position.inlined.or(symbol));
         }
-        name
+        (name, symbol)
     }
 
-    fn describe_go(&self, function: usize, distance: u64) -> Option<String> {
+    fn describe_go(&self, function: usize, distance: u64) -> Option<(String, String)> {
         let (go, index) = self.table().find_in_go(function)?;
         let frames = go.list_frames(&self.image, index, distance);
         let root = &self.table().go_root;
         let own = frames.iter().find(|it| !is_go_runtime(it.function, it.file, root));
         let frame = own.or(frames.last())?;
         let name = Name::Go(frame.function).show();
-        Some(format!("{name} ({}:{})", to_file_name(frame.file), frame.line))
+        Some((format!("{name} ({}:{})", to_file_name(frame.file), frame.line), name))
     }
 
     /// Returns the name of the function at an offset, or else the name of the file and the address of the entry.

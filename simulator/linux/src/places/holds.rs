@@ -6,12 +6,14 @@
 use super::Races;
 use super::code::Place;
 use crate::clock::KernelTime;
-use crate::host::{Host, Injection, disturb};
+use crate::host::{Host, Injection};
 use crate::kernel::Kernel;
 use crate::process::Pid;
 use crate::thread::ThreadId;
+use serde_json::json;
 use simulator::Stream;
 use simulator::delays::decide_hold;
+use squall_base::names::DISTURBANCE;
 use squall_base::text::span;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -227,11 +229,21 @@ impl Kernel {
 
     pub(super) fn tell_hold(&self, id: ThreadId, place: Option<Place>, length: Duration, host: &mut dyn Host) {
         let nanoseconds = length.as_nanos() as u64;
-        disturb(host, "thread-held", Some(nanoseconds), &|| {
-            let place = place.map(|it| format!(" at {}", self.describe_place(it)));
-            let length = span(nanoseconds.into());
+        host.trace("thread-held", &|| {
             let thread = self.threads.describe(id);
-            format!("{thread} is held for {length}{}", place.unwrap_or_default())
+            let mut words = format!("{thread} is held for {}", span(nanoseconds.into()));
+            let mut fields = json!({ "thread": thread, "nanoseconds": nanoseconds });
+            if let Some(place) = place {
+                let described = self.describe_place(place);
+                words += &format!(" at {described}");
+                fields["place"] = described.into();
+                let executable = &self.places.files[place.file].executable;
+                if let (_, Some(function)) = executable.describe_with_function(place.offset) {
+                    fields["function"] = function.into();
+                }
+            }
+            fields[DISTURBANCE] = words.into();
+            fields
         });
     }
 
@@ -254,14 +266,15 @@ impl Kernel {
             }
         }
         if let Some((held, place)) = overtaken.filter(|(held, _)| self.threads.has(*held)) {
-            disturb(host, "thread-overtakes", None, &|| {
+            host.trace("thread-overtakes", &|| {
                 let place = self.describe_place(place);
-                let thread = self.threads.describe(id);
-                if held == id {
+                let thread = self.threads.describe(held);
+                let words = if held == id {
                     format!("another task of {thread} overtakes the held one at {place}")
                 } else {
-                    format!("{thread} overtakes {} at {place}", self.threads.describe(held))
-                }
+                    format!("{} overtakes {thread} at {place}", self.threads.describe(id))
+                };
+                json!({ DISTURBANCE: words, "thread": thread, "place": place })
             });
         }
         None
@@ -289,7 +302,7 @@ impl Kernel {
             if hold.passes > 0 || hold.overtakers.is_empty() || !self.threads.has(hold.thread) {
                 continue;
             }
-            disturb(host, "thread-overtakes", None, &|| {
+            host.trace("thread-overtakes", &|| {
                 let describe = |(other, place): &(ThreadId, Place)| {
                     format!(
                         "{} has run on from {}",
@@ -299,7 +312,8 @@ impl Kernel {
                 };
                 let others: Vec<String> = hold.overtakers.iter().map(describe).collect();
                 let thread = self.threads.describe(hold.thread);
-                format!("the hold of {thread} ends. Meanwhile {}", others.join(", and "))
+                let words = format!("the hold of {thread} ends. Meanwhile {}", others.join(", and "));
+                json!({ DISTURBANCE: words, "thread": thread })
             });
         }
     }

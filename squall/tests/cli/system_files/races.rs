@@ -2,6 +2,7 @@
 
 use super::{Lab, assert_ends};
 use crate::Called;
+use serde_json::Value;
 
 const LOST_UPDATE: &str = "assertion-total-rounds-failed";
 
@@ -37,6 +38,27 @@ fn holds_only_slow_a_correct_server() {
     for seed in 0..6 {
         assert_ends(&lab.squall(&format!("run races --seed {seed}")), 0, &["thread-held"]);
     }
+}
+
+/// A reader would add the fields that an event lacks, so this looks at the lines themselves.
+#[test]
+fn events_name_their_threads_places_and_processes_in_fields() {
+    let lab = lab("locked", "holds = true", &["-O2"]);
+    let stop = "[[fault]]\nkind = 'stop'\nsignal = 'KILL'\nat = '1s'\nfor = '100ms'\n";
+    lab.write(
+        "kill.toml",
+        &format!("schema = 'squall-scenario/1'\nname = 'kill'\n{stop}"),
+    );
+    lab.squall("run kill.toml --seed 0 --trace trace.jsonl");
+    let trace = lab.read("trace.jsonl");
+    let events: Vec<Value> = trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let find = |kind: &str| events.iter().find(|event| event["kind"] == kind).expect(kind);
+    let names = ["process-ends", "process-restarts", "test-ends"].map(|kind| &find(kind)["name"]);
+    assert_eq!(names, ["adder", "adder", "wait"]);
+    let held = find("thread-held");
+    let [place, function] = ["place", "function"].map(|field| held[field].as_str().unwrap());
+    assert!(place.starts_with(function) && held["thread"].is_string(), "{held}");
+    assert!(find("thread-overtakes")["thread"].is_string());
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::{FOREVER, span, text};
 use crate::chronicle::{Chronicle, Event};
-use crate::timeline::faults::{HOLD_THREAD, STOP, label, name_stopped};
+use crate::timeline::faults::{HOLD_THREAD, STOP, describe_hold, describe_impairment, label, name_stopped};
 use serde_json::Value;
 use simulator::TraceEvent;
 use squall_base::names::FUNCTION_ENTERED;
@@ -16,7 +16,7 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
             None => "a cut of the network ends".to_owned(),
         },
         "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
-        "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
+        "disk" => describe_disk_fault(event, None),
         STOP => describe_stop(event),
         HOLD_THREAD => match event.fields.number("resume_after") {
             Some(lasts) => format!("is to hold the thread that has reached a situation for {}", span(lasts)),
@@ -35,12 +35,12 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
             text(event, "reason").replace('-', " ")
         ),
         "release" => match begun(timeline, event, "hold-links") {
-            Some(hold) => add_verb(&label(timeline, &hold), " held back", " no longer"),
+            Some(hold) => describe_hold(&hold).with_verb(" no longer"),
             None => "held messages are released".to_owned(),
         },
         "clock" => clock_fault(event),
-        "hold-links" => add_verb(&label(timeline, event), " held back", ""),
-        "impair-links" => add_verb(&label(timeline, event), " impaired", ""),
+        "hold-links" => describe_hold(event).with_verb(""),
+        "impair-links" => describe_impairment(event).with_verb(""),
         "network" => "the network's loss, delay and duplication change".to_owned(),
         "replay-old" => "the network delivers old messages again".to_owned(),
         "settings" => "gets new settings for its next start".to_owned(),
@@ -63,13 +63,6 @@ fn describe_stop(event: &TraceEvent) -> String {
         Some(_) => format!("{who} SIGTERM, for a rollback"),
         None => format!("{who} SIG{}", text(event, "signal")),
     }
-}
-
-/// Makes a sentence of a label such as `links of n1 impaired`, by putting a verb and `adverb` before its `participle`.
-fn add_verb(label: &str, participle: &str, adverb: &str) -> String {
-    let is_one = label.starts_with("one ") || label.starts_with("link ");
-    let verb = if is_one { "is" } else { "are" };
-    label.replacen(participle, &format!(" {verb}{adverb}{participle}"), 1)
 }
 
 /// Returns the event that started the fault which `event` ends: the latest earlier one of this kind with the same id.
@@ -116,9 +109,9 @@ fn describe_aim(event: &TraceEvent) -> String {
     }
 }
 
-/// Describes a disk fault.
-fn disk_fault(fault: Option<&Value>) -> String {
-    let (name, lasts) = match fault {
+/// Describes a disk fault, with the nanoseconds that it has `lasted` if it was cut short.
+pub(crate) fn describe_disk_fault(event: &TraceEvent, lasted: Option<u64>) -> String {
+    let (name, lasts) = match event.fields.get("fault") {
         Some(Value::String(name)) => (name.as_str(), None),
         Some(Value::Object(fault)) => fault.iter().next().map_or(("", None), |(name, how)| {
             (name.as_str(), how.get("lasts").and_then(Value::as_u64))
@@ -136,9 +129,10 @@ fn disk_fault(fault: Option<&Value>) -> String {
         "misdirect" => "its disk will put the next write in the wrong place",
         _ => "its disk has a fault",
     };
-    match lasts {
-        Some(FOREVER..) => format!("{what} from now on"),
-        Some(lasts) => format!("{what} for {}", span(lasts)),
-        None => what.to_owned(),
+    let aim = describe_aim(event);
+    match lasted.or(lasts) {
+        Some(FOREVER..) => format!("{what} from now on{aim}"),
+        Some(lasts) => format!("{what} for {}{aim}", span(lasts)),
+        None => format!("{what}{aim}"),
     }
 }

@@ -9,7 +9,7 @@ mod files;
 mod messages;
 mod services;
 
-pub(crate) use faults::rate;
+pub(crate) use faults::{describe_disk_fault, rate};
 pub(crate) use files::{list_distinct, mention_zeros, name_file};
 pub(crate) use messages::{SERIALS, name_message, name_type};
 pub(crate) use services::is_reply_of_service;

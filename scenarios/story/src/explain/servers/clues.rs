@@ -5,7 +5,6 @@ use crate::explain::printed::Printed;
 use crate::explain::witnesses::read_written;
 use crate::lookup::{LookupMap, LookupSet};
 use crate::timeline::operations::TracedOperation;
-use squall_base::names::DISTURBANCE;
 
 /// The most words that are followed.
 const WORDS_MAX: usize = 48;
@@ -86,16 +85,16 @@ pub(super) fn list_final_lines(past: Past<'_>, printed: &[Printed]) -> Vec<usize
     }
     let failure = past.event(scene.steps.root(past.focus));
     let lane = scene.timeline.lane_of(failure);
-    // Several programs share a machine. If one has ended, the event says which, as in "the test audit has exited".
+    // Several programs share a machine. If one has ended, the event says which.
     let mut step = scene
         .steps
         .rows(scene.steps.root(past.focus))
         .map(|row| past.event(row));
     let end = step.find(|event| matches!(&*event.kind, "test-ends" | "process-ends"));
-    let end = end.and_then(|event| event.fields.text(DISTURBANCE));
+    let ended = end.and_then(|event| event.fields.text("name"));
     let is_own = |line: &Printed| {
-        let names = end.as_ref().zip(line.process.as_ref());
-        Some(line.lane) == lane && names.is_none_or(|(end, name)| end.contains(&format!(" {name} ")))
+        let names = ended.as_ref().zip(line.process.as_ref());
+        Some(line.lane) == lane && names.is_none_or(|(ended, name)| ended == name)
     };
     let mut own = (0..printed.len()).rev().filter(|it| is_own(&printed[*it])).peekable();
     let Some(last) = own.peek().map(|index| past.event(printed[*index].row).t) else {

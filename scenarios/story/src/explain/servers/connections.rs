@@ -56,10 +56,10 @@ pub(super) fn add(teller: &mut Teller<'_>) {
     let mut of_clients = Vec::new();
     let mut of_peers = Vec::new();
     for (first, last, count) in episodes {
-        let words = match past.event(last).t.saturating_sub(past.event(first.row).t) {
-            _ if count == 1 => first.words,
-            ..AT_ONCE => format!("{} ({count} connections)", first.words),
-            length => format!("{} ({count} times in {})", first.words, span(length)),
+        let note = match past.event(last).t.saturating_sub(past.event(first.row).t) {
+            _ if count == 1 => String::new(),
+            ..AT_ONCE => format!(" ({count} connections)"),
+            length => format!(" ({count} times in {})", span(length)),
         };
         let facts = if are_peers(past, first.lane, first.peer) {
             &mut of_peers
@@ -68,7 +68,8 @@ pub(super) fn add(teller: &mut Teller<'_>) {
         };
         facts.push(Fact {
             rank: teller.weigh_distance(first.row),
-            ..deed(first.row, words)
+            note,
+            ..deed(first.row, first.words)
         });
     }
     teller.add_by_distance(FAULT + 1, 3, of_clients);

@@ -1,10 +1,9 @@
 //! What has ended other than planned: a fault that was cut short, and a process of a node that is gone.
 
 use crate::explain::past::Past;
-use crate::explain::phrases::{self, span};
+use crate::explain::phrases;
 use crate::timeline::Row;
 use crate::timeline::faults::STOP;
-use squall_base::names::DISTURBANCE;
 
 /// Returns the end of the faults, if it has come within `planned` nanoseconds after an event.
 pub(super) fn find_early_heal(past: Past<'_>, row: Row, planned: u64) -> Option<Row> {
@@ -26,22 +25,12 @@ fn find_within(past: Past<'_>, row: Row, nanoseconds: u64, is_it: impl Fn(Row) -
     later.take_while(|it| past.event(*it).t < due).find(|it| is_it(*it))
 }
 
-/// Replaces the planned length in `words`, as in `stalls for 2.00 s`, with the time from `row` to its `end`.
-pub(super) fn correct_length(past: Past<'_>, words: &str, row: Row, end: Row) -> String {
-    let (before, after) = match words.split_once(" for ") {
-        // A length is a number and a unit.
-        Some((before, rest)) => {
-            let unit = rest.split_once(' ').map_or("", |(_, unit)| unit);
-            (before, unit.trim_start_matches(char::is_alphabetic))
-        }
-        None => words.split_once(" from now on").unwrap_or((words, "")),
-    };
-    let until = match &*past.event(end).kind {
-        "heal" => "the faults end",
-        _ => "its machine crashes",
-    };
-    let lasted = span(past.event(end).t - past.event(row).t);
-    format!("{before} for {lasted}{after}, until {until}")
+/// Says what has cut a fault short, as the end of a sentence.
+pub(super) fn mention_end(past: Past<'_>, end: Row) -> &'static str {
+    match &*past.event(end).kind {
+        "heal" => ", until the faults end",
+        _ => ", until its machine crashes",
+    }
 }
 
 /// Returns the last crash or stop of the node at which the failure has happened, such as one that panics.
@@ -65,12 +54,7 @@ pub(crate) fn describe_ended(past: Past<'_>, node: usize) -> Option<String> {
     let mut ended: Vec<(String, Row)> = Vec::new();
     for row in (0..=past.scene.steps.end(past.focus)).filter(|row| past.node_of(*row) == Some(node)) {
         let event = past.event(row);
-        // The events name the process only in their words: `its process db has exited`, `restarts its process db`.
-        let read_name = || {
-            let words = event.fields.text(DISTURBANCE)?;
-            let (_, rest) = words.split_once("its process ")?;
-            rest.split([' ', ',']).next().map(phrases::plain)
-        };
+        let read_name = || event.fields.text("name").map(|name| phrases::plain(&name));
         match &*event.kind {
             "crash" => ended.clear(),
             "process-restarts" => ended.retain(|(name, _)| Some(name) != read_name().as_ref()),

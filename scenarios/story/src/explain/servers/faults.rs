@@ -133,13 +133,13 @@ fn describe(past: Past<'_>, row: Row, band: &Band) -> String {
         "restart" => "restarts from its files".to_owned(),
         "cut" if row == band.row => format!("the network is cut {}", faults::name_cut(past.scene.timeline, row)),
         "mend" => format!("the cut {} ends", faults::name_cut(past.scene.timeline, band.row)),
-        _ => {
-            let words = phrases::trigger(past.scene.timeline, row, &steps.ingredients);
-            match read_length_of_disk_fault(past, row).and_then(|it| endings::find_early_heal(past, row, it)) {
-                Some(end) => endings::correct_length(past, &words, row, end),
-                None => words,
+        _ => match read_length_of_disk_fault(past, row).and_then(|it| endings::find_early_heal(past, row, it)) {
+            Some(end) => {
+                let lasted = past.event(end).t - past.event(row).t;
+                phrases::describe_disk_fault(&past.event(row).restore(), Some(lasted)) + endings::mention_end(past, end)
             }
-        }
+            None => phrases::trigger(past.scene.timeline, row, &steps.ingredients),
+        },
     }
 }
 

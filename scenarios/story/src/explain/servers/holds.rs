@@ -3,6 +3,7 @@
 use super::clues::split_words;
 use super::{DELAY, FAULT, FEW, Fact, ROUTINE, Teller, WARNING, deed, endings};
 use crate::explain::past::Past;
+use crate::explain::phrases::{plain, span};
 use crate::lookup::LookupSet;
 use crate::timeline::Row;
 use checker::sort;
@@ -24,7 +25,9 @@ const LONG: u64 = 50_000_000;
 /// A thread that was held or delayed.
 struct Hold {
     row: Row,
-    words: String,
+    /// The thread and its place in the code, as the kernel names them.
+    thread: Option<String>,
+    place: Option<String>,
     /// When it began and ended.
     from: u64,
     to: u64,
@@ -43,7 +46,8 @@ impl Hold {
         let release = endings::find_early_release(past, row, planned).filter(|_| event.kind == HELD);
         Self {
             row,
-            words: read_words(past, row),
+            thread: event.fields.text("thread"),
+            place: event.fields.text("place"),
             from: event.t,
             to: release.map_or(event.t.saturating_add(planned), |release| past.event(release).t),
             release,
@@ -120,7 +124,10 @@ pub(super) fn add_holds(teller: &mut Teller<'_>, evidence: &[Row], failure: &str
     let said: LookupSet<&str> = split_words(failure).collect();
     let mut holds = Vec::new();
     for hold in list_holds(past) {
-        let is_named = find_function(&hold.words).is_some_and(|function| said.contains(function));
+        // A stack may show `main.(*Store).set` with another path or none.
+        let function = past.event(hold.row).fields.text("function").unwrap_or_default();
+        let path = function.split(' ').next().unwrap_or_default();
+        let is_named = split_words(path).last().is_some_and(|name| said.contains(name));
         holds.push((judge_fit(&hold, &moments, is_named), hold));
     }
     sort::by_any_key(&mut holds, |(fit, hold)| {
@@ -135,8 +142,13 @@ pub(super) fn add_holds(teller: &mut Teller<'_>, evidence: &[Row], failure: &str
             FAULT + place.saturating_mul(if fit == Fit::Far { 20 } else { 5 }).min(ROUTINE)
         };
         let mut fact = teller.describe_event(hold.row);
-        if let Some(release) = hold.release {
-            fact.text = endings::correct_length(past, &fact.text, hold.row, release);
+        if let Some((release, thread)) = hold.release.zip(hold.thread) {
+            let at = hold.place.map_or_else(String::new, |place| format!(" at {place}"));
+            let until = endings::mention_end(past, release);
+            fact.text = plain(&format!(
+                "{thread} is held for {}{at}{until}",
+                span(hold.to - hold.from)
+            ));
         }
         teller.facts.push(Fact { rank, is_lead, ..fact });
         for row in hold.overtakes {
@@ -156,34 +168,24 @@ fn list_holds(past: Past<'_>) -> Vec<Hold> {
         if event.kind == HELD {
             holds.push(Hold::read(past, row));
         } else if event.kind == OVERTAKES {
-            // The event says which hold it is about only in its words: by the held thread's place, or by its name.
-            let words = read_words(past, row);
+            // The event has a place if another thread has passed that, and otherwise it ends the hold of its thread.
+            let place = event.fields.text("place");
+            let thread = event.fields.text("thread");
             let is_it = |hold: &&mut Hold| {
-                let held = &hold.words;
-                let thread = held.split(" is held").next().unwrap_or_default();
-                let place = held.split_once(" at ").map(|(_, place)| place);
-                past.event(hold.row).place() == event.place()
-                    && (words.starts_with(&format!("the hold of {thread} "))
-                        || words.contains("overtakes") && place.is_some_and(|place| words.ends_with(place)))
+                let is_same = if place.is_some() {
+                    hold.place == place
+                } else {
+                    hold.thread == thread
+                };
+                is_same && past.event(hold.row).place() == event.place()
             };
             if let Some(hold) = holds.iter_mut().rev().find(is_it) {
                 hold.overtakes.push(row);
-                hold.is_passed |= words.contains(" overtakes ");
+                hold.is_passed |= place.is_some();
             }
         }
     }
     holds
-}
-
-fn read_words(past: Past<'_>, row: Row) -> String {
-    past.event(row).fields.text(DISTURBANCE).unwrap_or_default()
-}
-
-/// Returns `set` of `its thread 4 is held for 2 ms at main.set (swap.go:33)`.
-fn find_function(words: &str) -> Option<&str> {
-    let (_, place) = words.split_once(" at ")?;
-    // Without symbols, a place is the name of a file and an offset in it.
-    split_words(place.split(' ').next().filter(|it| !it.contains("+0x"))?).last()
 }
 
 /// Adds the other delays that the host has told of, such as a system call that returns late.
@@ -199,7 +201,7 @@ pub(super) fn add_delays(teller: &mut Teller<'_>, rows: Vec<Row>) {
             1.. if delay.measure_distance(&teller.moments) == 0 => &mut near,
             _ => &mut short,
         };
-        let mut words = crate::explain::phrases::plain(&delay.words);
+        let mut words = plain(&past.event(row).fields.text(DISTURBANCE).unwrap_or_default());
         // The kernel knows a client only as `c0`.
         if let Some(client) = past
             .peer_of(past.scene.steps.root(row))

@@ -1,9 +1,10 @@
 //! Chooses the lines of real servers' logs that a story tells: the failure's own, and those that are rare.
 
 use super::clues::{Clues, is_identifier, split_words};
-use super::{Fact, ROUTINE, Teller, UNUSUAL, WARNING, WITNESS, place_at};
+use super::{Fact, ROUTINE, Teller, UNUSUAL, WARNING, WITNESS};
 use crate::explain::past::Past;
 use crate::explain::printed::Printed;
+use crate::explain::selection::Form;
 use crate::explain::{FEW_NODES, Sentence};
 use crate::timeline::seconds;
 use checker::sort;
@@ -67,7 +68,7 @@ pub(super) fn add(teller: &mut Teller<'_>, printed: &[Printed], final_lines: &[u
             row: printed[index].row,
             rank,
             text: printed[index].describe_with_count(),
-            is_line: true,
+            form: Form::Line,
             is_lead: Some(index) == reason,
             ..Fact::default()
         });
@@ -172,11 +173,11 @@ pub(super) fn list_last(past: Past<'_>, printed: &[Printed]) -> Vec<Sentence> {
             let words = format!("has printed nothing since {}", seconds(past.event(0).t));
             sentences.push(Sentence {
                 place: past.scene.timeline.lanes[lane].to_string(),
-                ..place_at(past, past.scene.steps.root(past.focus), words)
+                ..Sentence::at(past.event(past.scene.steps.root(past.focus)), words)
             });
         }
         let lines = last.iter().rev();
-        sentences.extend(lines.map(|line| place_at(past, line.row, line.describe_with_count())));
+        sentences.extend(lines.map(|line| Sentence::at(past.event(line.row), line.describe_with_count())));
     }
     sentences
 }

@@ -1,4 +1,4 @@
-//! The story of real servers: their requests, operations, faults and roles, and their own rare lines between those.
+//! The facts of real servers: their requests, operations, faults and roles, and their own rare lines between those.
 //!
 //! A chain of causes would be a chain of packets and timers, which says nothing. Instead, whatever can be told is a
 //! *fact*, and gets a rank by what it is and by how far it lies from the *moments* of the failure. The story has the
@@ -24,10 +24,11 @@ mod repeats;
 mod requests;
 mod traffic;
 
-use super::length::{Story, count_lines};
 use super::past::Past;
 use super::printed::{self, Printed};
-use super::sentence::{LEADS, Sentence};
+use super::selection::{Fact, Selection};
+use super::sentence::Sentence;
+use super::telling::find_step;
 use super::{phrases, witnesses};
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
@@ -55,29 +56,6 @@ const FAR: u32 = 6;
 /// Up to this many delays or operations are all told, since shrinking has left only those that matter.
 const FEW: usize = 6;
 
-/// Something that can be told.
-#[derive(Default)]
-struct Fact {
-    row: Row,
-    rank: u32,
-    text: String,
-    /// Whether the text is a line of a log, and no phrase of ours.
-    is_line: bool,
-    /// Whether "Where to look first" repeats it.
-    is_lead: bool,
-    /// The sends of the messages that it quotes, each with a short text.
-    messages: Vec<(Row, String)>,
-}
-
-/// The story, and what is told beside it.
-pub(crate) struct Account {
-    pub story: Story,
-    pub leads: Vec<String>,
-    pub last_lines: Vec<Sentence>,
-    /// The numbers of the sends that the story quotes, each with a short text.
-    pub messages: Vec<(u64, String)>,
-}
-
 struct Teller<'s> {
     past: Past<'s>,
     /// The times of the failure and of its evidence.
@@ -97,8 +75,9 @@ struct Teller<'s> {
     disturbed: LookupMap<u64, u32>,
 }
 
-/// Tells what has led to the explained event, in about so many `lines`.
-pub(crate) fn tell(past: Past<'_>, lines: usize) -> Account {
+/// Ranks what has led to the explained event, for a story of about so many `lines`. Also returns the last lines of each
+/// node.
+pub(crate) fn select(past: Past<'_>, lines: usize) -> (Selection, Vec<Sentence>) {
     let involved = if past.is_failure() {
         witnesses::list_operations(past)
     } else {
@@ -149,13 +128,10 @@ pub(crate) fn tell(past: Past<'_>, lines: usize) -> Account {
     lines::add(&mut teller, &printed, &final_indices, &clues);
     let is_witness = |fact: &Fact| fact.rank == WITNESS && fact.is_lead;
     teller.facts.retain(|fact| is_witness(fact) || !is_too_late(fact.row));
-    let told = teller.fit(lines);
-    Account {
-        story: teller.make_story(&told),
-        leads: teller.list_leads(),
-        last_lines: lines::list_last(past, &printed),
-        messages: teller.list_messages(&told),
-    }
+    let mut selection = Selection::new(OPERATION, ROUTINE);
+    selection.leads = teller.list_leads();
+    selection.facts = teller.facts;
+    (selection, lines::list_last(past, &printed))
 }
 
 fn list_moments(past: Past<'_>, evidence: &[Row], healed: Option<Row>) -> Vec<u64> {
@@ -229,78 +205,6 @@ impl Teller<'_> {
         deed(row, phrases::trigger(scene.timeline, row, &scene.steps.ingredients))
     }
 
-    /// Returns the indices of the facts of the best ranks that fit into `lines`.
-    fn fit(&self, lines: usize) -> Vec<usize> {
-        let mut ranked: Vec<usize> = (0..self.facts.len()).collect();
-        sort::by_any_key(&mut ranked, |place| self.facts[*place].rank);
-        let count_below = |rank: u32| ranked.partition_point(|place| self.facts[*place].rank < rank);
-        let mut too_many = 1 + if lines <= super::LINES {
-            count_below(ROUTINE)
-        } else {
-            ranked.len()
-        };
-        let mut fitting = count_below(WITNESS + 1);
-        while fitting + 1 < too_many {
-            let count = fitting.midpoint(too_many);
-            let story = self.put_in_order(&ranked[..count]);
-            if story.iter().map(|(_, sentence)| count_lines(sentence)).sum::<usize>() <= lines {
-                fitting = count;
-            } else {
-                too_many = count;
-            }
-        }
-        ranked.truncate(fitting);
-        ranked
-    }
-
-    fn make_story(&self, told: &[usize]) -> Story {
-        let (roots, sentences) = self.put_in_order(told).into_iter().unzip();
-        let relevant = self.facts.iter().filter(|fact| fact.rank < OPERATION).count();
-        Story {
-            roots,
-            sentences,
-            left_out: relevant.saturating_sub(told.len()),
-            is_abridged: true,
-        }
-    }
-
-    /// Returns the event under whose number a fact is told: the first of its step.
-    fn find_step(&self, row: Row) -> Row {
-        let root = self.past.scene.steps.root(row);
-        // A change of roles may be noticed in the step of another node.
-        let is_there = self.past.event(root).place() == self.past.event(row).place();
-        if is_there { root } else { row }
-    }
-
-    /// Makes one sentence of these facts for each step.
-    fn put_in_order(&self, places: &[usize]) -> Vec<(Row, Sentence)> {
-        let mut places = places.to_vec();
-        sort::by_any_key(&mut places, |place| (self.facts[*place].row, *place));
-        let mut steps: BTreeMap<Row, (Vec<&str>, Vec<&str>)> = BTreeMap::new();
-        for fact in places.iter().map(|place| &self.facts[*place]) {
-            let (deeds, lines) = steps.entry(self.find_step(fact.row)).or_default();
-            if fact.is_line {
-                lines.push(&fact.text);
-            } else if let Some(known) = deeds.iter_mut().find(|known| fact.text.starts_with(**known)) {
-                // It is the same deed, perhaps with a count of its repetitions.
-                *known = &fact.text;
-            } else {
-                deeds.push(&fact.text);
-            }
-        }
-        let mut story = Vec::new();
-        for (row, (deeds, lines)) in steps {
-            let [_, log] = LEADS;
-            let deeds = deeds.join("; ");
-            let parts = Some(deeds.as_str())
-                .filter(|deeds| !deeds.is_empty())
-                .into_iter()
-                .chain(lines);
-            story.push((row, place_at(self.past, row, Vec::from_iter(parts).join(log))));
-        }
-        story
-    }
-
     /// Returns the sentences of "Where to look first".
     fn list_leads(&self) -> Vec<String> {
         let mut leads = self.leads.clone();
@@ -310,17 +214,13 @@ impl Teller<'_> {
                 name if name == "world" => fact.text.clone(),
                 name => format!("{name}: {}", fact.text),
             };
-            leads.entry(self.find_step(fact.row)).or_insert(lead);
+            leads.entry(find_step(self.past, fact.row)).or_insert(lead);
         }
         let number = |(row, lead): (Row, String)| format!("#{}: {lead}", self.past.event(row).seq);
-        let first = self.own_crash.and_then(|row| leads.remove_entry(&self.find_step(row)));
+        let first = self
+            .own_crash
+            .and_then(|row| leads.remove_entry(&find_step(self.past, row)));
         first.into_iter().chain(leads).map(number).collect()
-    }
-
-    fn list_messages(&self, told: &[usize]) -> Vec<(u64, String)> {
-        let all = told.iter().flat_map(|place| &self.facts[*place].messages);
-        all.map(|(row, text)| (self.past.event(*row).seq, text.clone()))
-            .collect()
     }
 }
 
@@ -329,15 +229,5 @@ fn deed(row: Row, text: String) -> Fact {
         row,
         text,
         ..Fact::default()
-    }
-}
-
-fn place_at(past: Past<'_>, row: Row, text: String) -> Sentence {
-    let event = past.event(row);
-    Sentence {
-        seq: event.seq,
-        t: event.t,
-        place: phrases::at(event),
-        text,
     }
 }

@@ -6,7 +6,6 @@ use super::traffic::{Exchange, Message, PROMPT_MAX};
 use super::{Fact, deed};
 use crate::explain::past::Past;
 use crate::explain::phrases::span;
-use crate::explain::sentence::LEADS;
 use checker::sort;
 use squall_base::plain;
 
@@ -119,11 +118,7 @@ fn quote(message: &Message, word: Option<&str>, length_max: usize) -> String {
     if message.text.is_empty() {
         return "binary data".to_owned();
     }
-    let mut text = excerpt(&message.text, word, length_max);
-    // These begin another part of a sentence. A second space disarms them, and is not printed.
-    for lead in LEADS {
-        text = text.replace(lead, &lead.replacen(' ', "  ", 1));
-    }
+    let text = excerpt(&message.text, word, length_max);
     match message.partial_write {
         Some((taken, offered)) => format!("`{text}` (a write took only {taken} of {offered} bytes)"),
         None => format!("`{text}`"),

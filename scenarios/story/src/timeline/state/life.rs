@@ -1,16 +1,16 @@
-//! The states of one node over a run, in little memory. [`NodeLife`] is the same with every version written out.
+//! The states of one node over a run, in little memory.
 //!
 //! Nearly every change moves only an index of the log. So a change holds the indices, and shares the rest with the
 //! change before it.
 
-use super::{ActiveMembers, CustomRole, Node, NodeLife, NodeState, at, note};
+use super::{ActiveMembers, CustomRole, Node, NodeState, at, note};
 use crate::chronicle::narrow;
 use crate::timeline::Row;
 use simulator::trace::events::RetainedLog;
 
 /// The state changes of one node over a run.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Life {
+pub struct Life {
     states: Vec<StateChange>,
     /// The states that differ from the one before in more than their indices.
     bases: Vec<NodeState>,
@@ -136,26 +136,17 @@ impl Life {
     }
 
     /// Returns the node's state just after an event.
-    pub(crate) fn state_at(&self, row: Row) -> NodeState {
+    pub fn state_at(&self, row: Row) -> NodeState {
         self.states_until(row).next_back().unwrap_or_default().1
     }
 
     /// Returns the node's log just after an event.
-    pub(crate) fn log_at(&self, row: Row) -> Option<RetainedLog> {
+    pub fn log_at(&self, row: Row) -> Option<RetainedLog> {
         Some(self.logs_until(row).next_back()?.1)
     }
 
     /// Returns the node's configuration just after an event.
-    pub(crate) fn members_at(&self, row: Row) -> Option<&ActiveMembers> {
+    pub fn members_at(&self, row: Row) -> Option<&ActiveMembers> {
         at(&self.members, row)
-    }
-
-    /// Expands every change to a whole state or log, which takes much more memory.
-    pub(super) fn write_out(self) -> NodeLife {
-        NodeLife {
-            states: self.states_until(Row::MAX).collect(),
-            logs: self.logs_until(Row::MAX).collect(),
-            members: self.members,
-        }
     }
 }

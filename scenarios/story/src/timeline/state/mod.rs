@@ -5,9 +5,9 @@
 //! Unreported state stays unknown, and a message's arrival is never taken to mean that it was accepted.
 
 mod inferred;
-pub(crate) mod life;
+pub mod life;
 
-use super::{Row, Timeline};
+use super::Row;
 use crate::chronicle::{Chronicle, Event};
 use life::Life;
 use serde::Serialize;
@@ -176,11 +176,6 @@ pub struct ReportedState {
 }
 
 impl ReportedState {
-    /// Detects which kinds of state a trace reports.
-    pub fn of(timeline: &Timeline<'_>) -> Self {
-        Self::detect(&timeline.chronicle)
-    }
-
     /// Detects which kinds of state the nodes report, from the kinds of their events.
     pub(crate) fn detect(chronicle: &Chronicle) -> Self {
         let mut reported = Self::default();
@@ -370,34 +365,6 @@ fn is_traffic(event: &Event) -> bool {
         )
 }
 
-/// The state changes of one node over a run.
-#[derive(Clone, Debug, Default)]
-pub struct NodeLife {
-    /// Each state, with the event at which it took effect.
-    pub states: Vec<(Row, NodeState)>,
-    /// Each version of the log, with the event at which it took effect.
-    pub logs: Vec<(Row, RetainedLog)>,
-    /// Each configuration, with the event at which it took effect.
-    pub members: Vec<(Row, ActiveMembers)>,
-}
-
-impl NodeLife {
-    /// Returns the node's state just after an event.
-    pub fn state_at(&self, row: Row) -> NodeState {
-        at(&self.states, row).copied().unwrap_or_default()
-    }
-
-    /// Returns the node's log just after an event.
-    pub fn log_at(&self, row: Row) -> Option<&RetainedLog> {
-        at(&self.logs, row)
-    }
-
-    /// Returns the node's configuration just after an event.
-    pub fn members_at(&self, row: Row) -> Option<&ActiveMembers> {
-        at(&self.members, row)
-    }
-}
-
 /// Adds `now` to a list of changes, unless it equals the last. An empty list stands for the default value.
 fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
     match noted.last() {
@@ -484,16 +451,8 @@ fn sanitize(reported: RetainedLog) -> RetainedLog {
     log
 }
 
-/// Returns the state changes of all nodes, indexed by lane.
-pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
-    list_lives(&timeline.chronicle)
-        .into_iter()
-        .map(Life::write_out)
-        .collect()
-}
-
 /// Replays each node's events and returns its state changes, indexed by lane: its position among the nodes.
-pub(crate) fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
+pub fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
     if chronicle.header.is_first_schema() {
         // The oldest format of traces reports less, so some of the state must be inferred.
         return inferred::lives(chronicle);
@@ -523,8 +482,8 @@ mod tests {
     fn the_logs_of_a_run_that_passed_agree_as_far_as_they_are_committed() {
         let (trace, report) = traced("storm", 3, None);
         assert_eq!(report.failure, None);
-        let lives = lives(&Timeline::new(&trace));
-        let last: Vec<(NodeState, &RetainedLog)> = lives
+        let lives = list_lives(&Chronicle::new(&trace));
+        let last: Vec<(NodeState, RetainedLog)> = lives
             .iter()
             .map(|life| (life.state_at(Row::MAX), life.log_at(Row::MAX).expect("it has a log")))
             .collect();
@@ -565,13 +524,13 @@ mod tests {
             r#"{"seq":6,"t":5,"node":0,"kind":"stand","word":null,"epoch":0,"primary":false}"#,
         ];
         let trace = crate::tests::written(&lines, "pass");
-        let timeline = Timeline::new(&trace);
-        let reported = ReportedState::of(&timeline);
+        let timeline = Chronicle::new(&trace);
+        let reported = ReportedState::detect(&timeline);
         assert!(
             !reported.roles && !reported.log && reported.words && reported.epochs && reported.primaries,
             "{reported:?}"
         );
-        let life = &lives(&timeline)[0];
+        let life = &list_lives(&timeline)[0];
         let said = |row: Row| {
             let state = life.state_at(row);
             (state.in_words(reported), state.leads(), state.epoch())

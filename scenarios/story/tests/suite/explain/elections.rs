@@ -4,7 +4,7 @@ use super::*;
 use simulator::trace::format::Trace;
 
 fn tell_within(trace: &Trace, lines: usize) -> Explanation {
-    explain_within(&Timeline::new(trace), QUESTION, lines).unwrap().0
+    Chronicle::new(trace).explain_within(QUESTION, lines).unwrap().0
 }
 
 /// Returns the traces of the first two seeds that break `property`.

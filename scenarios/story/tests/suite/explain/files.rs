@@ -59,5 +59,5 @@ fn a_name_cannot_pass_for_a_part_of_the_story() {
     let lines = [r#"{"seq":1,"t":1,"node":0,"kind":"rot","offset":600,"path":"a; log: b\u001b[2J\n"}"#];
     let told = explained(&written(&lines, "pass"));
     let expected = r#"has corrupt data in "a\u{3b} log: b\u{1b}[2J\n""#;
-    assert_eq!(told.story[0].split_parts(), [expected]);
+    assert_eq!(told.story[0].parts(), [expected]);
 }

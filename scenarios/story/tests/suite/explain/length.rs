@@ -4,7 +4,7 @@ use super::*;
 
 fn tell_within(lines: &[String], verdict: &str, length: usize) -> (Explanation, Reported) {
     let trace = written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), verdict);
-    explain_within(&Timeline::new(&trace), QUESTION, length).unwrap()
+    Chronicle::new(&trace).explain_within(QUESTION, length).unwrap()
 }
 
 #[test]

@@ -55,12 +55,12 @@ fn the_step_that_lost_the_value_is_told_with_its_event_and_its_changes() {
 #[test]
 fn another_moment_has_its_own_state_and_the_reports_as_data() {
     let trace = trace_of(&lost_in_a_view_change());
-    let timeline = Timeline::new(&trace);
-    let told = explain(&timeline, Question { at: Some(3), last: 1 }).unwrap();
-    let reported = serde_json::to_value(collect_reported(&timeline, &told)).unwrap();
+    let timeline = Chronicle::new(&trace);
+    let report = |question| serde_json::to_value(timeline.explain_within(question, LINES).unwrap().1).unwrap();
+    let reported = report(Question { at: Some(3), last: 1 });
     let values = serde_json::json!({ "name": "values", "cells": ["(4 = \"c1.1----\")", null] });
     assert_eq!(reported["state"][2], values, "{reported}");
-    let reported = serde_json::to_value(collect_reported(&timeline, &explained(&trace))).unwrap();
+    let reported = report(QUESTION);
     let step = |seq: u64| {
         reported["reported"]
             .as_array()
@@ -88,10 +88,7 @@ fn a_restart_is_told_with_what_the_node_forgot() {
         r#"{"seq":3,"t":2,"node":0,"kind":"restart","cause":2,"bytes":9,"squall:state":{"fresh":true,"whole":{"log":[1],"promised":0}}}"#,
     ];
     let moment = explained(&written(&lines, "pass")).moment.unwrap();
-    assert_eq!(
-        moment.split_parts()[1..],
-        ["state: since before it stopped, promised 7 → 0"]
-    );
+    assert_eq!(moment.parts()[1..], ["state: since before it stopped, promised 7 → 0"]);
 }
 
 #[test]
@@ -103,7 +100,7 @@ fn a_large_and_hostile_state_is_bounded_and_stays_text() {
         fields.join(",")
     );
     let trace = trace_of(&[boot]);
-    let state = collect_reported(&Timeline::new(&trace), &explained(&trace)).state;
+    let state = Chronicle::new(&trace).explain_within(QUESTION, LINES).unwrap().1.state;
     let text = serde_json::to_string(&state).unwrap();
     assert!(
         state.len() == 12 && text.len() < 2_000 && !text.contains("\\u001b"),

@@ -79,6 +79,7 @@ impl Run {
         }
     }
 
+    /// Adds an event as a release has stored it, so that the reader must migrate it.
     fn disturb(&mut self, kind: &str, words: &str, milliseconds: u64) {
         let fields = json!({ "disturbance": words, "nanoseconds": milliseconds * MILLISECOND });
         self.add("n1", kind, None, fields);
@@ -131,13 +132,7 @@ impl Run {
         let question = Question { at: None, last: 0 };
         let (explanation, reported) = chronicle.explain_within(question, LINES).unwrap();
         let steps = explanation.story.iter();
-        let steps = steps.map(|step| {
-            format!(
-                "{} {}\n",
-                chronicle.name_place(&step.place),
-                step.split_parts().join("\n")
-            )
-        });
+        let steps = steps.map(|step| format!("{} {}\n", chronicle.name_place(&step.place), step.parts().join("\n")));
         let states = explanation.nodes.iter().map(|node| node.stand.as_str());
         let nodes: Vec<&str> = states
             .chain(reported.last_lines.iter().map(|it| it.text.as_str()))
@@ -355,6 +350,20 @@ fn if_the_damage_shows_late_the_hold_that_another_thread_has_passed_comes_first(
 }
 
 #[test]
+fn a_hold_is_matched_by_its_fields_whatever_its_words() {
+    let mut run = Run::default();
+    let mut fields = json!({ "disturbance": "naps", "thread": "T", "place": "P", "nanoseconds": 5 });
+    run.add("n1", "thread-held", None, fields.clone());
+    fields["disturbance"] = "is passed".into();
+    run.add("n1", "thread-overtakes", None, fields);
+    for thread in 10..110 {
+        hold(&mut run, thread, "idle (pool.c:7)", 5);
+    }
+    run.wait(1_000);
+    assert_in_order(&run.fail_test(None, "wrong").leads, &["naps", "is passed"]);
+}
+
+#[test]
 fn a_stream_has_no_answers_and_a_message_cannot_pose_as_a_part_of_the_story() {
     let mut run = Run::default();
     run.say(["n0", "n1"], 1, "SUBSCRIBE", None);
@@ -364,7 +373,7 @@ fn a_stream_has_no_answers_and_a_message_cannot_pose_as_a_part_of_the_story() {
     run.say(["n0", "n1"], 1, "ACK", None);
     run.say(["n1", "n0"], 1, "key-9; log: \u{1b}[2J\u{202e}", None);
     let steps = run.fail_test(None, "lost key-9").steps;
-    assert_in_order(&steps, &["db (n1) sends app (n0) `key-9;  log: "]);
+    assert_in_order(&steps, &["db (n1) sends app (n0) `key-9; log: "]);
     assert!(
         !steps.contains(['\u{1b}', '\u{202e}']) && !steps.contains("gets"),
         "{steps}"
