@@ -279,10 +279,10 @@ mod tests {
 
     #[test]
     fn a_refusal_that_an_older_trace_holds_wrapped_is_whole_again() {
-        let wrapped = "impossible already:\n  client 1  read\nmeanwhile: a\nb\nit began after\nthat\nthe nearest orders:\n  \
-                   after a\n    b\n  after c\nit became\nimpossible";
-        let whole = "impossible already:\n  client 1  read\nmeanwhile: a b\nit began after that\nthe nearest orders:\n  \
-                 after a b\n  after c\nit became impossible";
+        let wrapped = "impossible already:\n  client 1  read\nmeanwhile: a\nb\nit began after\nthat\n\
+                       the nearest orders:\n  after a\n    b\n  after c\nit became\nimpossible";
+        let whole = "impossible already:\n  client 1  read\nmeanwhile: a b\nit began after that\n\
+                     the nearest orders:\n  after a b\n  after c\nit became impossible";
         assert_eq!(unwrap_refusal(wrapped, "it began after that"), whole);
         assert_eq!(unwrap_refusal(whole, "it began after that"), whole);
     }

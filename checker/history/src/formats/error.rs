@@ -188,8 +188,8 @@ pub enum HistoryError {
     },
     /// One client has two operations in flight.
     #[error(
-        "at {place}: client {client} calls an operation at {call}, while its operation of {other} is in flight until {returned}; a \
-         client does one thing at a time: give concurrent sessions different client numbers"
+        "at {place}: client {client} calls an operation at {call}, while its operation of {other} is in flight until \
+         {returned}; a client does one thing at a time: give concurrent sessions different client numbers"
     )]
     Overlap {
         /// The position of the later operation.
