@@ -74,7 +74,13 @@ impl Steps<'_> {
         } else {
             self.describe_trigger(root, story.is_some())
         };
-        let trigger_length = if is_harness_timer { 0 } else { text.len() };
+        // A client's request or its answer says more than that a message has arrived.
+        let is_of_client = matches!(&*event.kind, "request" | "response");
+        let trigger_length = if is_harness_timer || is_of_client {
+            0
+        } else {
+            text.len()
+        };
         if !reactions.is_empty() && !is_harness_timer {
             text += &format!(": {}", listed(&reactions));
         }
