@@ -33,6 +33,7 @@ pub mod plain;
 pub mod program;
 pub mod quantity;
 pub mod ranges;
+pub mod recorded_scenario;
 pub mod regular_file;
 pub mod seed;
 pub mod signatures;

@@ -85,7 +85,7 @@ impl Servers {
         let slot = find_slot(&mut self.slots, job);
         let name = slot.process.name.as_str();
         let how = describe_exit(&ended.end);
-        context.tell("process-ends", &format!("its process {name} has {how}"));
+        context.tell_of("process-ends", name, &format!("its process {name} has {how}"));
         slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
         let setup = &self.machine.setup;
         let who = format!("{name} on {}", self.node);

@@ -412,10 +412,10 @@ impl Slot {
             Some(_) => ", with the command of its `upgrade`",
             None => "",
         };
-        context.trace(
-            "process-restarts",
-            &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job }),
-        );
+        context.trace("process-restarts", &|| {
+            let words = format!("restarts its process {name}{version}");
+            json!({ DISTURBANCE: words, "process": self.job, "name": name })
+        });
         let now = machine.now(context);
         match context.true_time() {
             Some(time) if self.stopping.is_in_force() => {

@@ -73,7 +73,7 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
         Some(SavedFailure {
             folder: folder.is_dir().then_some(folder),
             replay: Some(result.replay.clone()),
-            shrunk: None,
+            ..SavedFailure::default()
         })
     };
     let circumstances = Circumstances {

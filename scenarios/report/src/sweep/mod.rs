@@ -61,6 +61,7 @@ pub fn list_failures(
             artefacts: saved.folder,
             shrunk: saved.shrunk,
             size: describe_size(&group.failure.signature, &subject.scenario, &report.scenarios),
+            story: saved.story,
             names_other_runs: binding::traits_of(subject.scenario.known.system).declaration.is_some(),
         })
     };

@@ -8,16 +8,14 @@ use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
 use crate::panics;
 use crate::situations::Connectivity;
 use crate::system::own_workload::OwnWorkload;
-use crate::system::property::Witness;
 use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
-use serde::{Deserialize, Serialize};
 use simulator::pulse::Stage;
-use simulator::trace::events::{StatusChanged, TypedEvent, Verdict, Violated};
+use simulator::trace::events::{StatusChanged, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
 use std::hint::cold_path;
 use std::num::NonZeroU64;
@@ -31,20 +29,6 @@ const UP: Observation<'static> = Observation::Booted {
     snapshot: 0,
     entries: &[],
 };
-
-/// The event `violation` with its optional field. Users can write [`Violated`] as a literal, so that cannot grow.
-#[derive(Serialize, Deserialize)]
-struct Witnessed {
-    #[serde(flatten)]
-    violated: Violated,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    witnesses: Vec<Witness>,
-}
-
-impl TypedEvent for Witnessed {
-    const KIND: &'static str = Violated::KIND;
-    const ABOUT: &'static str = Violated::ABOUT;
-}
 
 impl<S: System> Run<'_, S> {
     /// Runs all checks after a step.
@@ -438,17 +422,15 @@ impl<S: System> Run<'_, S> {
         // Witnesses are earlier events that a custom property named as evidence. They do not apply if a graver failure
         // has replaced that property's.
         let is_custom = self.own_properties.iter().any(|(name, _)| *name == failure.property);
-        self.world.tell(node.map(Into::into), Some(event), || Witnessed {
-            violated: Violated {
-                property: failure.property.clone(),
-                rule: failure.rule().to_owned(),
-                message: failure.message.clone(),
-                event,
-                at: failure.time.unwrap_or_default(),
-                nodes: failure.nodes.iter().map(|node| u64::from(*node)).collect(),
-                entries: failure.entries.clone(),
-                operations: failure.operations.clone(),
-            },
+        self.world.tell(node.map(Into::into), Some(event), || Violated {
+            property: failure.property.clone(),
+            rule: failure.rule().to_owned(),
+            message: failure.message.clone(),
+            event,
+            at: failure.time.unwrap_or_default(),
+            nodes: failure.nodes.iter().map(|node| u64::from(*node)).collect(),
+            entries: failure.entries.clone(),
+            operations: failure.operations.clone(),
             witnesses: if is_custom { self.witnesses.clone() } else { Vec::new() },
         });
     }

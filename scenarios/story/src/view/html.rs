@@ -1,13 +1,13 @@
 //! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
 use super::contents::{Contents, shortened};
-use crate::chronicle::names::is_of_servers;
 use crate::explain::{Explanation, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use squall_base::plain;
+use squall_base::recorded_scenario::RecordedScenario;
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
@@ -149,7 +149,7 @@ impl Frame {
 
 fn list_steps(explanation: &Explanation) -> Vec<Value> {
     let step = |step: &Sentence| {
-        let text = shortened(step.text.clone(), STEP_MAX);
+        let text = shortened(step.to_string(), STEP_MAX);
         json!({ "seq": step.seq, "t": step.t, "place": step.place, "text": text })
     };
     explanation.story.iter().map(step).collect()
@@ -158,7 +158,7 @@ fn list_steps(explanation: &Explanation) -> Vec<Value> {
 /// Returns what `page/servers.js` shows of the real servers of a system file, or null for any other system.
 fn describe_servers(contents: &Contents<'_>) -> Value {
     let timeline = contents.timeline;
-    if !is_of_servers(&timeline.header) {
+    if !timeline.scenario.is_of_servers() {
         return Value::Null;
     }
     let lanes = timeline.lanes.iter().enumerate();
@@ -214,12 +214,14 @@ pub fn escaped(text: &str) -> String {
     out
 }
 
-/// Leaves out the line of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
+/// Leaves out the key of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
 /// secrets.
 fn without_system_text(toml: &str) -> String {
-    toml.split_inclusive('\n')
-        .filter(|line| !squall_base::names::records_servers(line))
-        .collect()
+    let mut shown = toml.to_owned();
+    if let Some(span) = RecordedScenario::read(toml).system_file {
+        shown.replace_range(span, "");
+    }
+    shown
 }
 
 /// Makes visible any characters that could reverse or hide parts of the document's strings.
@@ -281,7 +283,7 @@ impl Contents<'_> {
             has_file |= name == "system";
         }
         // An older trace has only the name of its system file's system, which no command accepts.
-        if is_of_servers(header) && !has_file {
+        if self.timeline.scenario.is_of_servers() && !has_file {
             return None;
         }
         // A capsule is a file that lists a run's faults and random outcomes. No seed reproduces its run.

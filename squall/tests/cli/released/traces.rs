@@ -3,7 +3,8 @@
 use super::{FIRST, RELEASES, SIGNATURE, Stored};
 use serde_json::json;
 use simulator::trace::format::{self, Trace};
-use squall::timeline::{Timeline, state};
+use squall_story::chronicle::Chronicle;
+use squall_story::timeline::state;
 
 fn read_trace(stored: &Stored, name: &str) -> Trace {
     let plain = stored.run(&format!("export {name} --to jsonl"), 0).out;
@@ -75,12 +76,12 @@ fn the_nodes_of_a_migrated_trace_are_those_of_its_replay() {
     stored.run("replay traces/pass.jsonl.zst --trace again.jsonl", 0);
     let before_each_delivery = |name: &str| {
         let trace = read_trace(&stored, name);
-        let timeline = Timeline::new(&trace);
-        let lives = state::lives(&timeline);
-        let rows = (0..timeline.events.len()).filter(|row| timeline.events[*row].kind == "deliver");
+        let timeline = Chronicle::new(&trace);
+        let lives = state::list_lives(&timeline);
+        let rows = (0..trace.events.len()).filter(|row| trace.events[*row].kind == "deliver");
         let nodes = rows.flat_map(|row| lives.iter().map(move |life| (life.state_at(row), life.log_at(row))));
         let with_last_term =
-            |(node, log): (state::NodeState, _)| (node, Option::and_then(log, |log| state::term_at(log, node.last)));
+            |(node, log): (state::NodeState, _)| (node, Option::and_then(log, |log| state::term_at(&log, node.last)));
         nodes.map(with_last_term).collect::<Vec<_>>()
     };
     let (migrated, true_nodes) = (

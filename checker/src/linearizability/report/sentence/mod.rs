@@ -517,8 +517,9 @@ impl Case<'_> {
                 } else {
                     "unfinished"
                 };
-                let described = self.history.describe(id);
-                let described = described.split(" (outcome unknown)").next().unwrap_or_default();
+                // With a bare acknowledgement, only the request is described.
+                let output = operation.output.or(Some(Output::Ok));
+                let described = self.history.describe_as(&Operation { output, ..operation });
                 format!("the {word} `{described}` of client {}", operation.client)
             })
             .collect();

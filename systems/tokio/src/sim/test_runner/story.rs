@@ -55,8 +55,12 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     let question = Question { at: None, last: 0 };
     let (mut explanation, reported) = Chronicle::new(&trace).explain_within(question, LINES)?;
     for sentence in &mut explanation.story {
-        sentence.place = rename(plan, &sentence.place);
-        sentence.text = rename(plan, &sentence.text);
+        for words in [&mut sentence.place, &mut sentence.text]
+            .into_iter()
+            .chain(&mut sentence.reported)
+        {
+            *words = rename(plan, words);
+        }
     }
     let mut story = strip_str(&render_sentences(&explanation.story, Layout::PLAIN)).to_string();
     if explanation.story_left_out > 0 {
