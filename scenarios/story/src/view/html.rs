@@ -1,7 +1,6 @@
 //! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
 use super::contents::{Contents, shortened};
-use crate::chronicle::names::is_of_servers;
 use crate::explain::{Explanation, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,6 +9,7 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use squall_base::plain;
 use squall_base::shell::quote_argument;
+use squall_base::recorded_scenario::RecordedScenario;
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
@@ -153,7 +153,7 @@ impl Frame {
 
 fn list_steps(explanation: &Explanation) -> Vec<Value> {
     let step = |step: &Sentence| {
-        let text = shortened(step.text.clone(), STEP_MAX);
+        let text = shortened(step.to_string(), STEP_MAX);
         json!({ "seq": step.seq, "t": step.t, "place": step.place, "text": text })
     };
     explanation.story.iter().map(step).collect()
@@ -162,7 +162,7 @@ fn list_steps(explanation: &Explanation) -> Vec<Value> {
 /// Returns what `page/servers.js` shows of the real servers of a system file, or null for any other system.
 fn describe_servers(contents: &Contents<'_>) -> Value {
     let timeline = contents.timeline;
-    if !is_of_servers(&timeline.header) {
+    if !timeline.scenario.is_of_servers() {
         return Value::Null;
     }
     let lanes = timeline.lanes.iter().enumerate();
@@ -201,12 +201,14 @@ pub fn hash_of(text: &str) -> String {
     STANDARD.encode(Sha256::digest(text))
 }
 
-/// Leaves out the line of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
+/// Leaves out the key of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
 /// secrets.
 fn without_system_text(toml: &str) -> String {
-    toml.split_inclusive('\n')
-        .filter(|line| !squall_base::names::records_servers(line))
-        .collect()
+    let mut shown = toml.to_owned();
+    if let Some(span) = RecordedScenario::read(toml).system_file {
+        shown.replace_range(span, "");
+    }
+    shown
 }
 
 /// Makes visible any characters that could reverse or hide parts of the document's strings.
@@ -258,7 +260,7 @@ impl Contents<'_> {
             has_file |= name == "system";
         }
         // An older trace has only the name of its system file's system, which no command accepts.
-        if is_of_servers(header) && !has_file {
+        if self.timeline.scenario.is_of_servers() && !has_file {
             return None;
         }
         // A capsule is a file that lists a run's faults and random outcomes. No seed reproduces its run.
