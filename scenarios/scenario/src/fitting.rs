@@ -63,8 +63,6 @@ impl Fitting {
         self.scenario.alternatives.retain(|list| list.path != path);
     }
 
-    }
-
     /// Returns the scenario's text, with `overrides` for some keys of its sections, such as `disk.sync`.
     ///
     /// The overrides are not checked. One that contradicts this scenario is reported by whoever reads the text, so it

@@ -194,7 +194,7 @@ impl Loader<'_> {
         let is_users = self.system.scenario(name).is_err();
         let is_given =
             |key: &str| self.set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);
-        let before = scenario.recovery.firm_deadlines;
+        let before = &scenario.recovery.firm_deadlines;
         let mut firm = scenario::DEADLINES.to_vec();
         firm.retain(|key| is_given(key) || before.iter().any(|known| known == key));
         (firm.len() > before.len() && !is_given(FIRM)).then(|| format!("{firm:?}"))
