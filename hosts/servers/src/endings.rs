@@ -130,11 +130,6 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
     place_on(failure, at)
 }
 
-/// Returns whether a child has ended for something that is not installed. A script may only have looked for that.
-pub(crate) fn may_be_probe(crash: &Crash) -> bool {
-    crash.child.is_some() && crash.find_missing_tool().is_some()
-}
-
 fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
     match crash.find_missing_tool() {
         Some(line) => blame_missing_tool(who, line, &crash.output_tail),

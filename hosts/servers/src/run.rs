@@ -193,7 +193,7 @@ impl HostedCluster for Run {
         match Servers::boot(&self.setup, node, start) {
             Ok(mut servers) => {
                 servers.machine.expose();
-                servers.await_ready(context);
+                servers.await_ready();
                 self.nodes[node.index()].replace(Some(servers));
             }
             Err(failure) => self.setup.record().halt(*failure),

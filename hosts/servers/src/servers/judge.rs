@@ -1,240 +1,214 @@
-//! What the crash or the end of a process means: a failure, an excuse, or only a restart.
+//! What the ending of a process means: a failure, an excuse, or nothing.
+//!
+//! [`judge`] is pure. `reports` acts on its verdicts, and `restarts` decides when a process runs again. The table of
+//! excuses in `docs/reference/verdicts.md` is the test of this module.
 
-use super::{Servers, Slot};
-use crate::dependencies;
-use crate::endings::{self, RecentCrash};
-use crate::machine::Machine;
-use simulator::{Duration, LocalTime, NodeId};
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::RESTART_AFTER;
-use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
-use squall_hosting::hosted::MachineContext;
+#[cfg(test)]
+mod tests;
+
+use super::state::{History, Judged, Life, State};
+use simulator::{Duration, LocalTime};
+use squall_hosting::endings::{Cause, Crash, JobEnd, find_excuse};
 use squall_hosting::incidents::Excuse;
+use squall_hosting::is_recent;
 use squall_hosting::panics::{Origin, Panic};
-use squall_linux::{End, JobId};
+use squall_linux::End;
 
-/// The pause before a restart doubles this often, for a process that keeps exiting.
-const DOUBLINGS_MAX: u32 = 3;
-/// A supervised process that has run for this long is out of its loop of restarts.
-const STABLE_AFTER: Duration = Duration::from_millis(10_000);
-/// The same for one that exits with 0. That is how a worker is recycled after some jobs.
+/// A supervised process that exits with 0 after this time is in no crash loop. That is how a worker is recycled.
 const RECYCLED_AFTER: Duration = Duration::from_millis(2_000);
 
-/// What has become of a crash.
-#[derive(Clone)]
-pub(super) enum Judged {
-    Failed,
-    Known(Box<Failure>),
-    /// It is a fair answer to an error of the disk, or to the death of a child.
-    Excused,
-    /// It ends the run like this only if the process ends for it.
-    Deferred(Box<Failure>),
+/// The exceptions with which Python reports the death of a child. A pool raises its own only at its next use.
+const OF_LOST_CHILD: [&str; 3] = ["BrokenProcessPool", "CalledProcessError", "WorkerLostError"];
+
+/// All that a verdict on a server's process depends on, apart from its ending.
+#[derive(Clone, Copy)]
+pub(super) struct Standing<'a> {
+    pub state: State,
+    pub life: &'a Life,
+    pub history: &'a History,
+    pub is_supervised: bool,
+    pub is_dependency: bool,
+    /// Whether it runs the command of its `upgrade`.
+    pub is_upgraded: bool,
+    /// Whether the kernel has just given it an error of the disk.
+    pub follows_disk_error: bool,
+    /// Whether it uses the network, while a known failure keeps down another server that it may need.
+    pub misses_server: bool,
+    pub period: Period,
+    pub now: LocalTime,
 }
 
-impl Servers {
-    pub(super) fn judge_crash(&mut self, job: JobId, crash: &Crash, follows_disk_error: bool, now: LocalTime) {
-        let slot = find_slot(&mut self.slots, job);
-        let name = &slot.process.name;
-        if slot
-            .last_crash
-            .as_ref()
-            .is_some_and(|(last, _)| last.is_repeated_by(crash, now))
-        {
-            return;
-        }
-        // An entry script waits for another server like this, and so does a program that relies on its supervisor.
-        let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
-        let of_connection = (is_tried_again && crash.is_failed_connection()).then_some(Excuse::FailedConnection);
-        let setup = &self.machine.setup;
-        let of_stop = slot.stopping.find_excuse(crash, now);
-        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection).or(of_stop) {
-            setup.record().incidents.excuse(name, excuse);
-            if matches!(excuse, Excuse::DiskError | Excuse::LostChild) {
-                slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Excused));
-            }
-            return;
-        }
-        let gaps = self.machine.kernel.describe_gaps();
-        let failure = endings::describe_crash(crash, name, self.node.into(), &gaps);
-        if endings::may_be_probe(crash) {
-            setup.record().incidents.excuse(name, Excuse::MissingTool);
-            slot.last_crash = Some((RecentCrash::new(crash, now), Judged::Deferred(Box::new(failure))));
-            return;
-        }
-        let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
-        let is_mistake = is_undefined || matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::Runtime);
-        let is_known = slot.fail(failure.clone(), is_mistake, self.node, &self.machine);
-        setup.record().has_undefined_behaviour |=
-            is_undefined && !is_known && crash.gap.is_none() && !slot.process.is_dependency;
-        let judged = if is_known {
-            Judged::Known(Box::new(failure))
-        } else {
-            Judged::Failed
-        };
-        slot.last_crash = Some((RecentCrash::new(crash, now), judged));
-    }
+/// How far the run has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Period {
+    /// The boot, or the time of the faults.
+    Faults,
+    /// The first half of `time.settle`.
+    Recovery,
+    /// All time after that.
+    LateRecovery,
+}
 
-    pub(super) fn judge_end(
-        &mut self,
-        job: JobId,
-        ended: &JobEnd,
-        follows_disk_error: bool,
-        context: &mut dyn MachineContext,
-    ) {
-        let now = self.machine.now(context);
-        let slot = find_slot(&mut self.slots, job);
-        let name = slot.process.name.as_str();
-        let how = describe_exit(&ended.end);
-        context.tell("process-ends", &format!("its process {name} has {how}"));
-        slot.last_end = Some((ended.end.clone(), ended.output_tail.clone()));
-        let setup = &self.machine.setup;
-        let who = format!("{name} on {}", self.node);
-        let has_just_exited = slot.stable_at.is_some();
-        let is_for_fault = slot.stopping.is_in_force() || slot.stopping.has_lost_child();
-        let is_new_mistake = |it: &Panic| it.origin == Origin::Runtime && !slot.stopping.had_printed(&it.message);
-        let failure = match slot.find_cause(ended, now) {
-            Some(Judged::Failed) => return,
-            Some(Judged::Known(failure) | Judged::Deferred(failure)) => Some(Failure::clone(failure)),
-            Some(Judged::Excused) => None,
-            // A handler at the top of a program catches its mistakes too.
-            None if (follows_disk_error || is_for_fault) && ended.logged.as_ref().is_some_and(is_new_mistake) => {
-                Some(endings::describe_stop(ended, name, self.node.into()))
-            }
-            None if slot.stopping.is_in_force() => None,
-            None if slot.stopping.has_lost_child() => {
-                setup.record().incidents.excuse(name, Excuse::LostChild);
-                None
-            }
-            None if follows_disk_error => {
-                setup.record().incidents.excuse(name, Excuse::DiskError);
-                None
-            }
-            None if slot.process.is_supervised => slot.supervise(ended, &self.machine, context),
-            None => {
-                let of_other = endings::find_other_party(ended, &who, "stopped");
-                Some(of_other.unwrap_or_else(|| endings::describe_stop(ended, name, self.node.into())))
-            }
-        };
-        if let Some(failure) = failure {
-            let is_mistake = ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime);
-            if !slot.fail(failure.clone(), is_mistake, self.node, &self.machine) {
-                return;
-            }
-            slot.note_known_ending(now);
-            let mut record = setup.record();
-            // No client and no test can miss a process that has run without a socket.
-            if record.with_sockets.contains(&job) || !record.was_ready {
-                record.known_outages.insert((self.node, job), failure);
-                record.known_endings.push(job);
-            }
-        }
-        if is_for_fault {
-            slot.restarts_at = slot.stopping.note_end(now);
-            slot.awaited_until = None;
-            return;
-        }
-        let restarts_at = LocalTime(now.0 + slot.find_pause().0);
-        slot.restarts_at = Some(restarts_at);
-        slot.awaited_until = None;
-        slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
-        slot.exits += 1;
-        if slot.process.is_dependency && has_just_exited {
-            let end = slot.describe_unready(self.node, "keeps exiting", &ended.output_tail);
-            setup.record().dependencies.note_overdue(self.node, job, end);
-        }
+/// Something bad that a process has done.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Ending<'a> {
+    /// One of its threads or children has crashed. The process may go on.
+    Crash(&'a Crash),
+    /// It has exited or died.
+    Exit(&'a JobEnd),
+    /// It has not reacted in time to `SIGTERM` or to a request, and is killed.
+    Unresponsive,
+    /// It is not ready in time after a restart.
+    NotReadyInTime,
+    /// It is not ready at the end of a run that has recovered.
+    NotReadyAtEnd,
+}
+
+/// What an ending means.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// It is nothing to report. For example, the process has obeyed a stop.
+    Harmless,
+    /// It follows from the process's last crash, whose verdict stands.
+    OfLastCrash,
+    Excused(Excuse),
+    /// A supervised process has done some work, and exited with 0.
+    Recycled,
+    /// A supervised process has exited, and is in no crash loop yet.
+    Supervised,
+    /// It fails the run, unless the failure is known or a dependency is to blame.
+    Fails(Offence),
+}
+
+/// Why an ending fails a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Offence {
+    Crash,
+    Exit,
+    /// A fault has made the process exit, but only through a mistake that it has caught and logged.
+    CaughtMistake,
+    CrashLoop,
+    NotReady,
+}
+
+/// Returns what an ending means for a server's process.
+pub(super) fn judge(process: &Standing<'_>, ending: Ending<'_>) -> Verdict {
+    let is_waiting = matches!(process.state, State::Waiting { .. });
+    match ending {
+        Ending::Crash(crash) => judge_crash(process, crash),
+        Ending::Exit(ended) => judge_exit(process, ended),
+        Ending::Unresponsive => Verdict::Excused(Excuse::SlowShutdown),
+        // A rollback may come before the end of the run, which would then see nothing amiss.
+        Ending::NotReadyInTime if process.is_upgraded && !is_waiting => Verdict::Excused(Excuse::UpgradeNotReady),
+        Ending::NotReadyInTime => Verdict::Harmless,
+        // A process that is known to fail, or is recycled all the time, may just be between two starts.
+        Ending::NotReadyAtEnd if process.history.has_known_failure || process.history.was_stable => Verdict::Harmless,
+        Ending::NotReadyAtEnd if process.is_dependency && !is_waiting => Verdict::Fails(Offence::NotReady),
+        Ending::NotReadyAtEnd => Verdict::Excused(Excuse::NotReadyAgain),
     }
 }
 
-fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
-    slots.iter_mut().find(|slot| slot.job == job).expect("each job has one")
+fn judge_crash(process: &Standing<'_>, crash: &Crash) -> Verdict {
+    let last_crash = process.life.last_crash.as_ref();
+    if last_crash.is_some_and(|(last, _)| last.is_repeated_by(crash, process.now)) {
+        return Verdict::OfLastCrash;
+    }
+    // An entry script waits for another server like this, and so does a program that relies on its supervisor.
+    let is_tried_again = !process.state.was_ready() && (crash.child.is_some() || process.is_supervised);
+    find_excuse(crash, process.follows_disk_error)
+        .or_else(|| (is_tried_again && crash.is_failed_connection()).then_some(Excuse::FailedConnection))
+        .or_else(|| find_excuse_of_stop(process, crash))
+        .or_else(|| may_be_probe(crash).then_some(Excuse::MissingTool))
+        .map_or(Verdict::Fails(Offence::Crash), Verdict::Excused)
 }
 
-impl Slot {
-    /// Returns whether a failure of this process is none of the application, and notes what it then means for the run.
-    /// If it `is_mistake` of the program, such as an invalid address, no missing dependency explains it.
-    fn blame_dependency(&self, failure: &mut Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
-        let setup = &machine.setup;
-        let mut record = setup.record();
-        if failure.kind == FailureKind::Inconclusive || failure.is_known(&setup.scenario) {
-            false
-        } else if !self.process.is_dependency {
-            !is_mistake && record.with_sockets.contains(&self.job) && record.dependencies.take_blame().is_some()
-        } else if setup.is_booting() {
-            // A boot ends at once. Before the process has come up, it is a failed boot as for any other.
-            if self.has_come_up || machine.is_ready(self.job) {
-                *failure = dependencies::describe_failure(&self.process.name, node, failure);
-            }
-            false
-        } else {
-            let end = dependencies::describe_failure(&self.process.name, node, failure);
-            record.dependencies.lose(end);
-            true
-        }
+/// Returns why a crash is no failure, if it only follows from the stop of this process or of its child.
+fn find_excuse_of_stop(process: &Standing<'_>, crash: &Crash) -> Option<Excuse> {
+    let panic = match &crash.cause {
+        Cause::Panic(panic) => Some(panic),
+        _ => None,
+    };
+    let class = panic.and_then(|panic| panic.class.as_deref()).unwrap_or_default();
+    // A worker reads from its parent, which has ended first. In a container both would have died together.
+    if process.state.is_stopped() && crash.child.is_some() && class == "EOFError" {
+        return Some(Excuse::BrokenConnection);
     }
+    // A server that has only lost a thread neither stops nor restarts.
+    let is_stop = crash.cause.is_deliberate() && panic.is_none_or(|panic| !panic.is_of_thread);
+    let lost_child_at = process.life.lost_child_at;
+    let names_child = lost_child_at.is_some() && OF_LOST_CHILD.iter().any(|name| class.ends_with(name));
+    (is_stop && (names_child || is_recent(lost_child_at, process.now))).then_some(Excuse::LostChild)
+}
 
-    /// As [`Setup::fail`], for a crash or an exit of this process.
-    fn fail(&mut self, mut failure: Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
-        let setup = &machine.setup;
-        let is_known = !self.blame_dependency(&mut failure, is_mistake, node, machine) && setup.fail(failure);
-        let mut record = setup.record();
-        record.has_process_failed = true;
-        self.has_failed_run |= !is_known && record.has_failed();
-        is_known
+/// Returns whether a child has ended for something that is not installed. A script may only have looked for that.
+fn may_be_probe(crash: &Crash) -> bool {
+    crash.child.is_some() && crash.find_missing_tool().is_some()
+}
+
+fn judge_exit(process: &Standing<'_>, ended: &JobEnd) -> Verdict {
+    let life = process.life;
+    // A server may take any time to notice the death of a child.
+    let has_lost_child = life.lost_child_at.is_some();
+    let follows_fault = process.state.is_stopped() || has_lost_child || process.follows_disk_error;
+    // A handler at the top of a program catches its mistakes too.
+    let is_new_mistake = |it: &Panic| it.origin == Origin::Runtime && !life.earlier_tail.contains(&it.message);
+    if is_of_last_crash(life, ended, process.now) {
+        Verdict::OfLastCrash
+    } else if follows_fault && ended.logged.as_ref().is_some_and(is_new_mistake) {
+        Verdict::Fails(Offence::CaughtMistake)
+    } else if process.state.is_stopped() {
+        Verdict::Harmless
+    } else if has_lost_child {
+        Verdict::Excused(Excuse::LostChild)
+    } else if process.follows_disk_error {
+        Verdict::Excused(Excuse::DiskError)
+    } else if process.is_supervised {
+        judge_supervised_exit(process, &ended.end)
+    } else {
+        Verdict::Fails(Offence::Exit)
     }
+}
 
-    /// Returns what has become of the crash for which the process has ended, if it has for one.
-    fn find_cause(&self, ended: &JobEnd, now: LocalTime) -> Option<&Judged> {
-        let (crash, judged) = self.last_crash.as_ref()?;
+fn is_of_last_crash(life: &Life, ended: &JobEnd, now: LocalTime) -> bool {
+    life.last_crash.as_ref().is_some_and(|(crash, judged)| {
         let has_done_without = matches!(judged, Judged::Deferred(_)) && !crash.is_last_word_of(ended);
-        (crash.explains(ended, now) && !has_done_without).then_some(judged)
-    }
+        crash.explains(ended, now) && !has_done_without
+    })
+}
 
-    /// Notes that a known failure has ended the process. In a crash loop, a process may bind its port or print its
-    /// `ready` line each time before it fails. So it counts as down until it has lived twice as long as this time.
-    fn note_known_ending(&mut self, now: LocalTime) {
-        let life = now.0.saturating_sub(self.started_at.unwrap_or(now).0);
-        let is_in_loop = self.has_known_failure && life < STABLE_AFTER.0;
-        self.doubted_until = is_in_loop.then(|| LocalTime(now.0 + self.find_pause().0 + 2 * life));
-        self.has_known_failure = true;
+fn judge_supervised_exit(process: &Standing<'_>, end: &End) -> Verdict {
+    let has_worked = process.life.is_restart && process.life.find_age(process.now) >= RECYCLED_AFTER;
+    match process.period {
+        _ if *end == End::Exited(0) && has_worked => Verdict::Recycled,
+        Period::Faults => Verdict::Supervised,
+        // It may exit only because it cannot reach the server that a known failure keeps down.
+        _ if process.misses_server => Verdict::Excused(Excuse::KnownOutage),
+        Period::LateRecovery if process.history.late_exits > 0 => Verdict::Fails(Offence::CrashLoop),
+        // It may only be waiting for another process, which takes its time to recover.
+        Period::Recovery | Period::LateRecovery => Verdict::Supervised,
     }
+}
 
-    fn find_pause(&self) -> Duration {
-        Duration(RESTART_AFTER.0 << self.exits.min(DOUBLINGS_MAX))
-    }
+/// Returns why a crash in a test is no failure. Tests have no disk that fails, and no fault stops them.
+pub(crate) fn find_excuse_of_test(crash: &Crash) -> Option<Excuse> {
+    let follows_disk_error = false;
+    let excuse = match find_excuse(crash, follows_disk_error) {
+        // The checks that the thread of a test was to make are lost with it.
+        Some(Excuse::BrokenConnection) if matches!(&crash.cause, Cause::Panic(panic) if panic.is_of_thread) => None,
+        // A script sees the exit code of such a child, and usually tries again.
+        None if crash.child.is_some() && crash.is_failed_connection() => Some(Excuse::FailedConnection),
+        other => other,
+    };
+    excuse.or_else(|| may_be_probe(crash).then_some(Excuse::MissingTool))
+}
 
-    /// Notes an exit that a supervisor deals with. Returns a failure if the process has been in a loop for too long.
-    fn supervise(&mut self, ended: &JobEnd, machine: &Machine, context: &mut dyn MachineContext) -> Option<Failure> {
-        let time = &machine.setup.scenario.time;
-        let now = machine.now(context);
-        let has_worked = self.restarted_at.is_some_and(|at| now.0 >= at.0 + RECYCLED_AFTER.0);
-        if ended.end == End::Exited(0) && has_worked {
-            self.late_exits = 0;
-            self.was_stable = true;
-            return None;
-        }
-        // It may have been recycled during the faults, and be in a loop only now.
-        self.was_stable &= self.late_exits == 0;
-        // The run must have the time to see it stable.
-        let stable_after = STABLE_AFTER.0.min(time.settle_ns / 4);
-        self.stable_at = Some(LocalTime(now.0 + self.find_pause().0 + stable_after));
-        let since_faults = context.true_time()?.0.checked_sub(time.chaos_ns)?;
-        let mut record = machine.setup.record();
-        let is_other = |(node, job): &(NodeId, JobId)| machine.me.node() != Some(*node) || *job != self.job;
-        let mut outages = record.known_outages.keys();
-        let misses_other = outages.any(|down| is_other(down) && record.contacts.may_be_missed(down.1));
-        if misses_other && record.with_sockets.contains(&self.job) {
-            // It may exit only because it cannot reach the server that a known failure keeps down.
-            record.incidents.excuse(&self.process.name, Excuse::KnownOutage);
-            return None;
-        }
-        drop(record);
-        self.late_exits += 1;
-        // Until then it may only be waiting for another process, which takes its time to recover.
-        if self.late_exits < 2 || since_faults < time.settle_ns / 2 {
-            return None;
-        }
-        let name = &self.process.name;
-        let of_other = endings::find_other_party(ended, &format!("{name} on {}", machine.me), "stopped");
-        Some(of_other.unwrap_or_else(|| endings::describe_restart_loop(ended, name, machine.me, self.late_exits)))
+/// Returns why an ending of the `[client]` is no failure.
+pub(crate) fn find_excuse_of_client(ending: Ending<'_>) -> Option<Excuse> {
+    let follows_disk_error = false;
+    match ending {
+        Ending::Crash(crash) => find_excuse(crash, follows_disk_error),
+        Ending::Exit(_) => Some(Excuse::ClientExit),
+        Ending::Unresponsive => Some(Excuse::ClientSilent),
+        Ending::NotReadyInTime | Ending::NotReadyAtEnd => None,
     }
 }

@@ -1,39 +1,45 @@
 //! The processes of one node, and their supervisor, which starts them and waits until they are ready.
 //!
-//! `judge` says what each crash and exit means, and `stops` carries out the faults of single processes.
+//! | module | what it owns |
+//! |---|---|
+//! | `state` | where a process stands |
+//! | `judge` | the verdict on each crash and exit |
+//! | `reports` | the failures and excuses that those verdicts give the run |
+//! | `restarts` | when a process runs again |
+//! | `stops` | the faults of single processes |
 
 mod judge;
+mod reports;
+mod restarts;
+mod state;
 mod stops;
 
+pub(crate) use judge::{Ending, find_excuse_of_client, find_excuse_of_test};
+
 use crate::dependencies;
-use crate::endings::RecentCrash;
 use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Start};
 use crate::order::LOOK_EVERY;
 use crate::setup::Setup;
-use judge::Judged;
-use serde_json::json;
+use judge::Verdict;
+use reports::Moment;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
-use squall_base::names::{DISTURBANCE, intern};
+use squall_base::names::intern;
 use squall_engine::prelude::Obstacle;
 use squall_engine::verdict::Failure;
 use squall_fs::Volume;
+use squall_hosting::GRACE;
+use squall_hosting::endings::describe_exit;
 use squall_hosting::hosted::MachineContext;
-use squall_hosting::incidents::Excuse;
-use squall_hosting::{GRACE, is_recent};
 use squall_linux::{End, JobId};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
+use state::{History, Life, State};
 use std::io;
 use std::rc::Rc;
-use stops::Stopping;
 
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);
-
-/// How long a run goes on after it has started a stopped process. A single long outage ends with the faults, so the
-/// process would otherwise hardly run on what it has found.
-const WATCHED_FOR: Duration = Duration::from_millis(5_000);
 
 /// A process that fails this soon after its start has never come up, even if it has seemed ready. Many bind their port
 /// before they read all their options, and `ready = ""` holds from the first instant.
@@ -43,10 +49,9 @@ const NOT_READY_AGAIN: &str = "has not got ready since its last start";
 
 pub(crate) struct Servers {
     pub machine: Machine,
-    node: NodeId,
     slots: Vec<Slot>,
-    /// The nanoseconds by which steps had moved its clock at the last event.
-    stepped: i64,
+    /// Its latest event.
+    moment: Moment,
     /// Whether a fault has ever stopped all its threads.
     was_suspended: bool,
     /// Whether a sync has failed since its last event.
@@ -59,39 +64,13 @@ pub(crate) struct Slot {
     /// Also its place in the file.
     pub job: JobId,
     pub process: &'static Process,
-    /// While its first start waits for its `after`, when it looks at those again.
-    looks_at: Option<LocalTime>,
-    restarts_at: Option<LocalTime>,
-    /// When it was last started again after an exit.
-    restarted_at: Option<LocalTime>,
-    exits: u32,
-    /// Whether it has been ready since its last start.
-    was_ready: bool,
-    /// Until when the run waits for that, after a restart. A server need not print its line twice.
-    awaited_until: Option<LocalTime>,
-    /// After a stop, until when the run goes on to see whether it stays up.
-    watched_until: Option<LocalTime>,
-    /// After a supervised exit, when it will have run for long enough.
-    stable_at: Option<LocalTime>,
-    /// Its supervised exits since the faults ended, and since it last ran for that long.
-    late_exits: u32,
-    /// Whether it has run for that long since the faults ended. The run does not wait for that twice.
-    was_stable: bool,
-    /// Whether a known failure has ever ended it.
-    has_known_failure: bool,
-    /// If a known failure keeps ending it, until when it counts as down even if it is ready.
-    doubted_until: Option<LocalTime>,
-    /// Its latest crash that it may end for, and what has become of that.
-    last_crash: Option<(RecentCrash, Judged)>,
-    /// When it has first run since its last start.
-    started_at: Option<LocalTime>,
+    state: State,
+    life: Life,
+    history: History,
     /// Whether it has ever been ready [some time](STARTING_FOR) after a start.
     has_come_up: bool,
     /// Whether a crash or an exit of it has failed the run.
     pub has_failed_run: bool,
-    stopping: Stopping,
-    /// Whether it has been restarted for an I/O error.
-    was_reset: bool,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(End, String)>,
 }
@@ -102,38 +81,27 @@ impl Servers {
         let slots = processes.map(|(place, process)| Slot {
             job: place as JobId,
             process,
-            looks_at: Some(LocalTime::ZERO),
-            restarts_at: None,
-            restarted_at: None,
-            exits: 0,
-            was_ready: false,
-            awaited_until: None,
-            watched_until: None,
-            stable_at: None,
-            late_exits: 0,
-            was_stable: false,
-            has_known_failure: false,
-            doubted_until: None,
-            last_crash: None,
-            started_at: None,
+            state: State::Waiting {
+                looks_at: LocalTime::ZERO,
+                awaited_until: None,
+            },
+            life: Life::default(),
+            history: History::default(),
             has_come_up: false,
             has_failed_run: false,
-            stopping: Stopping::default(),
-            was_reset: false,
             last_end: None,
         });
         let mut slots: Vec<Slot> = slots.collect();
         let commands: Vec<&Command> = slots.iter().flat_map(|slot| slot.process.list_commands()).collect();
-        let stepped = start.reading.stepped;
+        let moment = Moment::new(node, start.reading, None, setup);
         let mut machine = Machine::boot(setup, start, &commands)?;
         for slot in &mut slots {
             slot.start_in_order(node, &mut machine);
         }
         Ok(Self {
             machine,
-            node,
             slots,
-            stepped,
+            moment,
             was_suspended: false,
             has_failed_sync: false,
         })
@@ -143,9 +111,8 @@ impl Servers {
     pub(crate) fn copy(&mut self, setup: &Rc<Setup>, volume: &Volume, links: &mut LinkCopies) -> io::Result<Self> {
         Ok(Self {
             machine: self.machine.copy(setup, volume, links)?,
-            node: self.node,
             slots: self.slots.clone(),
-            stepped: self.stepped,
+            moment: self.moment,
             was_suspended: self.was_suspended,
             has_failed_sync: self.has_failed_sync,
         })
@@ -160,7 +127,7 @@ impl Servers {
         // A process that is shutting down has been ready, but is about to go.
         self.slots
             .iter()
-            .filter(|slot| !self.machine.is_ready(slot.job) || slot.stopping.is_in_force())
+            .filter(|slot| !self.machine.is_ready(slot.job) || slot.is_stopped())
     }
 
     /// Returns the processes that a boot waits for. What becomes of one that has come up is a matter for the run.
@@ -189,36 +156,31 @@ impl Servers {
     }
 
     /// Has the end of the run wait for its processes, which have just been started after a crash.
-    pub(crate) fn await_ready(&mut self, context: &mut dyn MachineContext) {
-        let now = self.machine.now(context);
+    pub(crate) fn await_ready(&mut self) {
         for slot in &mut self.slots {
-            slot.await_ready(now, &self.machine);
+            slot.await_ready(self.moment.now, &self.machine);
         }
     }
 
     /// Says why the run must go on for the sake of a process. Otherwise its last recovery would never be tested.
     pub(crate) fn find_unsettled(&self) -> Option<Obstacle> {
         self.slots.iter().find_map(|slot| {
-            let what = if slot.has_known_failure {
+            let history = &slot.history;
+            let what = match slot.state {
                 // It may never get over that.
-                return None;
-            } else if slot.is_waiting() && self.may_start(slot) {
-                "has not been started"
-            } else if slot.stopping.is_in_force() {
-                "has not been started again"
-            } else if slot.stable_at.is_some() && !slot.was_stable {
-                "keeps exiting"
-            } else if slot.awaited_until.is_some() || slot.restarts_at.is_some() && !slot.was_stable {
-                "is not ready again"
-            } else if slot.watched_until.is_some() {
-                "has only just been started again"
-            } else {
-                return None;
+                _ if history.has_known_failure => return None,
+                State::Waiting { .. } if self.may_start(slot) => "has not been started",
+                State::Stopping { .. } | State::Stopped { .. } => "has not been started again",
+                _ if history.stable_at.is_some() && !history.was_stable => "keeps exiting",
+                State::BackingOff { .. } if !history.was_stable => "is not ready again",
+                state if state.awaited_until().is_some() => "is not ready again",
+                _ if history.watched_until.is_some() => "has only just been started again",
+                _ => return None,
             };
             let name = &slot.process.name;
             Some(Obstacle {
                 place: intern(&format!("restarts/{name}")),
-                sentence: format!("{name} on {} {what}", self.node),
+                sentence: format!("{name} on {} {what}", self.moment.node),
                 is_late: true,
             })
         })
@@ -226,153 +188,133 @@ impl Servers {
 
     fn may_start(&self, slot: &Slot) -> bool {
         let setup = &self.machine.setup;
-        setup.record().order.may_start(setup.file, self.node, slot.job)
+        setup.record().order.may_start(setup.file, self.moment.node, slot.job)
     }
 
     /// Counts the processes that are not ready at the end of a run which passes all the same.
     pub(crate) fn excuse_unready(&self) {
-        let mut record = self.machine.setup.record();
         for slot in self.list_unready() {
-            // A process that is known to fail, or is recycled all the time, may just be between two starts.
-            if slot.has_known_failure || slot.was_stable {
-                continue;
-            }
-            if slot.process.is_dependency && !slot.is_waiting() {
-                let end = slot.describe_unready(self.node, NOT_READY_AGAIN, &self.find_output_tail(slot));
-                record.dependencies.lose(end);
-            } else {
-                record.incidents.excuse(&slot.process.name, Excuse::NotReadyAgain);
+            if let Verdict::Fails(_) = slot.judge(Ending::NotReadyAtEnd, &self.machine, self.moment) {
+                let output_tail = self.find_output_tail(slot);
+                let end =
+                    dependencies::describe_unready(&slot.process.name, self.moment.node, NOT_READY_AGAIN, &output_tail);
+                self.machine.setup.record().dependencies.lose(end);
             }
         }
     }
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
-        let own = self.slots.iter().filter_map(|slot| {
-            [
-                slot.looks_at,
-                slot.restarts_at,
-                slot.awaited_until,
-                slot.watched_until,
-                slot.stable_at,
-                slot.doubted_until,
-                slot.stopping.find_deadline(),
-            ]
-            .into_iter()
-            .flatten()
-            .min()
-        });
-        self.machine.find_deadline(own.min())
-    }
-
-    /// Moves all times along with a step of the clock. A supervisor measures on the monotonic clock, which has none.
-    fn follow_clock_steps(&mut self, stepped: i64) {
-        let step = stepped - std::mem::replace(&mut self.stepped, stepped);
-        if step == 0 {
-            return;
-        }
-        for slot in &mut self.slots {
-            let own = [
-                &mut slot.looks_at,
-                &mut slot.restarts_at,
-                &mut slot.restarted_at,
-                &mut slot.awaited_until,
-                &mut slot.watched_until,
-                &mut slot.stable_at,
-                &mut slot.doubted_until,
-                &mut slot.started_at,
-            ];
-            for time in own.into_iter().flatten().chain(slot.stopping.list_times()) {
-                time.0 = time.0.saturating_add_signed(step);
-            }
-        }
+        let own = self.slots.iter().filter_map(Slot::find_deadline).min();
+        let with_steps = own.map(|at| LocalTime(at.0.saturating_add_signed(self.moment.reading.stepped)));
+        self.machine.find_deadline(with_steps)
     }
 
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, context: &mut dyn MachineContext) {
-        let now = self.machine.now(context);
-        self.follow_clock_steps(context.read_clock().stepped);
-        if context.true_time().is_some() {
-            let setup = &self.machine.setup;
+        let setup = &self.machine.setup;
+        let moment = Moment::new(self.moment.node, context.read_clock(), context.true_time(), setup);
+        self.moment = moment;
+        if moment.true_time.is_some() {
             setup
                 .record()
                 .watches
                 .plan(setup.file, &setup.scenario, context.stream());
         }
         self.restart_after_io_errors(context);
-        self.carry_out_orders(now, context);
+        self.carry_out_orders(context);
         for slot in &mut self.slots {
-            if slot.looks_at.is_some_and(|at| at <= now) {
-                slot.looks_at = Some(LocalTime(now.0 + LOOK_EVERY.0));
-                if slot.start_in_order(self.node, &mut self.machine) {
-                    context.tell("process-starts", &format!("starts its process {}", slot.process.name));
-                    slot.await_ready(now, &self.machine);
-                }
-            }
-            if slot.restarts_at.take_if(|at| *at <= now).is_some() {
-                slot.restart(&mut self.machine, context);
-            }
-            let started_at = *slot.started_at.get_or_insert(now);
-            slot.has_come_up |=
-                self.machine.is_ready(slot.job) && slot.was_ready && now.0 >= started_at.0 + STARTING_FOR.0;
-            let is_overdue = slot.awaited_until.take_if(|at| *at <= now).is_some() && !slot.is_waiting();
-            if is_overdue && slot.find_upgrade(&self.machine).is_some() {
-                // A rollback may come before the end of the run, which would then see nothing amiss.
-                let mut record = self.machine.setup.record();
-                record.incidents.excuse(&slot.process.name, Excuse::UpgradeNotReady);
-            }
-            if is_overdue && slot.process.is_dependency {
-                let end = slot.describe_unready(self.node, NOT_READY_AGAIN, &self.machine.kernel.job_tail(slot.job));
-                let mut record = self.machine.setup.record();
-                record.dependencies.note_overdue(self.node, slot.job, end);
-            }
-            slot.watched_until.take_if(|at| *at <= now);
-            if slot.stable_at.take_if(|at| *at <= now).is_some() {
-                slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
-            }
+            slot.start_if_due(&mut self.machine, moment, context);
+            slot.let_time_pass(&self.machine, moment);
         }
         if let Some((Endpoint::Client(_), packet)) = &packet {
             self.machine.setup.record().coverage.datagrams += i64::from(matches!(packet.body, Body::Udp { .. }));
         }
         let notices = self.machine.advance(packet, context);
-        let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), context.read_clock().local);
         let has_failed_sync = std::mem::take(&mut self.has_failed_sync);
         for slot in &mut self.slots {
             let kernel = &mut self.machine.kernel;
-            slot.stopping.has_io_error |=
+            slot.life.has_io_error |=
                 kernel.take_io_error(slot.job) || has_failed_sync && kernel.has_met_disk_error(slot.job, GRACE.0);
         }
         for notice in notices {
-            let follows_disk_error =
-                |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
             match notice {
-                Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error(job), now),
+                Notice::Crashed(job, crash) => {
+                    find_slot(&mut self.slots, job).take_crash(&crash, &self.machine, moment)
+                }
                 Notice::Ended(job, ended) => {
-                    self.note_restart(job, &ended.end, follows_disk_error(job), context);
-                    self.judge_end(job, &ended, follows_disk_error(job), context);
+                    let slot = find_slot(&mut self.slots, job);
+                    let name = &slot.process.name;
+                    let how = describe_exit(&ended.end);
+                    context.tell("process-ends", &format!("its process {name} has {how}"));
+                    slot.take_exit(&ended, &self.machine, moment);
                 }
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }
         for slot in &mut self.slots {
-            if !slot.was_ready && self.machine.is_ready(slot.job) {
-                slot.was_ready = true;
-                slot.awaited_until = None;
-                if self.machine.setup.is_booting() {
-                    context.tell("process-ready", &format!("its process {} is ready", slot.process.name));
-                }
-            }
-            slot.doubted_until.take_if(|at| *at <= now);
-            if slot.doubted_until.is_none() && self.machine.is_ready(slot.job) {
-                self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
-            }
-            slot.publish_readiness(self.node, &self.machine);
+            slot.follow_readiness(&self.machine, moment, context);
         }
     }
+}
+
+fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
+    slots.iter_mut().find(|slot| slot.job == job).expect("each job has one")
 }
 
 impl Slot {
     /// Returns whether its first start still waits for its `after`.
     pub(crate) fn is_waiting(&self) -> bool {
-        self.looks_at.is_some()
+        matches!(self.state, State::Waiting { .. })
+    }
+
+    /// Returns whether a fault has stopped it, and it has not been started again.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.state.is_stopped()
+    }
+
+    fn find_deadline(&self) -> Option<LocalTime> {
+        let times = [
+            self.state.find_next_action(),
+            self.state.awaited_until(),
+            self.history.find_deadline(),
+        ];
+        times.into_iter().flatten().min()
+    }
+
+    fn start_if_due(&mut self, machine: &mut Machine, moment: Moment, context: &mut dyn MachineContext) {
+        let now = moment.now;
+        if self.state.find_next_action().is_none_or(|at| at > now) {
+            return;
+        }
+        match &mut self.state {
+            State::Waiting { looks_at, .. } => {
+                *looks_at = LocalTime(now.0 + LOOK_EVERY.0);
+                if self.start_in_order(moment.node, machine) {
+                    context.tell("process-starts", &format!("starts its process {}", self.process.name));
+                    self.await_ready(now, machine);
+                }
+            }
+            State::Stopped { .. } | State::BackingOff { .. } => self.restart(now, machine, context),
+            State::Starting { .. } | State::Ready | State::Stopping { .. } | State::Failed => {}
+        }
+    }
+
+    /// Ends the waits that are over.
+    fn let_time_pass(&mut self, machine: &Machine, moment: Moment) {
+        let now = moment.now;
+        self.life.started_at.get_or_insert(now);
+        self.has_come_up |=
+            machine.is_ready(self.job) && self.state.was_ready() && self.life.find_age(now) >= STARTING_FOR;
+        if let Some(awaited_until) = self.state.find_wait()
+            && awaited_until.take_if(|at| *at <= now).is_some()
+        {
+            self.take_timeout(machine, moment);
+        }
+        let history = &mut self.history;
+        history.watched_until.take_if(|at| *at <= now);
+        history.doubted_until.take_if(|at| *at <= now);
+        if history.stable_at.take_if(|at| *at <= now).is_some() {
+            history.was_stable |= std::mem::take(&mut history.late_exits) > 0;
+        }
     }
 
     /// Starts it unless it must wait, and returns whether it has.
@@ -384,49 +326,31 @@ impl Slot {
             .may_start(machine.setup.file, node, self.job);
         if may_start {
             machine.setup.record().order.note_start(node, self.job);
-            self.looks_at = None;
             self.start(machine);
         }
         may_start
     }
 
-    /// Tells the other machines whether it is ready.
-    fn publish_readiness(&self, node: NodeId, machine: &Machine) {
+    /// Notes whether it is ready after an event, and tells the other machines.
+    fn follow_readiness(&mut self, machine: &Machine, moment: Moment, context: &mut dyn MachineContext) {
+        let node = moment.node;
         let is_ready = machine.is_ready(self.job);
+        if is_ready && !self.state.was_ready() {
+            self.state.get_ready();
+            if machine.setup.is_booting() {
+                context.tell("process-ready", &format!("its process {} is ready", self.process.name));
+            }
+        }
         let mut record = machine.setup.record();
+        if is_ready && self.history.doubted_until.is_none() {
+            record.known_outages.remove(&(node, self.job));
+        }
         // A boot does not wait twice for a process, so nothing in it may.
         let has_come_up = self.has_come_up && machine.setup.is_booting();
         record.order.note_readiness(node, self.job, is_ready || has_come_up);
-        if is_ready && self.stable_at.is_none() {
+        if is_ready && self.history.stable_at.is_none() {
             record.dependencies.note_recovery(node, self.job);
         }
-    }
-
-    fn describe_unready(&self, node: NodeId, what: &str, output_tail: &str) -> Failure {
-        dependencies::describe_unready(&self.process.name, node, what, output_tail)
-    }
-
-    fn restart(&mut self, machine: &mut Machine, context: &mut dyn MachineContext) {
-        let name = &self.process.name;
-        let version = match self.find_upgrade(machine) {
-            Some(_) => ", with the command of its `upgrade`",
-            None => "",
-        };
-        context.trace(
-            "process-restarts",
-            &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job }),
-        );
-        let now = machine.now(context);
-        match context.true_time() {
-            Some(time) if self.stopping.is_in_force() => {
-                let watched = machine.setup.find_time_to_watch(time, WATCHED_FOR);
-                self.watched_until = Some(LocalTime(now.0 + watched.0));
-            }
-            _ => machine.setup.record().incidents.restart(name),
-        }
-        self.restarted_at = Some(now);
-        self.start(machine);
-        self.await_ready(now, machine);
     }
 
     /// Returns its second command, if the latest upgrade of its node was no rollback.
@@ -441,14 +365,14 @@ impl Slot {
             .unwrap_or(&self.process.command)
             .fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
-        self.was_ready = false;
-        self.started_at = None;
-        self.last_crash = None;
-        self.stopping = Stopping::default();
+        self.state = State::Starting { awaited_until: None };
+        self.life = Life::default();
     }
 
     fn await_ready(&mut self, now: LocalTime, machine: &Machine) {
         let patience = READY_WITHIN.0.min(machine.setup.scenario.time.settle_ns / 4);
-        self.awaited_until = Some(LocalTime(now.0 + patience));
+        if let Some(awaited_until) = self.state.find_wait() {
+            *awaited_until = Some(LocalTime(now.0 + patience));
+        }
     }
 }
