@@ -20,12 +20,14 @@ mod text;
 
 use node::{Node, NodeConfig, PROGRAM};
 use settings::Settings;
+use simulator::{ClientContext, ClientOf};
 use squall_engine::logbook;
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::hooks::{HostHooks, Origin, Traits};
+use squall_engine::system::caller::Caller;
+use squall_engine::system::hooks::{HostHooks, Origin};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
-use squall_engine::system::shorthands::Shorthands;
+use squall_engine::system::runnable::{Description, Inspector, Runnable};
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
 use squall_hosting::settings::SOAK;
 use squall_hosting::workload::Durability;
@@ -60,56 +62,63 @@ const SCENARIOS: [(&str, &str); 10] = scenarios![
 
 /// Registers the system, for `squall::main`.
 pub fn register() -> squall_engine::Registered {
-    Program.into()
-}
-
-struct Program;
-
-impl System for Program {
-    type Process = Node;
-
-    fn name(&self) -> &'static str {
-        "program"
-    }
-
-    fn about(&self) -> &'static str {
-        "your program, in any language, under a workload of Maelstrom (--program)"
-    }
-
-    fn models(&self) -> &'static [Model] {
-        &[Model::Kv]
-    }
-
-    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        SCENARIOS
+    let about = "your program, in any language, under a workload of Maelstrom (--program)";
+    let description = Description {
+        scenarios: SCENARIOS
             .into_iter()
             .chain(maelstrom::exercises::list_scenarios())
-            .collect()
+            .collect(),
+        shares: &[("partitions", 2), ("swarm", 30), ("crashes", 8)],
+        settings: &settings::ALL,
+        shorthands: Some(&maelstrom::options::SHORTHANDS),
+        log_properties: logbook::PROPERTIES.to_vec(),
+        sometimes: &[PEER_MESSAGE, SERVICE_REQUEST, CLIENT_REQUEST],
+        ..Description::of_host("program", about)
+    };
+    squall_engine::Registered::of_runnable(Program { description }, None)
+}
+
+/// Sends each attempt as one line, which one line answers.
+struct LineCaller;
+
+impl Caller<Node> for LineCaller {
+    const IS_LIBRARY: bool = false;
+
+    fn call<C: ClientOf<Node>>(
+        &mut self,
+        node: NodeId,
+        operation: Operation,
+        attempt: Attempt,
+        stall: Duration,
+        ctx: &mut ClientContext<'_, C>,
+    ) -> bool {
+        let Some(body) = workload::to_body(&operation) else {
+            return false;
+        };
+        ctx.send_stalled(node, node::Line::of_request(body, attempt.sequence), stall);
+        true
     }
 
-    fn shares(&self) -> &'static [(&'static str, u32)] {
-        &[("partitions", 2), ("swarm", 30), ("crashes", 8)]
+    fn receive<C: ClientOf<Node>>(
+        &mut self,
+        _: NodeId,
+        line: node::Line,
+        _: &mut ClientContext<'_, C>,
+    ) -> Option<Answer> {
+        Some(workload::to_answer(line.body()))
     }
+}
 
-    fn settings(&self) -> &'static [Setting] {
-        &settings::ALL
-    }
+struct Program {
+    description: Description,
+}
 
-    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
-        NodeConfig::new(cluster)
-    }
+impl Runnable for Program {
+    type Process = Node;
+    type Caller = LineCaller;
 
-    fn request(&self, operation: Operation, attempt: Attempt) -> Option<node::Line> {
-        let body = workload::to_body(&operation)?;
-        Some(node::Line::of_request(body, attempt.sequence))
-    }
-
-    fn is_idempotent(&self, _: &Operation) -> bool {
-        false
-    }
-
-    fn answer(&self, response: node::Line) -> Answer {
-        workload::to_answer(response.body())
+    fn description(&self) -> &Description {
+        &self.description
     }
 
     /// Says which faults a program is expected to survive.
@@ -132,6 +141,29 @@ impl System for Program {
         }
     }
 
+    fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        let settings = Settings::read(scenario).ok()?;
+        Some(Arc::new(Workload::new(settings.workload, scenario).for_program()))
+    }
+
+    fn configure(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
+        vec![NodeConfig::new(cluster); cluster.nodes().into()]
+    }
+
+    fn connect(&'static self, _: &[NodeConfig], _: ClientId) -> LineCaller {
+        LineCaller
+    }
+
+    fn inspector(&self) -> &impl Inspector<Node> {
+        self
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<Node> {
+        self
+    }
+}
+
+impl Inspector<Node> for Program {
     fn properties(&self) -> Vec<OwnProperty<Node>> {
         vec![
             OwnProperty::with(PROGRAM, "the program keeps running, and reports no failure", |_| {
@@ -143,14 +175,6 @@ impl System for Program {
                 |_| node::Unbroken(LINE_PROTOCOL),
             ),
         ]
-    }
-
-    fn log_properties(&self) -> Vec<&'static str> {
-        logbook::PROPERTIES.to_vec()
-    }
-
-    fn sometimes(&self) -> &'static [Sometimes] {
-        &[PEER_MESSAGE, SERVICE_REQUEST, CLIENT_REQUEST]
     }
 
     fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
@@ -169,11 +193,6 @@ impl System for Program {
         node.reports.progress()
     }
 
-    /// A program may report roles and yet have no leader, so only its clients tell whether it works.
-    fn is_led(&self, _: &Survivors<'_, Node>) -> bool {
-        true
-    }
-
     fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
         node::find_obstacle(survivors)
     }
@@ -181,21 +200,9 @@ impl System for Program {
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
         Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.workload.wait())
     }
-
-    fn host_hooks(&self) -> &impl HostHooks<Node> {
-        self
-    }
 }
 
 impl HostHooks<Node> for Program {
-    fn traits(&self) -> &'static Traits {
-        &Traits::WITH_FILES
-    }
-
-    fn shorthands(&self) -> Option<&'static Shorthands> {
-        Some(&maelstrom::options::SHORTHANDS)
-    }
-
     fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
         let is_built_in = origin == Origin::Scenario && scenario.name == "crashes" && scenario.is_generic();
         if is_built_in && Durability::of(scenario) == Durability::Kill {
@@ -207,15 +214,6 @@ impl HostHooks<Node> for Program {
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
         Settings::read(scenario).is_ok_and(|settings| settings.must_survive(scenario))
-    }
-
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
-        Some(vec![NodeConfig::new(cluster); cluster.nodes().into()])
-    }
-
-    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        let settings = Settings::read(scenario).ok()?;
-        Some(Arc::new(Workload::new(settings.workload, scenario).for_program()))
     }
 
     /// A store may stay read-only after a failed sync.

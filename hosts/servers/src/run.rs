@@ -16,7 +16,7 @@ use crate::{loops, secrets, shown, verdict};
 use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
-use squall_engine::system::own_client::Outcome;
+use squall_engine::system::caller::Outcome;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
 use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};

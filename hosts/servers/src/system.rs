@@ -12,9 +12,10 @@ use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::binding::list_given_overrides;
 use squall_engine::system::hooks::{Declaration, Origin, Traits};
 use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::system::runnable::Description;
 use squall_engine::system::{self, Info};
 use squall_hosting::endings::KEEPS_RUNNING;
-use squall_hosting::hosted::{self, Description, HostedSystem};
+use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Durability, Workload};
 use squall_scenario::harness::{HostedProcess, register_processes};
@@ -26,20 +27,6 @@ use std::sync::Arc;
 const RUNS: u64 = 100;
 /// Real servers wait long before they reconnect. A run ends as soon as they have, so a generous limit costs nothing.
 const CATCH_UP: Duration = Duration::from_millis(30_000);
-
-const PROPERTIES: [(&str, &str); 3] = [
-    (
-        KEEPS_RUNNING,
-        "no process dies, and one exits only after an error of its disk or if it is supervised",
-    ),
-    (ASSERTION, "no assertion of an Antithesis SDK fails"),
-    (TEST, "each test program exits with 0, in time"),
-];
-
-const CAUSES: &str = "\
-the usual causes:
-  a real file that has changed between the runs, or a folder that a process lists, such as {here}
-  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`";
 
 struct Described {
     variants: &'static Variants,
@@ -77,16 +64,13 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     let described = Described {
         variants,
         description: Description {
-            name: &file.name,
-            about: &file.about,
-            nodes: file.nodes,
-            has_clients: file.client.is_some(),
+            shape: describe_shape(file),
             traits: Box::leak(Box::new(traits)),
             scenarios: variants.given.catalogue.fitted.clone(),
             settings: settings::list().leak(),
-            situations: file.list_situations().leak(),
-            properties: &PROPERTIES,
-            nondeterminism_causes: CAUSES,
+            message_kinds: &squall_net::packet::KINDS,
+            sometimes: file.list_situations().leak(),
+            ..Description::of_host(&file.name, &file.about)
         },
     };
     let info = hosted::register(described, &OnLastingThread);
@@ -107,6 +91,7 @@ fn describe_traits(file: &File, declaration: Declaration) -> Traits {
     let mut traits = Traits::WITH_FILES;
     traits.declaration = Some(declaration);
     traits.default_runs = Some(RUNS);
+    traits.has_real_servers = true;
     if file.processes.iter().any(|process| process.is_dependency) {
         // It is an application. One seed of each scenario takes minutes, and these are the faults that it meets most.
         traits.early_scenarios = &["kills", "deploys"];
@@ -128,6 +113,14 @@ fn describe_traits(file: &File, declaration: Declaration) -> Traits {
     traits
 }
 
+fn describe_shape(file: &File) -> SystemShape {
+    let shape = SystemShape::default().nodes([file.nodes]);
+    match file.client {
+        Some(_) => shape,
+        None => shape.without_clients(),
+    }
+}
+
 fn list_processes(file: &'static File) -> Vec<HostedProcess> {
     let describe = |process: &'static file::Process| HostedProcess {
         name: &process.name,
@@ -141,6 +134,20 @@ fn list_processes(file: &'static File) -> Vec<HostedProcess> {
 
 impl HostedSystem for Described {
     type Cluster = Run;
+
+    const PROPERTIES: &'static [(&'static str, &'static str)] = &[
+        (
+            KEEPS_RUNNING,
+            "no process dies, and one exits only after an error of its disk or if it is supervised",
+        ),
+        (ASSERTION, "no assertion of an Antithesis SDK fails"),
+        (TEST, "each test program exits with 0, in time"),
+    ];
+
+    const NONDETERMINISM_CAUSES: &'static str = "\
+the usual causes:
+  a real file that has changed between the runs, or a folder that a process lists, such as {here}
+  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`";
 
     fn description(&self) -> &Description {
         &self.description

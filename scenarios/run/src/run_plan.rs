@@ -1,7 +1,7 @@
 //! A run as data: the fault schedule, each client's requests and the random decisions. A run plan spells out everything
 //! a seed determines, so it can be saved, edited in one place and run without the seed.
 
-use crate::system::System;
+use crate::system::Runnable;
 use crate::workloads::WorldOf;
 use crate::workloads::tasks::Tasks;
 use serde::{Deserialize, Serialize};
@@ -62,7 +62,7 @@ impl RunPlan {
     /// phase, or `None` if that phase has not ended.
     ///
     /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
-    pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
+    pub fn of<S: Runnable>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
         let mut plan = Self::default();
         for (index, applied) in world.applied().iter().enumerate() {
             let action = applied.fault.action.clone();

@@ -63,13 +63,19 @@ fn one_host_boots_all_kernels() {
 }
 
 #[test]
-fn only_the_adapter_makes_a_state_machine_of_real_servers() {
-    let found = find(&["hosts/servers", "hosts/common"], &[" System for ", "HostHooks<"]);
-    assert!(!found.is_empty());
-    assert!(
-        found.iter().all(|path| path == "hosts/common/src/hosted/adapter.rs"),
-        "{found:?}"
-    );
+fn no_host_poses_as_a_state_machine() {
+    let found = find(&["hosts", "systems/tokio/src"], &[" System for "]);
+    assert_eq!(found, [""; 0], "implement `Runnable`, which needs no stubs");
+}
+
+#[test]
+fn the_run_loop_knows_no_state_machine() {
+    let mut found = find(&["scenarios/run/src"], &["S: System"]);
+    found.retain(|path| !path.starts_with("scenarios/run/src/system/"));
+    found.dedup();
+    // A probe and a registration name the user's type.
+    let doors = ["scenarios/run/src/run/mod.rs", "scenarios/run/src/run/registration.rs"];
+    assert_eq!(found, doors, "the run loop is generic over `Runnable`");
 }
 
 #[test]

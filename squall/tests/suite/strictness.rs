@@ -5,6 +5,7 @@ use raft_kv::RaftKv;
 use simulator::{NodeId, Step, StepKind};
 use squall::run::{Probe, RunOptions, Steering, run, run_steered};
 use squall::scenario::{Scenario, parse};
+use squall::system::StateMachine;
 use squall::verdict::Failure;
 use squall::workloads::WorldOf;
 
@@ -58,7 +59,7 @@ fn a_wipe_that_is_announced_once_is_announced_until_the_node_has_synced() {
     );
     for (notice, expected) in [("every-boot", [true; 3]), ("once", [true, true, false])] {
         let mut said = Vec::new();
-        let look = |world: &WorldOf<RaftKv>, step: &Step| {
+        let look = |world: &WorldOf<StateMachine<RaftKv>>, step: &Step| {
             if step.kind == StepKind::Restarted {
                 said.push(world.is_wiped(NodeId(1)));
                 assert!(world.process(NodeId(1)).unwrap().raft().status().amnesia);

@@ -6,6 +6,7 @@ use simulator::{Endpoint, NodeId, Step, StepKind};
 use squall::run::{Probe, RunOptions, RunReport, Steering, run_steered};
 use squall::scenario::Scenario;
 use squall::system::PlantedBug;
+use squall::system::StateMachine;
 use squall::workloads::WorldOf;
 use std::collections::BTreeSet;
 
@@ -125,7 +126,7 @@ pub fn run_with_probe(scenario: &Scenario, seed: u64, bug: Option<&'static Plant
     let mut seen = GroundTruth::default();
     let mut last: Vec<Option<(Brief, usize)>> = Vec::new();
     let mut network = None;
-    let look = |world: &WorldOf<RaftKv>, step: &Step| {
+    let look = |world: &WorldOf<StateMachine<RaftKv>>, step: &Step| {
         let usual = *network.get_or_insert_with(|| *world.network());
         last.resize(world.nodes().count(), None);
         let node = step.node.map(|node| {
@@ -191,7 +192,7 @@ pub fn run_with_probe(scenario: &Scenario, seed: u64, bug: Option<&'static Plant
 struct Brief(Option<[u64; 11]>, bool);
 
 impl Brief {
-    fn of(world: &WorldOf<RaftKv>, node: NodeId) -> Self {
+    fn of(world: &WorldOf<StateMachine<RaftKv>>, node: NodeId) -> Self {
         let of = |node: &KvNode| {
             let raft = node.raft();
             let last = raft.log().last();
@@ -216,7 +217,7 @@ impl Brief {
     }
 }
 
-fn held(world: &WorldOf<RaftKv>, node: NodeId) -> ObservedNode {
+fn held(world: &WorldOf<StateMachine<RaftKv>>, node: NodeId) -> ObservedNode {
     ObservedNode {
         up: world.is_up(node),
         paused: world.is_paused(node),
@@ -224,7 +225,7 @@ fn held(world: &WorldOf<RaftKv>, node: NodeId) -> ObservedNode {
     }
 }
 
-fn faults(world: &WorldOf<RaftKv>, network: bool) -> Faults {
+fn faults(world: &WorldOf<StateMachine<RaftKv>>, network: bool) -> Faults {
     let nodes = || world.nodes();
     let those = |which: &dyn Fn(NodeId) -> bool| nodes().filter(|node| which(*node)).map(NodeId::index).collect();
     let pairs = nodes().flat_map(|from| nodes().map(move |to| (from, to)));

@@ -17,7 +17,6 @@ use squall::prelude::{
 };
 use squall::scenario::{FOR_ANY_SYSTEM, SystemShape, log};
 use squall::system::GENERIC_SHARES;
-use squall::system::hooks::HostHooks;
 use squall::workload::Workload;
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
@@ -188,12 +187,6 @@ impl<M: Simulated> System for MachineSystem<M> {
         kit::can_lose(lost, all, orders, held) && recovery::can_elect(&cores)
     }
 
-    fn host_hooks(&self) -> &impl HostHooks<Node<M>> {
-        self
-    }
-}
-
-impl<M: Simulated> HostHooks<Node<M>> for MachineSystem<M> {
     fn nondeterminism_causes(&self) -> Option<&'static str> {
         Some(NONDETERMINISM_CAUSES)
     }

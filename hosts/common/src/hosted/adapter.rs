@@ -1,11 +1,10 @@
-//! Makes one of the engine's systems of a hosted one. All that is only there to please that trait is in this file.
+//! Makes a hosted system runnable.
 
 use super::client::Client;
 use super::node::{Node, Shared};
 use super::{BootRequest, HostedCluster, HostedSystem};
 use crate::settings::SOAK;
 use crate::workload::settings::read_number;
-use crate::workload::to_body;
 use send_wrapper::SendWrapper;
 use serde_json::json;
 use simulator::supervisor::Restart;
@@ -15,79 +14,66 @@ use squall_engine::prelude::*;
 use squall_engine::run::sandbox::Sandbox;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::Info;
-use squall_engine::system::hooks::{HostHooks, Origin, Traits};
-use squall_engine::system::own_client::OwnClient;
+use squall_engine::system::hooks::{HostHooks, Origin};
 use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::system::runnable::{Description, Inspector, Runnable};
 use squall_engine::verdict::Failure;
 use squall_engine::{Registered, panics};
-use squall_net::packet::{Body, KINDS, Packet};
-use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 /// Registers a hosted system, whose runs are made in `sandbox`.
 pub fn register(system: impl HostedSystem, sandbox: &'static dyn Sandbox) -> &'static Info {
-    Registered::in_sandbox(Adapter(system), sandbox).info()
+    Registered::of_runnable(Adapter(system), Some(sandbox)).info()
 }
 
 struct Adapter<H>(H);
 
 type NodeOf<H> = Node<<H as HostedSystem>::Cluster>;
 
-impl<H: HostedSystem> System for Adapter<H> {
+impl<H: HostedSystem> Runnable for Adapter<H> {
     type Process = NodeOf<H>;
+    type Caller = Client<H::Cluster>;
 
-    fn name(&self) -> &'static str {
-        self.0.description().name
-    }
-
-    fn about(&self) -> &'static str {
-        self.0.description().about
-    }
-
-    fn shape(&self) -> SystemShape {
-        let description = self.0.description();
-        let shape = SystemShape::default().nodes([description.nodes]);
-        if description.has_clients {
-            shape
-        } else {
-            shape.without_clients()
-        }
-    }
-
-    /// Makes what all nodes of a run share. `boot_all` calls this once, and gives each a clone.
-    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> Shared<H::Cluster> {
-        Shared {
-            cluster: SendWrapper::new(self.0.create_cluster(cluster)),
-            clients: cluster.clients().into(),
-        }
-    }
-
-    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        self.0.description().scenarios.clone()
-    }
-
-    fn message_kinds(&self) -> &'static [&'static str] {
-        &KINDS
-    }
-
-    fn settings(&self) -> &'static [Setting] {
-        self.0.description().settings
+    fn description(&self) -> &Description {
+        self.0.description()
     }
 
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         self.0.assumptions(cluster)
     }
 
+    fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.0.workload(scenario)
+    }
+
+    fn configure(&self, cluster: &Cluster<'_>) -> Vec<Shared<H::Cluster>> {
+        let shared = Shared {
+            cluster: SendWrapper::new(self.0.create_cluster(cluster)),
+            clients: cluster.clients().into(),
+        };
+        vec![shared; cluster.nodes().into()]
+    }
+
+    fn connect(&'static self, nodes: &[Shared<H::Cluster>], id: ClientId) -> Self::Caller {
+        Client::new(nodes[0].clone(), id)
+    }
+
+    fn inspector(&self) -> &impl Inspector<NodeOf<H>> {
+        self
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<NodeOf<H>> {
+        self
+    }
+}
+
+impl<H: HostedSystem> Inspector<NodeOf<H>> for Adapter<H> {
     fn status(&self, node: &NodeOf<H>) -> Option<NodeStatus> {
         node.cluster.is_leader(node.id).map(|is_leader| NodeStatus {
             word: if is_leader { "leader" } else { "follower" },
             epoch: 0,
             is_primary: Some(is_leader),
         })
-    }
-
-    fn sometimes(&self) -> &'static [Sometimes] {
-        self.0.description().situations
     }
 
     fn observe<T: Reporter>(&self, node: &mut NodeOf<H>, tell: &mut T) -> Result<(), T::Stop> {
@@ -99,7 +85,7 @@ impl<H: HostedSystem> System for Adapter<H> {
 
     fn properties(&self) -> Vec<OwnProperty<NodeOf<H>>> {
         let to_property = |&(name, about)| OwnProperty::with(name, about, move |_| Reported(name));
-        self.0.description().properties.iter().map(to_property).collect()
+        H::PROPERTIES.iter().map(to_property).collect()
     }
 
     fn obstacle(&self, survivors: &Survivors<'_, NodeOf<H>>) -> Option<Obstacle> {
@@ -114,77 +100,15 @@ impl<H: HostedSystem> System for Adapter<H> {
     fn catch_up(&self, _: &Survivors<'_, NodeOf<H>>, cluster: &Cluster<'_>) -> Duration {
         self.0.recovery_time(cluster.scenario)
     }
-
-    fn host_hooks(&self) -> &impl HostHooks<NodeOf<H>> {
-        self
-    }
-
-    // The rest are stubs.
-
-    /// The system's own workload takes the place of the model, but a scenario must name one.
-    fn models(&self) -> &'static [Model] {
-        &[Model::Kv]
-    }
-
-    /// Only tells the engine whether a client takes an operation. The packet is never sent.
-    fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
-        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        to_body(&operation).map(|_| Packet {
-            body: Body::Unreachable {
-                from: nowhere,
-                to: nowhere,
-            },
-            describe: |_| None,
-        })
-    }
-
-    /// Only a client's own process reads packets, so this answers no operation.
-    fn answer(&self, _: Packet) -> Answer {
-        Answer::new(0, Reply::Unknown)
-    }
-
-    fn is_idempotent(&self, _: &Operation) -> bool {
-        false
-    }
-
-    /// The shares of the generic scenarios were measured on state machines.
-    fn shares(&self) -> &'static [(&'static str, u32)] {
-        &[]
-    }
-
-    /// A change of roles may go unnoticed, so only the clients tell whether the cluster works.
-    fn is_led(&self, _: &Survivors<'_, NodeOf<H>>) -> bool {
-        true
-    }
 }
 
 impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
-    fn traits(&self) -> &'static Traits {
-        self.0.description().traits
-    }
-
     fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
         self.0.bind(scenario, origin)
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
         self.0.runs_by_default(scenario)
-    }
-
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<Shared<H::Cluster>>> {
-        Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
-    }
-
-    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.0.workload(scenario)
-    }
-
-    fn own_client<C: ClientOf<NodeOf<H>>>(
-        &self,
-        nodes: &[Shared<H::Cluster>],
-        id: ClientId,
-    ) -> Option<Box<dyn OwnClient<C>>> {
-        Some(Box::new(Client::new(nodes.first()?.clone(), id)))
     }
 
     fn boot_cluster<C: ClientOf<NodeOf<H>>>(&self, world: &mut World<NodeOf<H>, C>) {
@@ -231,7 +155,7 @@ impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
     }
 
     fn nondeterminism_causes(&self) -> Option<&'static str> {
-        Some(self.0.description().nondeterminism_causes)
+        Some(H::NONDETERMINISM_CAUSES)
     }
 }
 

@@ -6,13 +6,11 @@ use crate::stalls::Stalls;
 use crate::workload::to_body;
 use simulator::{ClientContext, ClientOf};
 use squall_engine::prelude::*;
-use squall_engine::system::own_client::{Outcome, OwnClient};
+use squall_engine::system::caller::{Caller, Outcome};
 use squall_net::packet::Packet;
-use std::fmt;
-use std::panic::AssertUnwindSafe;
 
 pub(super) struct Client<C> {
-    shared: AssertUnwindSafe<Shared<C>>,
+    shared: Shared<C>,
     id: ClientId,
     stalls: Stalls,
     has_run: bool,
@@ -22,7 +20,7 @@ impl<C: HostedCluster> Client<C> {
     pub(super) fn new(shared: Shared<C>, id: ClientId) -> Self {
         shared.cluster.network().add_client();
         Self {
-            shared: AssertUnwindSafe(shared),
+            shared,
             id,
             stalls: Stalls::default(),
             has_run: false,
@@ -43,19 +41,24 @@ impl<C: HostedCluster> Client<C> {
     }
 }
 
-impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
-    fn call(
+impl<C: HostedCluster> Caller<Node<C>> for Client<C> {
+    const IS_LIBRARY: bool = true;
+
+    fn call<A: ClientOf<Node<C>>>(
         &mut self,
         node: NodeId,
         operation: Operation,
         attempt: Attempt,
         stall: Duration,
         ctx: &mut ClientContext<'_, A>,
-    ) {
+    ) -> bool {
+        let Some(body) = to_body(&operation) else {
+            return false;
+        };
         self.stalls.begin_call(ctx.now(), stall);
         let call = Call {
             node,
-            body: to_body(&operation).expect("the system has accepted this operation"),
+            body,
             sequence: attempt.sequence,
         };
         let mut context = ClientMachineContext {
@@ -65,10 +68,17 @@ impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
         };
         self.shared.cluster.call(self.id, call, &mut context);
         self.run(None, ctx);
+        true
     }
 
-    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut ClientContext<'_, A>) {
+    fn receive<A: ClientOf<Node<C>>>(
+        &mut self,
+        from: NodeId,
+        packet: Packet,
+        ctx: &mut ClientContext<'_, A>,
+    ) -> Option<Answer> {
         self.run(Some((from.into(), packet)), ctx);
+        None
     }
 
     fn deadline(&self) -> Option<Time> {
@@ -84,7 +94,7 @@ impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
         true
     }
 
-    fn wake(&mut self, ctx: &mut ClientContext<'_, A>) {
+    fn wake<A: ClientOf<Node<C>>>(&mut self, ctx: &mut ClientContext<'_, A>) {
         self.run(None, ctx);
     }
 
@@ -94,11 +104,5 @@ impl<C: HostedCluster, A: ClientOf<Node<C>>> OwnClient<A> for Client<C> {
 
     fn find_lasting_error(&self) -> Option<String> {
         self.shared.cluster.find_lasting_error(self.id)
-    }
-}
-
-impl<C> fmt::Debug for Client<C> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the machine of {}", self.id)
     }
 }

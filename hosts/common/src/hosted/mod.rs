@@ -1,12 +1,11 @@
 //! Systems whose nodes and clients are all machines that run other people's programs.
 //!
 //! The engine's [`System`] describes a state machine, with requests, answers and a model. A hosted system has none of
-//! those. It implements [`HostedSystem`] and [`HostedCluster`] instead, and [`register`] wraps it in the one adapter
-//! that has the stubs.
+//! those. It implements [`HostedSystem`] and [`HostedCluster`] instead, and [`register`] makes it runnable.
 //!
 //! | module | what it owns |
 //! |---|---|
-//! | `adapter` | the engine's `System` and its hooks |
+//! | `adapter` | the engine's `Runnable`, with its inspector and its hooks |
 //! | `node`, `client` | the simulator's process and the engine's client, which pass each event on |
 //! | `context` | what a machine can do in the simulator during one event |
 
@@ -24,9 +23,10 @@ use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, TraceEvent};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::hooks::{Origin, Traits};
-use squall_engine::system::own_client::Outcome;
+use squall_engine::system::caller::Outcome;
+use squall_engine::system::hooks::Origin;
 use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::system::runnable::Description;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
 use squall_net::packet::Packet;
@@ -36,34 +36,16 @@ use std::sync::Arc;
 /// A packet that has arrived, with its sender.
 pub type Arrival = (Endpoint, Packet);
 
-/// What is known of a hosted system before any run.
-pub struct Description {
-    /// The name by which scenarios know it.
-    pub name: &'static str,
-    /// One line for `squall list systems`.
-    pub about: &'static str,
-    /// The only size that its cluster can have.
-    pub nodes: u16,
-    /// Whether its clients carry out the operations of a workload.
-    pub has_clients: bool,
-    /// What it is like.
-    pub traits: &'static Traits,
-    /// The name and the text of each built-in scenario.
-    pub scenarios: Vec<(&'static str, &'static str)>,
-    /// The keys of `[system]`.
-    pub settings: &'static [Setting],
-    /// What its nodes can [report](HostedCluster::take_situations).
-    pub situations: &'static [Sometimes],
-    /// The name and the meaning of each property whose [violations](HostedCluster::take_violation) it finds.
-    pub properties: &'static [(&'static str, &'static str)],
-    /// What usually makes two runs of one seed differ.
-    pub nondeterminism_causes: &'static str,
-}
-
 /// A system that is made of real programs.
 pub trait HostedSystem: Send + Sync + 'static {
     /// The machines of one run.
     type Cluster: HostedCluster;
+
+    /// The name and the meaning of each property whose [violations](HostedCluster::take_violation) it finds.
+    const PROPERTIES: &'static [(&'static str, &'static str)];
+
+    /// What usually makes two runs of one seed differ.
+    const NONDETERMINISM_CAUSES: &'static str;
 
     /// Returns what is known of it before any run.
     fn description(&self) -> &Description;

@@ -2,7 +2,7 @@
 
 use crate::operation::Operation;
 use crate::system::quorums::Quorums;
-use crate::system::{Survivors, System};
+use crate::system::{Inspector, Runnable, Survivors};
 use crate::workloads::WorldOf;
 use checker::sort;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
@@ -14,7 +14,7 @@ const FIRST_LASTING_CUT: u32 = 1 << 28;
 
 /// Returns faults that permanently crash or isolate nodes that the cluster can do without. Unlike a run, this knows no
 /// scenario, so it cannot tell spare nodes from the cluster's first members, and counts all as members.
-pub fn losses<S: System>(
+pub fn losses<S: Runnable>(
     system: &S,
     world: &WorldOf<S>,
     fallen: &[NodeId],
@@ -30,13 +30,13 @@ pub fn losses<S: System>(
 }
 
 /// Chooses permanent losses in a world whose faults have ended.
-pub(crate) struct LossChooser<'a, S: System> {
+pub(crate) struct LossChooser<'a, S: Runnable> {
     system: &'a S,
     world: &'a WorldOf<S>,
     quorums: Option<Quorums>,
 }
 
-impl<'a, S: System> LossChooser<'a, S> {
+impl<'a, S: Runnable> LossChooser<'a, S> {
     pub(crate) fn new(system: &'a S, world: &'a WorldOf<S>, assumptions: Assumptions, founders: u16) -> Self {
         let has_lost_data = |node: &NodeId| world.is_retired(*node) || world.broken_promises(*node) > 0;
         let quorums = Quorums {
@@ -140,7 +140,7 @@ impl<'a, S: System> LossChooser<'a, S> {
             }
             all = all.with_quorums(quorums);
         }
-        self.system.can_do_without(&lost, &all, (&asked, &scripted))
+        self.system.inspector().can_do_without(&lost, &all, (&asked, &scripted))
     }
 }
 

@@ -2,8 +2,7 @@
 
 use super::remaining::RemainingWork;
 use super::{BACK_WITHIN, clients_are_served};
-use crate::system::hooks::HostHooks;
-use crate::system::{Survivors, System};
+use crate::system::{Inspector, Runnable, Survivors};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{Duration, NodeId, Time};
@@ -113,7 +112,7 @@ impl RecoveryProgress {
     /// Computes the deadlines when the faults end. Lagging members get `allowance` extra time, and deadlines are capped
     /// at `time.settle` plus `allowance`. However, a deadline always leaves enough time for elections and operations at
     /// the scenario's latencies and sync times, and progress extends it: see [`RecoveryProgress::extend_deadline`].
-    pub fn new<S: System>(
+    pub fn new<S: Runnable>(
         system: &S,
         scenario: &Scenario,
         faults_end: Time,
@@ -126,7 +125,7 @@ impl RecoveryProgress {
         let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
-        let attempt_max = if system.host_hooks().traits().clients_back_off {
+        let attempt_max = if system.description().traits.clients_back_off {
             pace.patience_ns(&scenario.workload)
         } else {
             scenario.workload.timeout_ns
@@ -190,7 +189,7 @@ impl RecoveryProgress {
     }
 
     /// Samples the remaining work.
-    pub fn sample_remaining_work<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) {
+    pub fn sample_remaining_work<S: Runnable>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) {
         self.next_look = world.now() + Duration((self.patience.0 / LOOKS).max(1));
         if self.left.take_sample(system, world, lost) {
             self.moved = world.now();
@@ -205,7 +204,7 @@ impl RecoveryProgress {
 
     /// Extends an expired deadline if the cluster is still making progress, and returns whether it did. The remaining
     /// work must have shrunk within the time that the run's slowest links, disks and clients need for one step of it.
-    pub fn extend_deadline<S: System>(
+    pub fn extend_deadline<S: Runnable>(
         &mut self,
         system: &S,
         milestone: Milestone,
@@ -246,7 +245,7 @@ impl RecoveryProgress {
     }
 
     /// Records newly reached milestones. Returns whether all have been reached and the cluster is still healthy.
-    pub fn look<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
+    pub fn look<S: Runnable>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let survivors = &Survivors::of(world, lost);
         let now = world.now();
         let served = self.note(Milestone::Serve, now, || {
@@ -256,8 +255,10 @@ impl RecoveryProgress {
         if !served && self.reached.at(Milestone::Converge).is_some() {
             return false;
         }
-        let obstacle_free = self.note(Milestone::Elect, now, || system.is_led(survivors))
-            && self.note_now(Milestone::Converge, now, || system.is_free_of_obstacles(survivors));
+        let obstacle_free = self.note(Milestone::Elect, now, || system.inspector().is_led(survivors))
+            && self.note_now(Milestone::Converge, now, || {
+                system.inspector().is_free_of_obstacles(survivors)
+            });
         obstacle_free && served
     }
 
@@ -292,11 +293,11 @@ impl RecoveryProgress {
 
 /// Returns the time by which every running node's next timer has fired. A node whose clock was set back legitimately
 /// waits longer for its known leader, and ignores candidates in the meantime.
-fn elections_begin_by<S: System>(system: &S, world: &WorldOf<S>) -> Time {
+fn elections_begin_by<S: Runnable>(system: &S, world: &WorldOf<S>) -> Time {
     world
         .nodes()
         .filter_map(|id| {
-            let deadline = system.waits_until(world.process(id)?)?;
+            let deadline = system.inspector().waits_until(world.process(id)?)?;
             Some(world.clock(id).true_time(deadline))
         })
         .max()
@@ -305,12 +306,12 @@ fn elections_begin_by<S: System>(system: &S, world: &WorldOf<S>) -> Time {
 
 /// Returns the time from which the timers of all nodes run again. A clock that was set back holds up every timer that
 /// was set before, and all timers of a node that keeps its time from running backwards. One may be for a restart.
-fn timers_run_by<S: System>(world: &WorldOf<S>) -> Time {
+fn timers_run_by<S: Runnable>(world: &WorldOf<S>) -> Time {
     let behind = world.nodes().filter_map(|node| world.clock_behind_until(node));
     behind.max().map_or(Time::ZERO, |until| until + BACK_WITHIN)
 }
 
-fn all_clients<S: System>(world: &WorldOf<S>, is_so: impl Fn(&Client) -> bool) -> bool {
+fn all_clients<S: Runnable>(world: &WorldOf<S>, is_so: impl Fn(&Client) -> bool) -> bool {
     let mut clients = world.clients().filter_map(|client| world.client(client).client());
     clients.all(is_so)
 }

@@ -22,7 +22,7 @@ pub(crate) use losses::collect_nodes;
 pub use losses::losses;
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 
-use crate::system::{Cluster, Obstacle, Survivors, System};
+use crate::system::{Cluster, Inspector, Obstacle, Runnable, Survivors};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
@@ -38,7 +38,7 @@ pub use crate::verdict::RECOVERS;
 pub(crate) const BACK_WITHIN: Duration = Duration::from_millis(1_000);
 
 /// Returns a failure that explains why the cluster missed a milestone's deadline.
-pub fn why_not<S: System>(
+pub fn why_not<S: Runnable>(
     system: &S,
     world: &WorldOf<S>,
     lost: &BTreeSet<NodeId>,
@@ -48,8 +48,8 @@ pub fn why_not<S: System>(
     let survivors = Survivors::of(world, lost);
     // An obstacle is the system's own account of why its nodes have not converged. It `is_late` if clients can be
     // served in spite of it, as when a follower lags.
-    let mut obstacle = system.obstacle(&survivors);
-    if obstacle.is_none() && !system.is_led(&survivors) {
+    let mut obstacle = system.inspector().obstacle(&survivors);
+    if obstacle.is_none() && !system.inspector().is_led(&survivors) {
         obstacle = Some(Obstacle {
             place: "no-primary",
             sentence: "no node considers itself the leader".to_owned(),
@@ -99,8 +99,11 @@ pub fn why_not<S: System>(
     } else {
         // Only a system with a replicated log is known to have elections: a primary may be fixed or appointed.
         // Any program may report a log, so its properties alone do not show that it keeps one.
-        let has_entries = survivors.up().any(|(_, process)| system.progress(process).has > 0);
-        let keeps_log = !system.log_properties().is_empty() && (has_entries || !system.is_led(&survivors));
+        let has_entries = survivors
+            .up()
+            .any(|(_, process)| system.inspector().progress(process).has > 0);
+        let keeps_log =
+            !system.description().log_properties.is_empty() && (has_entries || !system.inspector().is_led(&survivors));
         let in_timeouts = if keeps_log {
             format!(" ({timeouts} election timeouts)")
         } else {
@@ -121,7 +124,7 @@ pub fn why_not<S: System>(
 }
 
 /// Describes the first client that still waits for a result.
-fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Option<Obstacle> {
+fn find_waiting_client<S: Runnable>(world: &WorldOf<S>, faults_end: Time) -> Option<Obstacle> {
     let (client, operation) = world
         .clients()
         .find_map(|id| Some((id, world.client(id).client()?.describe_request()?)))?;
@@ -155,7 +158,7 @@ fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Optio
 }
 
 /// Describes the first client that has operations left, when none has one in flight.
-fn find_unfinished_client<S: System>(world: &WorldOf<S>) -> Option<Obstacle> {
+fn find_unfinished_client<S: Runnable>(world: &WorldOf<S>) -> Option<Obstacle> {
     let client = world
         .clients()
         .find(|id| world.client(*id).client().is_some_and(|client| !client.has_served()))?;
@@ -173,13 +176,13 @@ fn not_served(sentence: String) -> Obstacle {
 }
 
 /// Returns the election timeout of a system that does not take it from the scenario.
-fn find_own_timeout<S: System>(system: &S, scenario: &Scenario) -> Option<DurationRange> {
+fn find_own_timeout<S: Runnable>(system: &S, scenario: &Scenario) -> Option<DurationRange> {
     system
         .assumptions(&Cluster::new(scenario, &Parameters::new(scenario, 0)))
         .election()
 }
 
-fn clients_are_served<S: System>(world: &WorldOf<S>) -> bool {
+fn clients_are_served<S: Runnable>(world: &WorldOf<S>) -> bool {
     world
         .clients()
         .all(|client| world.client(client).client().is_none_or(Client::has_served))

@@ -5,7 +5,7 @@
 //! has not received, applied or seen committed; and bytes of a snapshot in flight. For entries added since then,
 //! progress means a smaller backlog than at the previous sample.
 
-use crate::system::System;
+use crate::system::{Inspector, Runnable};
 use crate::workloads::WorldOf;
 use simulator::NodeId;
 use std::collections::BTreeSet;
@@ -34,8 +34,12 @@ struct NodeSample {
 
 impl RemainingWork {
     /// Takes the initial sample.
-    pub(crate) fn new<S: System>(system: &S, world: &WorldOf<S>) -> Self {
-        let ends = |id: NodeId| world.process(id).map_or(0, |node| system.progress(node).has);
+    pub(crate) fn new<S: Runnable>(system: &S, world: &WorldOf<S>) -> Self {
+        let ends = |id: NodeId| {
+            world
+                .process(id)
+                .map_or(0, |node| system.inspector().progress(node).has)
+        };
         let mut left = Self {
             entries: world.nodes().map(ends).max().unwrap_or(0),
             nodes: vec![NodeSample::default(); world.nodes().count()],
@@ -47,13 +51,13 @@ impl RemainingWork {
     }
 
     /// Takes a new sample. Returns whether any measure has improved.
-    pub(crate) fn take_sample<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
+    pub(crate) fn take_sample<S: Runnable>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let mut has_improved = false;
         // The last index and the commit index of each node that is up.
         let mut ends: Vec<(u64, u64)> = Vec::new();
         for id in world.nodes().filter(|id| !lost.contains(id)) {
             let Some(process) = world.process(id) else { continue };
-            let progress = system.progress(process);
+            let progress = system.inspector().progress(process);
             // Only the entries from the fault phase count here, or a leader that appends for ever would progress.
             let sample = NodeSample {
                 up: true,

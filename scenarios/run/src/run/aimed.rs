@@ -8,7 +8,7 @@
 //! [`Aim`]: crate::workloads::aim::Aim
 
 use super::{Checked, Run};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::workloads::Actor;
 use crate::workloads::client::Client;
 use simulator::{ClientId, Time};
@@ -27,7 +27,7 @@ impl NextCall {
     };
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Gives each new prompt to a client that is free to take it, and finds out whose pause now ends first.
     #[inline(never)]
     pub(super) fn schedule_calls(&mut self) {

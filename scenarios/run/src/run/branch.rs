@@ -4,7 +4,7 @@
 //! differ only in their last branch share the work up to it if the system's nodes can be copied.
 
 use super::{Checked, Phase, Run};
-use crate::system::System;
+use crate::system::Runnable;
 use simulator::Time;
 use squall_scenario::scenario::Fault;
 
@@ -19,7 +19,7 @@ pub struct Branch {
     pub faults: Vec<Fault>,
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Continues to `branch` and takes it.
     pub(super) fn take_branch(&mut self, branch: &Branch) -> Checked {
         self.advance_to(branch.at)?;

@@ -13,12 +13,11 @@ pub(super) use watch::CatchUpWatch;
 
 use super::{Checked, Run};
 use crate::situations::bit;
-use crate::system::System;
-use crate::system::hooks::HostHooks;
+use crate::system::{Inspector, Runnable};
 use simulator::{NodeId, Step, StepKind};
 use watch::{FollowerSight, LeaderSight};
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     #[cold]
     #[inline(never)]
     pub(super) fn hold_to_catching_up(&mut self, step: &Step) -> Checked {
@@ -72,8 +71,8 @@ impl<S: System> Run<'_, S> {
         Some(LeaderSight {
             id,
             condition: self.world.inspect_node(id),
-            decided: self.system.progress(process).decided,
-            sizes: self.system.host_hooks().replication_sizes(process),
+            decided: self.system.inspector().progress(process).decided,
+            sizes: self.system.inspector().replication_sizes(process),
             followers,
         })
     }
@@ -81,7 +80,7 @@ impl<S: System> Run<'_, S> {
     fn see_follower(&self, leader: NodeId, id: NodeId) -> Option<FollowerSight> {
         Some(FollowerSight {
             id,
-            progress: self.system.progress(self.world.process(id)?),
+            progress: self.system.inspector().progress(self.world.process(id)?),
             condition: self.world.inspect_node(id),
             links: [
                 self.world.inspect_link(leader.into(), id.into()),

@@ -3,11 +3,11 @@
 
 use super::Run;
 use crate::nemesis::LeaderGuess;
-use crate::system::System;
+use crate::system::Runnable;
 use simulator::{NodeId, Process, Step, StepKind};
 use squall_scenario::scenario::Cue;
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     #[inline(always)]
     pub(super) fn look_for_cues(&mut self, step: &Step) {
         if self.cues.is_some() {

@@ -4,7 +4,7 @@
 
 use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};
-use crate::system::System;
+use crate::system::Runnable;
 use serde::Serialize;
 use simulator::NodeId;
 use simulator::{Duration, SkipReason};
@@ -31,7 +31,7 @@ impl fmt::Display for Deviation {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Returns the deviations so far, faults first.
     pub(super) fn list_deviations(&self) -> Vec<Deviation> {
         let mut deviations = Vec::new();

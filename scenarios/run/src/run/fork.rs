@@ -13,7 +13,7 @@ use super::sandbox::{self, Sandbox};
 use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, Steering, is_listed};
 use crate::panics;
 use crate::run_plan::RunPlan;
-use crate::system::{PlantedBug, System};
+use crate::system::{PlantedBug, Runnable};
 use crate::verdict::{Failure, FailureKind};
 use crate::watchdog::WatchedRun;
 use simulator::{DecisionSource, Time};
@@ -27,7 +27,7 @@ pub struct Fork<'a> {
 }
 
 /// A paused run of system `S`.
-pub(super) struct PausedRun<'a, S: System> {
+pub(super) struct PausedRun<'a, S: Runnable> {
     pub run: Run<'a, S>,
 }
 
@@ -137,7 +137,7 @@ impl<'a> Fork<'a> {
     }
 }
 
-impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
+impl<'a, S: Runnable> Forked<'a> for PausedRun<'a, S> {
     fn begin(&mut self) -> Result<bool, Box<Failure>> {
         self.run.observe_all()?;
         Ok(self.run.copied().is_some())
@@ -199,7 +199,7 @@ impl<'a> Forked<'a> for RepeatedRun<'a> {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Makes the whole run, with the decisions of the future `number` after the time `from`.
     #[cold]
     pub(super) fn follow_future(&mut self, from: Time, number: u64) -> Checked {

@@ -6,14 +6,14 @@
 //! [`Footprint`]: crate::system::Footprint
 
 use super::{Checked, Run};
-use crate::system::{Cluster, Survivors, System};
+use crate::system::{Cluster, Inspector, Runnable, Survivors};
 use crate::verdict::{Failure, FailureKind};
 use simulator::{Duration, Time};
 
 /// The property's name in a failure.
 const BOUNDED: &str = "bounded";
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Runs on until every node is within its footprint, or fails if that takes longer than `time.settle`.
     pub(super) fn wait_for_bounds(&mut self) -> Checked {
         if !self.scenario.strictness().is_growth_bounded {
@@ -41,7 +41,7 @@ impl<S: System> Run<'_, S> {
         let cluster = Cluster::new(self.scenario, &self.draw);
         let survivors = Survivors::of(&self.world, &self.phase.recovery()?.lost);
         survivors.up().find_map(|(node, process)| {
-            let footprint = self.system.footprint(process, &cluster.at(node));
+            let footprint = self.system.inspector().footprint(process, &cluster.at(node));
             let (place, excess) = footprint.find_excess(self.world.count_stored_bytes(node))?;
             let waited = Duration(self.scenario.time.settle_ns);
             let message = format!("{waited} after the cluster recovered, {node} still {excess}");

@@ -4,14 +4,14 @@
 
 use super::{Checked, Run};
 use crate::situations::bit;
-use crate::system::System;
+use crate::system::Runnable;
 use checker::sort;
 use simulator::{CutId, NodeId, Stream};
 
 /// The first ID for what is left of the cuts, between those of triggered faults and of permanent losses.
 const FIRST_REMAINING_CUT: CutId = CutId(1 << 26);
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     #[cold]
     pub(super) fn heal_majority(&mut self) -> Checked {
         let majority = self.choose_majority();

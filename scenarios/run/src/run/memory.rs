@@ -7,7 +7,7 @@
 //! The limit follows from the memory that the process may use. A fixed one would refuse runs that fit.
 
 use super::{Checked, Run};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::verdict::{Failure, FailureKind};
 use crate::watchdog::count_most_threads;
 use std::sync::LazyLock;
@@ -34,7 +34,7 @@ fn share_out(available: u64, threads: u64) -> u64 {
     (available.saturating_sub(RESERVED) / 7 * 3 / threads).max(ALWAYS_ALLOWED)
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Ends the run as inconclusive if it holds too much data.
     #[inline(always)]
     pub(super) fn check_memory(&mut self) -> Checked {

@@ -77,9 +77,7 @@ pub use deviation::Deviation;
 pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
-#[doc(inline)]
-pub use registration::register;
-pub use registration::register_with;
+pub use registration::{Registered, register};
 pub use registry::{
     find_nondeterminism_causes, find_own_workload, find_sandbox, list_handlers, list_sandboxes, runs_by_default,
 };
@@ -95,7 +93,7 @@ use crate::setup;
 use crate::situations::Watcher;
 use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{Loss, OwnWorkload};
-use crate::system::{Judge, NodeStatus, PlantedBug, System};
+use crate::system::{Inspector, Judge, NodeStatus, PlantedBug, Runnable, StateMachine, System};
 use crate::verdict::Failure;
 use crate::watchdog::WatchedRun;
 use crate::workloads::WorldOf;
@@ -168,9 +166,9 @@ impl<F: FnMut(&dyn Any, &Step) + Send> Inspect for F {}
 
 impl<'a> Probe<'a> {
     /// Creates a probe that calls `inspect` after each step. It ignores runs of systems other than `S`.
-    pub fn new<S: System>(mut inspect: impl FnMut(&WorldOf<S>, &Step) + Send + 'a) -> Self {
+    pub fn new<S: System>(mut inspect: impl FnMut(&WorldOf<StateMachine<S>>, &Step) + Send + 'a) -> Self {
         Self(Box::new(move |world: &dyn Any, step: &Step| {
-            if let Some(world) = world.downcast_ref::<WorldOf<S>>() {
+            if let Some(world) = world.downcast_ref::<WorldOf<StateMachine<S>>>() {
                 inspect(world, step);
             }
         }))
@@ -251,7 +249,7 @@ impl Phase {
 }
 
 /// A run under way: the world, and everything that watches or disturbs it.
-struct Run<'a, S: System> {
+struct Run<'a, S: Runnable> {
     system: &'static S,
     world: WorldOf<S>,
     scenario: &'a Scenario,
@@ -317,7 +315,7 @@ struct Run<'a, S: System> {
     statuses: Vec<Option<NodeStatus>>,
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Checks the history of a run that has `ended`, and reports on it.
     fn conclude(mut self, inputs: &RunInputs<'_>, ended: Checked) -> RunReport {
         let scenario = inputs.scenario;
@@ -394,7 +392,7 @@ impl<S: System> Run<'_, S> {
     fn copied(&self) -> Option<Self> {
         Some(Self {
             system: self.system,
-            world: self.world.copied(&|process| self.system.copy(process))?,
+            world: self.world.copied(&|process| self.system.inspector().copy(process))?,
             scenario: self.scenario,
             draw: self.draw,
             properties: self.properties.clone_out_of_line(),

@@ -4,7 +4,7 @@
 
 use super::judgement::name_clients;
 use super::{Checked, Run};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{FinishedRun, OperationRecord, OrderClue, OwnWorkload};
 use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
@@ -14,7 +14,7 @@ use checker::sort;
 use simulator::{ClientId, Step};
 use std::hint::cold_path;
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Fails if the response that a client has just got does not fit its request.
     #[inline]
     pub(super) fn check_reply(&self, id: ClientId, step: &Step) -> Checked {

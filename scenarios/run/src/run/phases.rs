@@ -8,7 +8,7 @@ use crate::nemesis::PendingAction;
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
 use crate::setup;
 use crate::system::hooks::{HostHooks, TestScript};
-use crate::system::{Cluster, Survivors, System};
+use crate::system::{Cluster, Inspector, Runnable, Survivors};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use simulator::pulse::Stage;
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 /// Tells `fire_due_faults` that no event is left at this instant, so that no fault waits for one.
 const ALL_EVENTS: u64 = u64::MAX;
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Runs from the first boot until the cluster has recovered or a check has failed, and takes `branches` on the way.
     pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
@@ -155,7 +155,10 @@ impl<S: System> Run<'_, S> {
         };
         // Lagging nodes get extra time to catch up. No node counts as permanently lost yet.
         let none_lost = BTreeSet::new();
-        let extra_time = self.system.catch_up(&Survivors::of(&self.world, &none_lost), &cluster);
+        let extra_time = self
+            .system
+            .inspector()
+            .catch_up(&Survivors::of(&self.world, &none_lost), &cluster);
         let faults_applied = self.world.applied().len();
         let down_before_healing: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
         // Only triggered faults need to see who sends to whom.

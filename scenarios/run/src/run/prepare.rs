@@ -10,7 +10,7 @@ use super::{LINEARIZABLE, Phase, Run, RunInputs, registry};
 use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
-use crate::system::{Cluster, PlantedBug, System};
+use crate::system::{Cluster, Inspector, PlantedBug, Runnable};
 use crate::workloads::aim::Aim;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
@@ -20,7 +20,7 @@ use squall_scenario::harness::ProgressDemand;
 use squall_scenario::scenario::{Cue, Flip, Scenario};
 
 /// Builds a run that is ready for its first event.
-pub(super) fn prepare<'a, S: System>(
+pub(super) fn prepare<'a, S: Runnable>(
     system: &'static S,
     inputs: &RunInputs<'a>,
     sink: Option<Box<dyn TraceSink>>,
@@ -89,14 +89,14 @@ pub(super) fn prepare<'a, S: System>(
     watcher.forbid(never, scenario.expect.never_from_ns);
 
     // What judges the run.
-    let own_workload = crate::system::find_workload(system, scenario);
+    let own_workload = system.workload(scenario);
     let has_commands = own_workload.as_ref().is_some_and(|own| own.carries_commands());
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
         bug,
         ..Cluster::new(scenario, draw)
     };
-    let own = system.properties().into_iter();
+    let own = system.inspector().properties().into_iter();
     let own = own.filter(|property| is_listed(scenario, property.name));
     Ok(Run {
         system,
@@ -134,14 +134,14 @@ pub(super) fn prepare<'a, S: System>(
         gated,
         broken_promises: vec![0; draw.all_nodes().into()],
         statuses: vec![None; draw.all_nodes().into()],
-        observes: !system.log_properties().is_empty(),
+        observes: !system.description().log_properties.is_empty(),
         seed,
         faults_end: Time(scenario.time.chaos_ns),
     })
 }
 
 /// Returns the watch of `expect.progress`, if the scenario has that key.
-fn watch_progress<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<ProgressWatch>> {
+fn watch_progress<S: Runnable>(system: &S, cluster: &Cluster<'_>) -> Option<Box<ProgressWatch>> {
     let Cluster { scenario, draw, .. } = *cluster;
     if !scenario.demands_progress() {
         return None;
@@ -151,7 +151,7 @@ fn watch_progress<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Pr
 }
 
 /// Returns the watch of `expect.catch_up`, if the scenario has that key.
-fn watch_catching_up<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<CatchUpWatch>> {
+fn watch_catching_up<S: Runnable>(system: &S, cluster: &Cluster<'_>) -> Option<Box<CatchUpWatch>> {
     let Cluster { scenario, draw, .. } = *cluster;
     if scenario.strictness().catch_up == ProgressDemand::Off {
         return None;
@@ -177,7 +177,7 @@ pub(super) fn is_listed(scenario: &Scenario, property: &str) -> bool {
 }
 
 /// Builds those properties of replicated logs that the scenario asks for.
-fn build_log_properties<S: System>(system: &S, cluster: &Cluster<'_>) -> Properties {
+fn build_log_properties<S: Runnable>(system: &S, cluster: &Cluster<'_>) -> Properties {
     let Cluster {
         scenario, draw, flips, ..
     } = *cluster;
@@ -197,11 +197,15 @@ fn build_log_properties<S: System>(system: &S, cluster: &Cluster<'_>) -> Propert
         heartbeat_interval: scenario.cluster.heartbeat_ns,
         check_quorum: rules.check_quorum && is_constant(Flip::CheckQuorum),
     };
-    let (index, term) = system.founded_at();
+    let (index, term) = system.description().founded_at;
     let all = Properties::new(draw.nodes.into())
         .founded_at(index, term)
         .pre_vote(rules.pre_vote && is_constant(Flip::PreVote))
         .timing(timing);
-    let all = if system.defers_facts() { all.defer_facts() } else { all };
+    let all = if system.description().defers_facts {
+        all.defer_facts()
+    } else {
+        all
+    };
     all.only(&listed).expect("every listed property is one of them")
 }

@@ -4,14 +4,14 @@
 //! report what they execute, the effect is a failure even if nobody has seen it.
 
 use super::Run;
-use crate::system::System;
+use crate::system::Runnable;
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::client::{Client, OperationRecord};
 
 /// The property's name in a failure.
 const REFUSALS: &str = "refusals";
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     fn list_refused(&self) -> impl Iterator<Item = &OperationRecord> {
         let clients = self.world.clients().filter_map(|id| self.world.client(id).client());
         clients.flat_map(Client::recorded).filter(|record| record.is_refused())

@@ -5,7 +5,7 @@ use super::{DigestMark, Run};
 use crate::recovery::Reached;
 use crate::run_plan::RunPlan;
 use crate::situations::{Sighting, Situation, Situations};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::system::own_workload::{Figures, MeasuredRun, OwnWorkload};
 use crate::verdict::Failure;
 use checker::history::History;
@@ -66,7 +66,7 @@ pub struct RunReport {
     pub spin_loops: Option<String>,
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Returns whether each of the scenario's faults had an effect.
     fn take_effective_faults(&mut self) -> Vec<bool> {
         let Some(mut effects) = self.fault_effects.take() else {

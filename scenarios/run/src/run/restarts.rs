@@ -3,7 +3,7 @@
 
 use super::judgement::{Judgement, name_clients};
 use super::{Checked, Run};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{Loss, OperationRecord, OwnWorkload};
 use crate::verdict::Failure;
@@ -24,7 +24,7 @@ const HARMLESS: [FaultClass; 5] = [
     FaultClass::ClockOffset,
 ];
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Restarts the nodes that may stay broken otherwise, as their operator would. Call it when the faults have ended.
     pub(super) fn restart_broken_nodes(&mut self) -> Checked {
         for node in self.world.nodes() {

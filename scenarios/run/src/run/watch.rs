@@ -9,7 +9,7 @@ use crate::panics;
 use crate::situations::Connectivity;
 use crate::system::own_workload::OwnWorkload;
 use crate::system::property::Witness;
-use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
+use crate::system::{Broken, Inspector, Moment, NodeStatus, PlantedBug, Runnable};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
@@ -46,7 +46,7 @@ impl TypedEvent for Witnessed {
     const ABOUT: &'static str = Violated::ABOUT;
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Runs all checks after a step.
     pub(super) fn check_step(&mut self, step: &Step) -> Checked {
         self.begin_checks()?;
@@ -71,7 +71,7 @@ impl<S: System> Run<'_, S> {
         }
         for node in self.world.nodes() {
             if let Some(process) = self.world.process_mut(node) {
-                self.system.plant(process, bug);
+                self.system.inspector().plant(process, bug);
             }
         }
     }
@@ -330,8 +330,8 @@ impl<S: System> Run<'_, S> {
             effects: &mut self.effects,
             online: self.online.as_mut(),
         };
-        let verdict = self.system.observe(process, &mut report);
-        let status = self.system.status(process);
+        let verdict = self.system.inspector().observe(process, &mut report);
+        let status = self.system.inspector().status(process);
         // Trace the status first, so that it precedes any verdict.
         self.trace_status(at, node, status);
         if self.world.keeps_remarks() {
@@ -347,7 +347,7 @@ impl<S: System> Run<'_, S> {
     fn show_state(&mut self, node: NodeId) {
         let (system, world) = (self.system, &mut self.world);
         // An untraced run does not call `inspect`, so a panic in it must not end a traced one.
-        if let Err(failure) = panics::caught(|| world.show_state(node, |process| system.inspect(process))) {
+        if let Err(failure) = panics::caught(|| world.show_state(node, |process| system.inspector().inspect(process))) {
             world.show_state(node, |_| format!("(not shown: {})", failure.message));
         }
     }
@@ -394,11 +394,13 @@ impl<S: System> Run<'_, S> {
         let &[one, other] = nodes else { return None };
         let one_process = self.world.process(NodeId(u16::try_from(one).ok()?))?;
         let other_process = self.world.process(NodeId(u16::try_from(other).ok()?))?;
-        if self.system.progress(one_process).applied != self.system.progress(other_process).applied {
+        if self.system.inspector().progress(one_process).applied
+            != self.system.inspector().progress(other_process).applied
+        {
             return None;
         }
-        let one_state = self.system.state(one_process);
-        let other_state = self.system.state(other_process);
+        let one_state = self.system.inspector().state(one_process);
+        let other_state = self.system.inspector().state(other_process);
         let differing: Vec<&String> = checker::sort::distinct(one_state.keys().chain(other_state.keys()))
             .into_iter()
             .filter(|name| one_state.get(*name) != other_state.get(*name))
@@ -584,7 +586,7 @@ fn own_failure(property: &str, broken: Broken, noticed_in: u64, noticed_at: Time
 
 /// Returns the current connectivity between nodes.
 #[cold]
-pub(super) fn links<S: System>(world: &WorldOf<S>) -> Connectivity {
+pub(super) fn links<S: Runnable>(world: &WorldOf<S>) -> Connectivity {
     let node = |index: usize| NodeId(index as u16);
     Connectivity::new(world.nodes().count(), |from, to| world.is_cut(node(from), node(to)))
 }

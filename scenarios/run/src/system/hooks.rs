@@ -1,32 +1,19 @@
-//! What a *host* needs of the engine beyond [`System`](super::System). This is no stable interface.
+//! What a system does beside the events of its nodes. This is no stable interface.
 //!
-//! A host is a system that runs other people's programs as its nodes: `squall-servers`, `squall-program` and
-//! `squall-tokio`.
+//! Most of this is for the *hosts*, which run other people's programs as their nodes: `squall-servers`,
+//! `squall-program` and `squall-tokio`.
 
 pub use super::traits::{Declaration, Traits};
 
-use super::Cluster;
-use super::own_client::OwnClient;
-use super::own_workload::{FinishedRun, OwnWorkload};
-use super::shorthands::Shorthands;
+use super::own_workload::FinishedRun;
 use crate::verdict::Failure;
 use simulator::supervisor::Restart;
-use simulator::{ClientId, ClientOf, Duration, Exposure, FaultAction, NodeId, Process, Time, World};
+use simulator::{ClientOf, Duration, Exposure, FaultAction, NodeId, Process, Time, World};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 /// The hooks of a system whose nodes are `P`, in the order in which the engine calls them. No default has an effect.
 pub trait HostHooks<P: Process> {
-    /// Returns what the system is like.
-    fn traits(&self) -> &'static Traits {
-        &Traits::USUAL
-    }
-
-    /// Returns the options of another tool that the command line should accept for this system.
-    fn shorthands(&self) -> Option<&'static Shorthands> {
-        None
-    }
-
     /// Finds what the runs of a scenario need from outside, and records it in the scenario: see [`crate::binding`].
     /// Returns a warning, if there is one.
     ///
@@ -41,34 +28,11 @@ pub trait HostHooks<P: Process> {
         true
     }
 
-    /// Returns the configurations of all nodes of one run, so that they can share something that the run owns. With
-    /// `None`, the engine asks `System::boot` for each.
-    fn boot_all(&self, _cluster: &Cluster<'_>) -> Option<Vec<P::Config>> {
-        None
-    }
-
-    /// Returns the workload that takes the place of `workload.model`, if the system brings its own.
-    fn own_workload(&self, _scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        None
-    }
-
-    /// Returns a client of the system's own, given the configurations of the run's nodes. `System::request` then only
-    /// tells which operations there are. Such a system must [poll](Process::POLLS_TIMER) its timers.
-    fn own_client<C: ClientOf<P>>(&self, _nodes: &[P::Config], _id: ClientId) -> Option<Box<dyn OwnClient<C>>> {
-        None
-    }
-
     /// Brings the nodes up, if that takes a time of its own. The world has been built, and has handled no event yet.
     fn boot_cluster<C: ClientOf<P>>(&self, _world: &mut World<P, C>) {}
 
     /// Returns the test that directs the run in which a node boots with this configuration, if one does.
     fn test_script(&self, _config: &P::Config) -> Option<Arc<dyn TestScript>> {
-        None
-    }
-
-    /// Returns what this leader's replication takes on the network. Without it, `expect.catch_up` cannot tell whether
-    /// a narrow link can carry the load, and demands nothing behind one.
-    fn replication_sizes(&self, _leader: &P) -> Option<ReplicationSizes> {
         None
     }
 
@@ -87,8 +51,8 @@ pub trait HostHooks<P: Process> {
         Vec::new()
     }
 
-    /// Holds a run of an [own workload](Self::own_workload) to what is demanded beside a correct history, such as
-    /// availability. The node is any that is up.
+    /// Holds a run of the system's own workload to what is demanded beside a correct history, such as availability. The
+    /// node is any that is up.
     fn grade(&self, _node: &P, _run: &FinishedRun<'_>) -> Option<Failure> {
         None
     }
@@ -135,11 +99,6 @@ impl ReplicationSizes {
         }
     }
 }
-
-/// The hooks of an ordinary system.
-pub(super) struct NoHooks;
-
-impl<P: Process> HostHooks<P> for NoHooks {}
 
 /// A test whose own code asks for faults, and decides when its run is over. Such a run has no phase of recovery.
 pub trait TestScript {

@@ -3,17 +3,20 @@
 //! Nothing here knows how a run is made. `squall-engine` offers this module together with the registry of systems.
 
 mod bug;
+#[doc(hidden)]
+pub mod caller;
 mod cluster;
 mod footprint;
 #[doc(hidden)]
 pub mod hooks;
 #[doc(hidden)]
-pub mod own_client;
-#[doc(hidden)]
 pub mod own_workload;
 pub(crate) mod property;
 pub(crate) mod quorums;
+#[doc(hidden)]
+pub mod runnable;
 pub(crate) mod shorthands;
+mod state_machine;
 mod steadiness;
 mod survivors;
 mod traits;
@@ -25,7 +28,10 @@ pub use footprint::Footprint;
 pub use own_workload::Workload;
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
+pub(crate) use runnable::{Inspector, Runnable};
 pub use squall_scenario::scenario::{Assumptions, DataLoss, SystemShape};
+#[doc(hidden)]
+pub use state_machine::StateMachine;
 pub use steadiness::Steadiness;
 pub use survivors::{NodeProgress, Obstacle, Survivors};
 pub use watched::Watched;
@@ -33,13 +39,11 @@ pub use watched::Watched;
 use crate::operation::{Operation, Reply, Value};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::{Fact, Observation};
-use hooks::{HostHooks, NoHooks};
-use own_workload::OwnWorkload;
+use hooks::ReplicationSizes;
 use serde::Serialize;
 use simulator::{Duration, LocalTime, NodeId, Process};
 use squall_scenario::scenario::{FaultKind, Model, Scenario, Setting};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// The request type that clients send to a system's nodes.
 pub type RequestOf<S> = <<S as System>::Process as Process>::Request;
@@ -71,13 +75,13 @@ pub const SHARE_MAX: u32 = 1_000;
 ///
 /// | to get | implement |
 /// |---|---|
-/// | scenarios and settings that suit the system | [`about`](Self::about), [`shape`](Self::shape), [`assumptions`](Self::assumptions), [`settings`](Self::settings), [`scenarios`](Self::scenarios), [`shares`](Self::shares), [`message_kinds`](Self::message_kinds) |
+/// | scenarios and settings that suit the system | [`about`](Self::about), [`shape`](Self::shape), [`assumptions`](Self::assumptions), [`settings`](Self::settings), [`scenarios`](Self::scenarios), [`shares`](Self::shares), [`runs_by_default`](Self::runs_by_default), [`message_kinds`](Self::message_kinds) |
 /// | clients that send your own commands, and a check against your own model | [`workload`](Self::workload) |
 /// | clients that retry only where it is safe | [`is_idempotent`](Self::is_idempotent), [`has_client_connections`](Self::has_client_connections) |
-/// | roles and state in stories, and forks of a run | [`status`](Self::status), [`state`](Self::state), [`inspect`](Self::inspect), [`copy`](Self::copy) |
+/// | roles and state in stories, and forks of a run | [`status`](Self::status), [`state`](Self::state), [`inspect`](Self::inspect), [`copy`](Self::copy), [`nondeterminism_causes`](Self::nondeterminism_causes) |
 /// | checks after every event | [`properties`](Self::properties), [`observe`](Self::observe), [`log_properties`](Self::log_properties), [`defers_facts`](Self::defers_facts), [`founded_at`](Self::founded_at) |
 /// | coverage, and faults that wait for a situation | [`situations`](Self::situations), [`sometimes`](Self::sometimes) |
-/// | a stricter or more patient check of recovery | [`is_led`](Self::is_led), [`obstacle`](Self::obstacle), [`progress`](Self::progress), [`catch_up`](Self::catch_up), [`waits_until`](Self::waits_until), [`can_do_without`](Self::can_do_without) |
+/// | a stricter or more patient check of recovery | [`is_led`](Self::is_led), [`obstacle`](Self::obstacle), [`is_free_of_obstacles`](Self::is_free_of_obstacles), [`progress`](Self::progress), [`catch_up`](Self::catch_up), [`waits_until`](Self::waits_until), [`can_do_without`](Self::can_do_without) |
 /// | checks of size, and of service without faults | [`footprint`](Self::footprint), [`steadiness`](Self::steadiness) |
 /// | planted bugs, which test the tests | [`bugs`](Self::bugs), [`ladder`](Self::ladder), [`plant`](Self::plant), [`drills`](Self::drills), [`not_planted`](Self::not_planted) |
 pub trait System: Sized + Send + Sync + 'static {
@@ -172,6 +176,13 @@ pub trait System: Sized + Send + Sync + 'static {
         GENERIC_SHARES
     }
 
+    /// Returns whether one of the [scenarios](Self::scenarios) runs when the user names none. Say no if `--set` has
+    /// turned off something that the scenario needs. Defaults to `true`.
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        let _ = scenario;
+        true
+    }
+
     /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for
     /// `message` in a `hold` fault.
     fn message_kinds(&self) -> &'static [&'static str] {
@@ -241,6 +252,11 @@ pub trait System: Sized + Send + Sync + 'static {
         None
     }
 
+    /// Returns the advice that Squall prints if two runs of one seed differ, in place of its own list of usual causes.
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        None
+    }
+
     // Properties.
 
     /// Returns the system's custom properties, in the order in which they are checked.
@@ -294,9 +310,7 @@ pub trait System: Sized + Send + Sync + 'static {
     /// Returns whether the cluster has a leader during recovery. By default, this is true if a running node's
     /// [`NodeStatus`] says that it is primary, or if no node reports either way.
     fn is_led(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
-        let statuses = survivors.up().filter_map(|(_, process)| self.status(process));
-        let mut leads = statuses.filter_map(|status| status.is_primary).peekable();
-        leads.peek().is_none() || leads.any(|leads| leads)
+        runnable::has_primary(survivors, |process| self.status(process))
     }
 
     /// Returns the reason that the surviving nodes have not yet converged after the faults, or `None` if they have. The
@@ -308,7 +322,6 @@ pub trait System: Sized + Send + Sync + 'static {
 
     /// Returns whether there is no [`obstacle`](Self::obstacle). This is asked after most events of a recovery, so a
     /// system may answer it without writing a sentence. The two must agree.
-    #[doc(hidden)]
     fn is_free_of_obstacles(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
         self.obstacle(survivors).is_none()
     }
@@ -338,33 +351,23 @@ pub trait System: Sized + Send + Sync + 'static {
     /// the founders, of all nodes, and of the voters that operators may have installed. Nodes that have lost durable
     /// data count as lost too.
     ///
-    /// `asked` holds every voter set that an operator has requested, and `scripted` holds the operator commands
-    /// scheduled at fixed times.
+    /// `orders` holds every voter set that an operator has requested, and the operator commands that are scheduled at
+    /// fixed times.
     fn can_do_without(
         &self,
         lost: &BTreeSet<NodeId>,
         all: &Survivors<'_, Self::Process>,
-        (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+        orders: (&BTreeSet<Vec<u16>>, &[Operation]),
     ) -> bool {
-        // Any attempt will do: the requests below only show which commands the system supports.
-        let attempt = Attempt {
-            session: 0,
-            sequence: 1,
-        };
-        let changes = asked.iter().map(|voters| Operation::Change {
-            voters: voters.clone(),
-            learners: Vec::new(),
-        });
-        // A command that the system does not support has never been sent.
-        let commands: Vec<Operation> = changes
-            .chain(scripted.iter().cloned())
-            .filter(|command| self.request(command.clone(), attempt).is_some())
-            .collect();
-        match all.quorums {
-            Some(quorums) => quorums.can_lose(lost, &commands),
-            // Outside a run the voters are not known, so a majority of all nodes must remain.
-            None => 2 * lost.len() < all.count(),
-        }
+        all.keeps_quorum_without(lost, orders, &|command| takes_command(self, command))
+    }
+
+    /// Returns what this leader's replication takes on the network. Without it, `expect.catch_up` cannot tell whether
+    /// a narrow link can carry the load, and demands nothing behind one.
+    #[doc(hidden)]
+    fn replication_sizes(&self, leader: &Self::Process) -> Option<ReplicationSizes> {
+        let _ = leader;
+        None
     }
 
     // Promises beyond safety and recovery.
@@ -413,20 +416,15 @@ pub trait System: Sized + Send + Sync + 'static {
     fn not_planted(&self) -> &'static [NotPlanted] {
         &[]
     }
-
-    /// Returns the hooks of a system that hosts other people's programs. This is no stable interface.
-    #[doc(hidden)]
-    fn host_hooks(&self) -> &impl HostHooks<Self::Process> {
-        &NoHooks
-    }
 }
 
-/// Returns the workload that takes the place of `workload.model`: the user's own commands, or what a host brings.
-pub(crate) fn find_workload<S: System>(system: &S, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-    match system.workload() {
-        Some(Workload(own)) => Some(own),
-        None => system.host_hooks().own_workload(scenario),
-    }
+/// Returns whether a system can translate an operator's command. The request is never sent, so any attempt will do.
+fn takes_command(system: &impl System, command: &Operation) -> bool {
+    let attempt = Attempt {
+        session: 0,
+        sequence: 1,
+    };
+    system.request(command.clone(), attempt).is_some()
 }
 
 /// One attempt at an operation.

@@ -32,6 +32,12 @@ impl Workload {
     }
 }
 
+impl From<Workload> for Arc<dyn OwnWorkload> {
+    fn from(Workload(own): Workload) -> Self {
+        own
+    }
+}
+
 impl Debug for Workload {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Workload").finish_non_exhaustive()

@@ -1,6 +1,7 @@
 //! The options of another tool, which a system accepts as shorthands for `--set`. This is no stable interface.
 //!
-//! A system [declares](super::hooks::HostHooks::shorthands) them with these types. [`crate::shorthands`] applies them.
+//! A system [declares](super::runnable::Description::shorthands) them with these types. [`crate::shorthands`]
+//! applies them.
 
 use squall_scenario::scenario::Scenario;
 

@@ -1,6 +1,7 @@
 //! What a system sees of its cluster during recovery, and what it says about it.
 
 use super::quorums::Quorums;
+use crate::operation::Operation;
 use simulator::{ClientOf, NodeId, Process, World};
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ pub struct Survivors<'a, P: Process> {
     nodes: &'a dyn Nodes<P>,
     lost: &'a BTreeSet<NodeId>,
     /// Set while the engine chooses the nodes to lose.
-    pub(super) quorums: Option<&'a Quorums>,
+    quorums: Option<&'a Quorums>,
 }
 
 /// Access to a world's nodes, with the client type erased.
@@ -28,6 +29,18 @@ impl<P: Process, C: ClientOf<P>> Nodes<P> for World<P, C> {
     }
 }
 
+/// Returns the commands that operators may have sent. One that the system does not take has never been sent.
+fn list_commands(
+    (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    takes_command: &dyn Fn(&Operation) -> bool,
+) -> Vec<Operation> {
+    let changes = asked.iter().map(|voters| Operation::Change {
+        voters: voters.clone(),
+        learners: Vec::new(),
+    });
+    changes.chain(scripted.iter().cloned()).filter(takes_command).collect()
+}
+
 impl<'a, P: Process> Survivors<'a, P> {
     /// Creates a view of `world` without the `lost` nodes.
     pub fn of<C: ClientOf<P>>(world: &'a World<P, C>, lost: &'a BTreeSet<NodeId>) -> Self {
@@ -43,6 +56,20 @@ impl<'a, P: Process> Survivors<'a, P> {
         Self {
             quorums: Some(quorums),
             ..self
+        }
+    }
+
+    /// Returns whether a quorum remains without the `lost` nodes, whichever of the operators' orders take effect.
+    pub(super) fn keeps_quorum_without(
+        &self,
+        lost: &BTreeSet<NodeId>,
+        orders: (&BTreeSet<Vec<u16>>, &[Operation]),
+        takes_command: &dyn Fn(&Operation) -> bool,
+    ) -> bool {
+        match self.quorums {
+            Some(quorums) => quorums.can_lose(lost, &list_commands(orders, takes_command)),
+            // Outside a run the voters are not known, so a majority of all nodes must remain.
+            None => 2 * lost.len() < self.count(),
         }
     }
 

@@ -16,6 +16,9 @@ pub struct Traits {
     pub default_runs: Option<u64>,
     /// The scenarios whose first few seeds a default sweep runs before it has been through all others.
     pub early_scenarios: &'static [&'static str],
+    /// Whether its nodes are whole machines with real servers. A run then takes about a second, and a cluster has
+    /// several defects as a rule.
+    pub has_real_servers: bool,
     /// Whether a swarm may make extra runs to measure how fast the system elects a leader.
     pub is_pace_probed: bool,
     /// Whether a report may give advice about the Rust interface, such as a method to call.
@@ -55,6 +58,7 @@ impl Traits {
         declaration: None,
         default_runs: None,
         early_scenarios: &[],
+        has_real_servers: false,
         is_pace_probed: true,
         is_in_rust: true,
         hashes_all_code: true,

@@ -1,7 +1,6 @@
 //! Simulated clients and operators, and the histories that they record for the checker.
 //!
-//! The engine provides them for every system. A system only translates operations into requests ([`System::request`])
-//! and responses into replies ([`System::answer`]).
+//! The engine provides them for every system. A system only carries out each attempt, through its [`Caller`].
 //!
 //! `script` generates operations, with one file for each kind of model, and `client` sends them to nodes. `history`
 //! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
@@ -23,47 +22,46 @@ pub mod tasks;
 
 use crate::operation::Operation;
 use crate::out_of_line::CloneOutOfLine;
-use crate::system::own_client::{Outcome, OwnClient};
-use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
-use client::{Client, ClientConfig};
+use crate::system::caller::{Caller, Outcome};
+use crate::system::{Answer, Attempt, Runnable};
+use client::Client;
 use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
 use simulator::process::Polled;
 use simulator::{ClientContext, Duration, NodeId, Process, Time, World};
 use squall_scenario::scenario::ScriptedOrder;
-use std::hint::cold_path;
 use std::ops::{Deref, DerefMut};
 
 /// The world that a system runs in.
-pub type WorldOf<S> = World<<S as System>::Process, Actor<S>>;
+pub type WorldOf<S> = World<<S as Runnable>::Process, Actor<S>>;
 
 /// A client or operator that sends requests to a system.
-#[derive(Debug)]
-pub struct Actor<S: System> {
-    system: &'static S,
+pub struct Actor<S: Runnable> {
     kind: ActorKind,
-    own: Option<Hosted<S>>,
+    line: Line<S>,
 }
 
-/// A client that the system under test brings along, such as its client library. The actor still chooses the
-/// operations, and this client carries them out. The simulator has one timer for the two of them.
-#[derive(Debug)]
-struct Hosted<S: System> {
-    client: Box<dyn OwnClient<Actor<S>>>,
-    /// When the actor wants to be woken. The system's client has a deadline of its own.
+/// How an actor reaches the nodes. The actor chooses the operations, and the system's caller carries them out.
+struct Line<S: Runnable> {
+    caller: S::Caller,
+    /// When the actor wants to be woken, if the caller is a library. The simulator has one timer for the two of them.
     alarm: Option<Time>,
 }
 
-impl<S: System> Hosted<S> {
+impl<S: Runnable> Line<S> {
     fn deadline(&self) -> Option<Time> {
-        self.alarm.into_iter().chain(self.client.deadline()).min()
+        self.alarm.into_iter().chain(self.caller.deadline()).min()
     }
 }
 
-impl<S: System> Clone for Actor<S> {
-    /// A system's own client is left out. Nor can its processes be copied, so such a world is never cloned.
+impl<S: Runnable> Clone for Actor<S> {
     fn clone(&self) -> Self {
-        Self::new(self.system, self.kind.clone_out_of_line())
+        let caller = self
+            .line
+            .caller
+            .copied()
+            .expect("the nodes of this system can be copied");
+        Self::new(caller, self.kind.clone_out_of_line())
     }
 }
 
@@ -87,13 +85,12 @@ impl CloneOutOfLine for ActorKind {
 }
 
 /// The context through which a client or operator talks to the nodes.
-pub(crate) struct ActorContext<'a, 'c, S: System> {
-    system: &'static S,
+pub(crate) struct ActorContext<'a, 'c, S: Runnable> {
     ctx: &'a mut ClientContext<'c, Actor<S>>,
-    own: Option<&'a mut Hosted<S>>,
+    line: &'a mut Line<S>,
 }
 
-impl<'c, S: System> Deref for ActorContext<'_, 'c, S> {
+impl<'c, S: Runnable> Deref for ActorContext<'_, 'c, S> {
     type Target = ClientContext<'c, Actor<S>>;
 
     fn deref(&self) -> &Self::Target {
@@ -101,27 +98,28 @@ impl<'c, S: System> Deref for ActorContext<'_, 'c, S> {
     }
 }
 
-impl<S: System> DerefMut for ActorContext<'_, '_, S> {
+impl<S: Runnable> DerefMut for ActorContext<'_, '_, S> {
     fn deref_mut(&mut self) -> &mut Self::Target {
         self.ctx
     }
 }
 
-impl<S: System> ActorContext<'_, '_, S> {
+impl<S: Runnable> ActorContext<'_, '_, S> {
     /// Returns whether operations go through a client library that the system brings.
     fn has_client_library(&self) -> bool {
-        self.own.is_some()
+        S::Caller::IS_LIBRARY
     }
 
     /// Returns whether an operation may be retried while its outcome is unknown.
     fn may_repeat(&self, operation: &Operation) -> bool {
-        self.system.is_idempotent(operation)
+        self.line.caller.may_repeat(operation)
     }
 
     fn set_timer(&mut self, at: Option<Time>) {
-        match &mut self.own {
-            Some(own) => own.alarm = at,
-            None => self.ctx.set_timer(at),
+        if S::Caller::IS_LIBRARY {
+            self.line.alarm = at;
+        } else {
+            self.ctx.set_timer(at);
         }
     }
 
@@ -133,21 +131,7 @@ impl<S: System> ActorContext<'_, '_, S> {
     /// Sends an operation to a node, where it arrives `stall` later than usual. Returns `false` if the system does not
     /// support it.
     fn ask_with_delay(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
-        if let Some(own) = &mut self.own {
-            cold_path();
-            // The system's client makes its own messages. The request is built only to see whether there is one.
-            let is_supported = self.system.request(operation.clone(), attempt).is_some();
-            if is_supported {
-                own.client.call(node, operation, attempt, stall, self.ctx);
-            }
-            return is_supported;
-        }
-        let request = self.system.request(operation, attempt);
-        let is_supported = request.is_some();
-        if let Some(request) = request {
-            self.ctx.send_stalled(node, request, stall);
-        }
-        is_supported
+        self.line.caller.call(node, operation, attempt, stall, self.ctx)
     }
 }
 
@@ -170,9 +154,9 @@ impl Redirects {
     }
 }
 
-impl<S: System> simulator::Client for Actor<S> {
-    type Request = RequestOf<S>;
-    type Response = ResponseOf<S>;
+impl<S: Runnable> simulator::Client for Actor<S> {
+    type Request = <S::Process as Process>::Request;
+    type Response = <S::Process as Process>::Response;
 
     const POLLS_TIMER: bool = S::Process::POLLS_TIMER;
 
@@ -184,29 +168,24 @@ impl<S: System> simulator::Client for Actor<S> {
         });
     }
 
-    fn on_response(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut ClientContext<'_, Self>) {
-        if let Some(own) = &mut self.own {
-            cold_path();
-            own.client.receive(from, response, ctx);
-            return self.act(ctx, ActorKind::take_outcome);
+    fn on_response(&mut self, from: NodeId, response: Self::Response, ctx: &mut ClientContext<'_, Self>) {
+        if let Some(answer) = self.line.caller.receive(from, response, ctx) {
+            self.act(ctx, |kind, ctx| kind.take_answer(from, answer, ctx));
         }
-        let answer = self.system.answer(response);
-        self.act(ctx, |kind, ctx| kind.take_answer(from, answer, ctx));
-    }
-
-    /// Wakes the system's own client if there is one, and then the actor if its own deadline has come.
-    fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        if let Some(own) = &mut self.own {
-            cold_path();
-            own.client.wake(ctx);
+        if S::Caller::IS_LIBRARY {
             self.act(ctx, ActorKind::take_outcome);
         }
-        let now = ctx.now();
-        let is_actor_due = match &mut self.own {
-            // The shared timer may have fired for the system's client alone.
-            Some(own) => own.alarm.take_if(|alarm| *alarm <= now).is_some(),
-            None => true,
-        };
+    }
+
+    /// Wakes the system's client library if there is one, and then the actor if its own deadline has come.
+    fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
+        let mut is_actor_due = true;
+        if S::Caller::IS_LIBRARY {
+            self.line.caller.wake(ctx);
+            self.act(ctx, ActorKind::take_outcome);
+            // The shared timer may have fired for the library alone.
+            is_actor_due = self.line.alarm.take_if(|alarm| *alarm <= ctx.now()).is_some();
+        }
         if is_actor_due {
             self.act(ctx, |kind, ctx| match kind {
                 ActorKind::Client(client) => client.on_timer(ctx),
@@ -217,24 +196,20 @@ impl<S: System> simulator::Client for Actor<S> {
     }
 
     /// Returns whether the expired timer needs a call of `on_timer`, or else the next deadline. It needs none if the
-    /// actor is not due yet, and the system's own client only had to let time pass.
+    /// actor is not due yet, and the library only had to let time pass.
     fn poll_timer(&mut self, now: Time) -> Polled<Time> {
-        match &mut self.own {
-            Some(own) if own.alarm.is_none_or(|alarm| alarm > now) => {
-                if own.client.poll(now) {
-                    Polled::Due
-                } else {
-                    Polled::Idle(own.deadline())
-                }
-            }
-            _ => Polled::Due,
+        let line = &mut self.line;
+        if S::Caller::IS_LIBRARY && line.alarm.is_none_or(|alarm| alarm > now) && !line.caller.poll(now) {
+            Polled::Idle(line.deadline())
+        } else {
+            Polled::Due
         }
     }
 }
 
 impl ActorKind {
     #[inline]
-    fn take_answer<S: System>(&mut self, from: NodeId, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    fn take_answer<S: Runnable>(&mut self, from: NodeId, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         match self {
             Self::Client(client) => client.on_answer(answer, ctx),
             Self::Operator(operator) => operator.on_answer(from, &answer, ctx),
@@ -242,10 +217,10 @@ impl ActorKind {
         }
     }
 
-    /// Passes on how an attempt of the system's own client has ended, if it has. An operator just times out.
-    fn take_outcome<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Passes on how an attempt of a client library has ended, if it has. An operator just times out.
+    fn take_outcome<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let now = ctx.now();
-        match (ctx.own.as_mut().and_then(|own| own.client.take_outcome(now)), self) {
+        match (ctx.line.caller.take_outcome(now), self) {
             (Some(Outcome::Answered(from, answer)), kind) => kind.take_answer(from, answer, ctx),
             (Some(Outcome::Lost), Self::Client(client)) => client.lose_attempt(ctx),
             _ => {}
@@ -253,29 +228,24 @@ impl ActorKind {
     }
 }
 
-impl<S: System> Actor<S> {
-    fn new(system: &'static S, kind: ActorKind) -> Self {
-        Self {
-            system,
-            kind,
-            own: None,
-        }
+impl<S: Runnable> Actor<S> {
+    fn new(caller: S::Caller, kind: ActorKind) -> Self {
+        let line = Line { caller, alarm: None };
+        Self { kind, line }
     }
 
-    /// Calls a handler of the client or operator. If a system's own client shares the timer, it is then set to the
-    /// earlier of their deadlines.
+    /// Calls a handler of the client or operator. If a client library shares the timer, it is then set to the earlier
+    /// of their deadlines.
     #[inline(always)]
     fn act(
         &mut self,
         ctx: &mut ClientContext<'_, Self>,
         act: impl FnOnce(&mut ActorKind, &mut ActorContext<'_, '_, S>),
     ) {
-        let system = self.system;
-        let own = self.own.as_mut();
-        act(&mut self.kind, &mut ActorContext { system, ctx, own });
-        if let Some(own) = &self.own {
-            cold_path();
-            ctx.set_timer(own.deadline());
+        let line = &mut self.line;
+        act(&mut self.kind, &mut ActorContext { ctx, line });
+        if S::Caller::IS_LIBRARY {
+            ctx.set_timer(self.line.deadline());
         }
     }
 
@@ -288,41 +258,31 @@ impl<S: System> Actor<S> {
         });
     }
 
-    /// Creates a client.
-    pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
-        Self::from_client(system, Client::new(work))
-    }
-
-    pub(crate) fn from_client(system: &'static S, client: Client) -> Self {
-        Self::new(system, ActorKind::Client(client))
-    }
-
-    /// Lets a system's own client carry out this actor's operations.
-    pub(crate) fn set_own_client(&mut self, client: Box<dyn OwnClient<Self>>) {
-        self.own = Some(Hosted { client, alarm: None });
+    pub(crate) fn from_client(caller: S::Caller, client: Client) -> Self {
+        Self::new(caller, ActorKind::Client(client))
     }
 
     /// Creates an operator for a cluster with `founders` founding members.
-    pub fn operator_of(system: &'static S, orders: OperatorConfig, founders: u16) -> Self {
+    pub(crate) fn operator_of(caller: S::Caller, orders: OperatorConfig, founders: u16) -> Self {
         let kind = ActorKind::Operator(RandomOperator::new(orders, founders));
-        Self::new(system, kind)
+        Self::new(caller, kind)
     }
 
     /// Creates an operator that issues the scripted command `order`. It looks at `all` the commands of the scenario to
     /// see whether another races with it.
     pub(crate) fn scripted_among(
-        system: &'static S,
+        caller: S::Caller,
         order: &ScriptedOrder,
         all: &[ScriptedOrder],
         faults_end: Time,
     ) -> Self {
         let kind = ActorKind::Scripted(Scripted::new(order, faults_end).among(all));
-        Self::new(system, kind)
+        Self::new(caller, kind)
     }
 
-    /// See [`OwnClient::find_lasting_error`].
+    /// See [`Caller::find_lasting_error`].
     pub(crate) fn find_lasting_error(&self) -> Option<String> {
-        self.own.as_ref()?.client.find_lasting_error()
+        self.line.caller.find_lasting_error()
     }
 
     /// Returns the client, if this actor is one.

@@ -9,7 +9,7 @@ use super::client::{operation_to_json, reply_to_json};
 use super::tasks::{Task, Tasks};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
-use crate::system::{Answer, Attempt, System};
+use crate::system::{Answer, Attempt, Runnable};
 use checker::sort;
 use simulator::trace::events::{Order, Ordered};
 use simulator::{Duration, NodeId, Time, Topic};
@@ -112,12 +112,12 @@ impl RandomOperator {
         now >= self.config.faults_end
     }
 
-    pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn start<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.pause(ctx);
     }
 
     /// Gives up the command in flight, if there is one, and issues the next.
-    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_timer<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.take().is_some() {
             // No answer: perhaps another node leads.
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
@@ -145,7 +145,7 @@ impl RandomOperator {
     }
 
     /// Follows a redirect, or ends the command with the node's reply.
-    pub(super) fn on_answer<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_answer<S: Runnable>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         // Ignore an answer to an earlier attempt, or to a command that has ended.
         if answer.sequence != self.sequence || self.current.is_none() {
             return;
@@ -172,7 +172,7 @@ impl RandomOperator {
     }
 
     /// Sends the command in flight to the presumed leader, or to a random node if it is to campaign.
-    fn send_command<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn send_command<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some((operation, until)) = self.current.clone() else {
             return;
         };
@@ -194,7 +194,7 @@ impl RandomOperator {
     }
 
     /// Sets the timer for the next command, and records the pause so that the run can be replayed.
-    fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn pause<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let (min, max) = self.config.every;
         let pause = match &self.config.given {
             None => Some(Duration(ctx.range(min.0, max.0))),
@@ -216,7 +216,7 @@ impl RandomOperator {
     }
 
     /// Returns the next command, if any.
-    fn next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
+    fn next<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         match &self.config.given {
             None => Some(self.replace_lost_voters(ctx).unwrap_or_else(|| self.draw(ctx))),
             Some(_) => self.next_task().map(|task| task.operation.clone()),
@@ -224,7 +224,7 @@ impl RandomOperator {
     }
 
     /// Draws a command by the weights of `operator.mix`.
-    fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let OrderMix {
             change,
             replace,
@@ -249,7 +249,7 @@ impl RandomOperator {
     }
 
     /// Returns the nodes that are not permanently lost.
-    fn remaining_nodes<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Vec<u16> {
+    fn remaining_nodes<S: Runnable>(&self, ctx: &ActorContext<'_, '_, S>) -> Vec<u16> {
         let is_gone = |node: &NodeId| {
             let mut gone = self.config.replaced.iter().filter(|(at, _)| *at <= ctx.now());
             gone.any(|(_, gone)| gone == node)
@@ -258,7 +258,7 @@ impl RandomOperator {
     }
 
     /// Returns a change that replaces the permanently lost voters, or `None` if none is lost or no node is left.
-    fn replace_lost_voters<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
+    fn replace_lost_voters<S: Runnable>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
         let remaining_nodes = self.remaining_nodes(ctx);
         let mut voters = self.voters.clone();
         voters.retain(|voter| remaining_nodes.contains(voter));
@@ -278,7 +278,7 @@ impl RandomOperator {
 
     /// Returns a change that adds or removes one voter. A coin decides if both are possible. If neither is, the change
     /// names the same voters.
-    fn draw_single_change<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw_single_change<S: Runnable>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut voters = self.voters.clone();
         let mut outside = self.remaining_nodes(ctx);
         outside.retain(|id| !voters.contains(id));
@@ -296,7 +296,7 @@ impl RandomOperator {
     }
 
     /// Returns a change that randomly makes each node a voter, a learner or a non-member.
-    fn draw_any_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw_any_members<S: Runnable>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
         let most = nodes.len() as u64;
@@ -315,7 +315,7 @@ impl RandomOperator {
     }
 
     /// Returns a change that keeps the number of voters but replaces as many of them as possible.
-    fn draw_other_voters<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw_other_voters<S: Runnable>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
         // The current voters sort last, so they are the first to be cut off.

@@ -4,7 +4,7 @@
 use super::client::{operation_to_json, reply_to_json};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
-use crate::system::{Answer, Attempt, System};
+use crate::system::{Answer, Attempt, Runnable};
 use simulator::trace::events;
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 use squall_scenario::scenario::{Order, ScriptedOrder};
@@ -57,7 +57,7 @@ struct Progress {
 ///
 /// It is drawn as a certain chance so that it is stored with the run's random choices. A replay takes a missing choice
 /// for `false`, so runs that were stored before this rule go on retrying, as they did then.
-fn may_stop_retrying<S: System>(ctx: &mut ActorContext<'_, '_, S>) -> bool {
+fn may_stop_retrying<S: Runnable>(ctx: &mut ActorContext<'_, '_, S>) -> bool {
     ctx.stream().on(Topic::RetryPolicy, |stream| stream.chance(Ratio::ONE))
 }
 
@@ -167,12 +167,12 @@ impl Scripted {
         &self.operation
     }
 
-    pub(super) fn start<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn start<S: Runnable>(&self, ctx: &mut ActorContext<'_, '_, S>) {
         ctx.set_timer(Some(self.at));
     }
 
     /// Handles the timer: the command is due, has timed out, or should be retried after a refusal.
-    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_timer<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.is_done || ctx.now() >= self.faults_end {
             return;
         }
@@ -193,7 +193,7 @@ impl Scripted {
     }
 
     /// Follows a redirect, ends the command, or sets the timer for another attempt.
-    pub(super) fn on_answer<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_answer<S: Runnable>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         // Ignore an answer to an earlier attempt, or one that comes after the end.
         if answer.sequence != self.sequence || self.is_done {
             return;
@@ -236,7 +236,7 @@ impl Scripted {
         }
     }
 
-    fn finish<S: System>(&mut self, reply: &Reply, ctx: &mut ActorContext<'_, '_, S>) {
+    fn finish<S: Runnable>(&mut self, reply: &Reply, ctx: &mut ActorContext<'_, '_, S>) {
         ctx.tell(|| events::Ordered {
             reply: reply_to_json(reply),
         });
@@ -245,7 +245,7 @@ impl Scripted {
     }
 
     /// Makes one attempt, and sets the timer for its timeout.
-    fn send_command<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn send_command<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let attempt = Attempt {
             session: u32::from(ctx.id().0),

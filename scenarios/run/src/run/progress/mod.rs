@@ -22,12 +22,12 @@ use super::{Checked, Run};
 use crate::operation::Operation;
 use crate::recovery::LossChooser;
 use crate::situations::{NodeMask, bit};
-use crate::system::{Cluster, System};
+use crate::system::{Cluster, Inspector, Runnable};
 use crate::workloads::scripted::Scripted;
 use health::{NodeSight, Sight};
 use simulator::{ClientId, FaultClass, NodeId, Step, StepKind, Time};
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     #[inline(always)]
     pub(super) fn check_progress(&mut self, step: &Step) -> Checked {
         if self.progress.is_none() {
@@ -116,7 +116,7 @@ impl<S: System> Run<'_, S> {
     /// Returns whether a node comes back from a restart without its state, or without trust in it.
     pub(super) fn is_damaged_by_restart(&self, node: NodeId) -> bool {
         let is_distrusted = self.scenario.disk.distrust && self.draw.damageable.contains(node.0);
-        is_distrusted || self.system.shape().is_volatile()
+        is_distrusted || self.system.description().shape.is_volatile()
     }
 
     fn look_at_world(&self, watch: &mut ProgressWatch, time: Time) {
@@ -129,7 +129,10 @@ impl<S: System> Run<'_, S> {
         for node in self.world.nodes() {
             // A system that reports no roles at all may still have a leader.
             let is_role_unknown = !watch.are_leaders_known && self.statuses[node.index()].is_none();
-            let progress = self.world.process(node).map(|process| self.system.progress(process));
+            let progress = self
+                .world
+                .process(node)
+                .map(|process| self.system.inspector().progress(process));
             nodes.push(NodeSight {
                 condition: self.world.inspect_node(node),
                 may_lead: is_role_unknown || self.leads(node),

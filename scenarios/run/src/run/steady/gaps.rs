@@ -1,7 +1,7 @@
 //! Tells where `expect.steady` would leave a promise unchecked, so that a pass is not taken for more than it is.
 
 use crate::operation::Operation;
-use crate::system::{Attempt, Cluster, Steadiness, System};
+use crate::system::{Cluster, Inspector, Runnable, Steadiness};
 use simulator::Duration;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Scenario};
@@ -36,9 +36,9 @@ pub(super) fn measure_round_trip(scenario: &Scenario) -> u64 {
 }
 
 /// Returns the promises that a run can check, and why it cannot check the others.
-pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>) -> CheckedPromises {
+pub(super) fn find_checked_promises<S: Runnable>(system: &S, cluster: &Cluster<'_>) -> CheckedPromises {
     let scenario = cluster.scenario;
-    let mut promised = system.steadiness(cluster);
+    let mut promised = system.inspector().steadiness(cluster);
     let mut gaps = Vec::new();
     let timeouts = system.assumptions(cluster).election();
     let timeouts = timeouts.unwrap_or(scenario.cluster.election);
@@ -49,12 +49,8 @@ pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>
             changes_members: promised.changes_members,
             ..Steadiness::default()
         };
-        // Sample commands, which are never sent, show whether the system can translate their kind at all.
-        let attempt = Attempt {
-            session: 0,
-            sequence: 1,
-        };
-        let lacks = |operation| system.request(operation, attempt).is_none();
+        // Sample commands show whether the system takes their kind at all.
+        let lacks = |command| !system.inspector().takes_command(&command);
         if promised.transfers && lacks(Operation::Transfer { to: 0 }) {
             gaps.push(Gap::NoRequest("Transfer"));
         }
@@ -101,6 +97,6 @@ pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>
 }
 
 /// Returns the gaps of one run.
-pub(crate) fn list_gaps<S: System>(system: &S, scenario: &Scenario, seed: u64) -> Vec<Gap> {
+pub(crate) fn list_gaps<S: Runnable>(system: &S, scenario: &Scenario, seed: u64) -> Vec<Gap> {
     find_checked_promises(system, &Cluster::new(scenario, &Parameters::new(scenario, seed))).gaps
 }

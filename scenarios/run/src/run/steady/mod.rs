@@ -8,7 +8,7 @@ mod commands;
 pub(super) mod gaps;
 
 use super::{Checked, Run};
-use crate::system::{Cluster, Steadiness, System};
+use crate::system::{Cluster, Runnable, Steadiness};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::operator::RandomOperator;
 use commands::{CommandEvent, CommandWatch};
@@ -39,7 +39,7 @@ pub(super) struct SteadyWatch {
 
 impl SteadyWatch {
     /// Returns the watch of a run, or `None` if there is nothing to check.
-    pub(super) fn new<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
+    pub(super) fn new<S: Runnable>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
         let scenario = cluster.scenario;
         if !scenario.strictness().is_steady {
             return None;
@@ -140,7 +140,7 @@ fn blame(node: NodeId, place: &str, message: String) -> Failure {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Checks a step of the fault phase.
     #[inline(always)]
     pub(super) fn check_steadiness(&mut self, step: &Step) -> Checked {

@@ -6,7 +6,7 @@
 
 use super::{ActorContext, Client, InFlight};
 use crate::operation::{Key, Operation};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::workloads::aim::Prompt;
 use simulator::{Duration, NodeId, Time};
 
@@ -50,7 +50,7 @@ impl Client {
     }
 
     /// Begins the next operation.
-    pub(in crate::workloads) fn end_pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(in crate::workloads) fn end_pause<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if let Some(aimed) = &mut self.aimed {
             aimed.due = None;
             self.node = aimed.home;

@@ -6,7 +6,7 @@
 use super::{ActorContext, Client, OperationRecord, operation_to_json};
 use crate::operation::{Operation, Reply};
 use crate::system::own_workload::{OwnScript, OwnWorkload};
-use crate::system::{Answer, System};
+use crate::system::{Answer, Runnable};
 use crate::workloads::chains::Chains;
 use crate::workloads::history::count_read_bytes;
 use serde_json::Value;
@@ -126,7 +126,7 @@ impl Client {
     }
 
     /// Has the script read a reply, and ends the operation. A reply that does not fit is kept for the run to report.
-    pub(super) fn take_own_reply<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn take_own_reply<S: Runnable>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         let (Some(own), Some(current)) = (&mut self.own, &self.current) else {
             return;
         };
@@ -157,7 +157,7 @@ impl Client {
     }
 
     /// Starts the next of the last operations, or waits until it is due.
-    pub(super) fn serve_own<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn serve_own<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(own) = &mut self.own else { return };
         let now = ctx.now();
         // The script may give the cluster time to settle after the faults. A try without a result is followed by a
