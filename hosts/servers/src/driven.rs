@@ -7,17 +7,17 @@ use crate::endings;
 use crate::file::Command;
 use crate::machine::Machine;
 use crate::replies;
+use crate::servers::{Ending, find_excuse_of_client};
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Duration, NodeId, Time};
 use squall_base::plain;
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::system::binding;
-use squall_engine::system::own_client::Outcome;
+use squall_engine::system::caller::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::endings::{Crash, JobEnd, describe_exit, find_excuse};
+use squall_hosting::endings::{Crash, JobEnd, describe_exit};
 use squall_hosting::hosted::MachineContext;
-use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
 use squall_linux::JobId;
@@ -118,7 +118,7 @@ impl Driven {
                 &output_tail,
             );
             context.tell("client-restarts", "is silent, so its process is restarted");
-            machine.setup.record().incidents.excuse(NAME, Excuse::ClientSilent);
+            excuse(machine, Ending::Unresponsive);
             machine.kill(JOB, context);
             self.busy = None;
             self.silences += 1;
@@ -189,9 +189,8 @@ impl Driven {
     }
 
     pub(crate) fn take_crash(&mut self, machine: &Machine, crash: &Crash) {
-        let follows_disk_error = false;
-        if let Some(excuse) = find_excuse(crash, follows_disk_error) {
-            return machine.setup.record().incidents.excuse(NAME, excuse);
+        if excuse(machine, Ending::Crash(crash)) {
+            return;
         }
         let mut failure = endings::describe_crash(crash, NAME, machine.me, &machine.kernel.describe_gaps());
         // A client that has never got as far as the network is not finished, and has tested no library.
@@ -218,8 +217,8 @@ impl Driven {
         let is_late =
             !machine.setup.is_booting() && context.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
         self.late_exits += u32::from(is_late);
+        excuse(machine, Ending::Exit(ended));
         let mut record = machine.setup.record();
-        record.incidents.excuse(NAME, Excuse::ClientExit);
         if self.exits >= FALSE_STARTS_MAX && machine.sent == 0 && !record.has_served {
             let failure = describe_unserved(&record.client_error);
             record.halt(failure);
@@ -292,4 +291,13 @@ pub(crate) fn describe_slow(took: Duration, timeout: Duration) -> Failure {
          The last result took {took}. Raise `workload.timeout`, or lower `workload.clients`"
     );
     Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "slow-answers", message)
+}
+
+/// Counts the excuse of an ending, and returns whether it has one.
+fn excuse(machine: &Machine, ending: Ending<'_>) -> bool {
+    let Some(excuse) = find_excuse_of_client(ending) else {
+        return false;
+    };
+    machine.setup.record().incidents.excuse(NAME, excuse);
+    true
 }

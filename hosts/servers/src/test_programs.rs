@@ -4,9 +4,10 @@ use crate::basis::has_fault_struck;
 use crate::endings::{self, RecentCrash};
 use crate::file::{Names, Phase, Test};
 use crate::machine::Machine;
+use crate::servers::find_excuse_of_test;
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, find_excuse};
+use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_linux::{End, JobId};
@@ -217,22 +218,13 @@ impl Tests {
             return;
         };
         let name = &copy.test.name;
-        let follows_disk_error = false;
-        let excuse = match find_excuse(crash, follows_disk_error) {
-            // The checks that the thread of a test was to make are lost with it.
-            Some(Excuse::BrokenConnection) if matches!(&crash.cause, Cause::Panic(panic) if panic.is_of_thread) => None,
-            // A script sees the exit code of such a child, and usually tries again.
-            None if crash.child.is_some() && crash.is_failed_connection() => Some(Excuse::FailedConnection),
-            other => other,
-        };
-        if let Some(excuse) = excuse {
-            return machine.setup.record().incidents.excuse(name, excuse);
-        }
         let now = machine.now(context);
-        if endings::may_be_probe(crash) {
-            let failure = endings::describe_crash_of_test(crash, name, &copy.describe());
-            copy.attempt.missing_tool = Some((RecentCrash::new(crash, now), failure));
-            return machine.setup.record().incidents.excuse(name, Excuse::MissingTool);
+        if let Some(excuse) = find_excuse_of_test(crash) {
+            if excuse == Excuse::MissingTool {
+                let failure = endings::describe_crash_of_test(crash, name, &copy.describe());
+                copy.attempt.missing_tool = Some((RecentCrash::new(crash, now), failure));
+            }
+            return machine.setup.record().incidents.excuse(name, excuse);
         }
         let earlier = copy.attempt.crash.replace(RecentCrash::new(crash, now));
         if earlier.is_some_and(|earlier| earlier.is_repeated_by(crash, now)) {

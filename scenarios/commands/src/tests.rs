@@ -17,24 +17,22 @@ fn the_arguments_are_consistent() {
 /// Names this process `abd`, and returns a system that has only what every system has.
 fn become_another_program() -> &'static Info {
     program::started_as(Some("abd".as_ref()));
-    let known = raft_kv::known();
-    Box::leak(Box::new(Info {
-        name: "abd",
-        about: "",
-        models: &[],
-        situations: Vec::new(),
-        log_properties: Vec::new(),
-        own_properties: Vec::new(),
-        scenarios: FOR_ANY_SYSTEM
-            .iter()
-            .map(|(name, text)| Builtin::new(name, text))
-            .collect(),
-        bugs: &[],
-        ladder: &[],
-        drills: &[],
-        not_planted: &[],
-        known,
-    }))
+    let mut info = raft_kv::system().info().clone();
+    info.name = "abd";
+    info.about = "";
+    info.models = &[];
+    info.situations.clear();
+    info.log_properties.clear();
+    info.own_properties.clear();
+    info.scenarios = FOR_ANY_SYSTEM
+        .iter()
+        .map(|(name, text)| Builtin::new(name, text))
+        .collect();
+    info.bugs = &[];
+    info.ladder = &[];
+    info.drills = &[];
+    info.not_planted = &[];
+    Box::leak(Box::new(info))
 }
 
 /// Returns the short and the long help of a command and of every command below it, without line breaks of their own.

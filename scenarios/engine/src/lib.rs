@@ -42,7 +42,7 @@ pub use simulator;
 pub use {
     simulator::logs,
     squall_base::{TOOL, atomic_file, clock, plain, program},
-    squall_run::run::register,
+    squall_run::run::{Registered, register},
     squall_run::{
         decided, kit, logbook, nemesis, operation, panics, planted_bugs, prelude, records, recovery, run, run_plan,
         setup, situations, timers, verdict, workloads,
@@ -66,26 +66,3 @@ pub mod retry;
 
 #[doc(hidden)]
 pub use squall_run::{__kit_defaults, __kit_settings, optimisation, watchdog};
-
-/// A handle to a registered system, for passing to `squall::main`.
-#[derive(Clone, Copy, Debug)]
-pub struct Registered(&'static system::Info);
-
-impl<S: system::System> From<S> for Registered {
-    fn from(system: S) -> Self {
-        Self(register(system))
-    }
-}
-
-impl Registered {
-    /// Registers a system whose runs are all made in `sandbox`.
-    #[doc(hidden)]
-    pub fn in_sandbox(system: impl system::System, sandbox: &'static dyn run::sandbox::Sandbox) -> Self {
-        Self(run::register_with(system, Some(sandbox)))
-    }
-
-    /// Returns the system's metadata.
-    pub fn info(self) -> &'static system::Info {
-        self.0
-    }
-}

@@ -15,8 +15,6 @@
 
 // The registry lies above the run loop and the trait below it, so this module is where the two meet.
 #[doc(inline)]
-pub use squall_run::run::compat::register_metadata as register;
-#[doc(inline)]
 pub use squall_run::run::registry::{Info, UnknownSystem, all, default, find, of};
 #[doc(inline)]
 pub use squall_run::system::*;

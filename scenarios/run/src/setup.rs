@@ -2,7 +2,7 @@
 
 use crate::run_plan::RunPlan;
 use crate::system::hooks::HostHooks;
-use crate::system::{Cluster, PlantedBug, System};
+use crate::system::{Cluster, PlantedBug, Runnable};
 use crate::workloads::client::{Client, ClientConfig};
 use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
@@ -40,7 +40,7 @@ pub struct WorldInputs<'a> {
 ///
 /// # Errors
 /// Fails if the simulator rejects the configuration. This cannot happen for anything that scenario validation checks.
-pub fn world<S: System>(
+pub fn world<S: Runnable>(
     system: &'static S,
     (scenario, draw): (&Scenario, &Parameters),
     plan: Vec<PlannedFault>,
@@ -55,21 +55,13 @@ pub fn world<S: System>(
         bug,
         ..Cluster::new(scenario, draw)
     };
-    // A system that hosts other programs has hooks, with which it may configure all nodes at once, generate the
-    // operations (`own_workload`) or carry them out (`own_client`). For other systems these return `None`.
-    let hooks = system.host_hooks();
-    let nodes = hooks.boot_all(&cluster).unwrap_or_else(|| {
-        (0..cluster.nodes())
-            .map(NodeId)
-            .map(|node| system.boot(&cluster.at(node), node))
-            .collect()
-    });
+    let nodes = system.configure(&cluster);
 
     // An actor is a client, or an operator that administers the cluster. The simulator numbers them all as clients, in
     // this order: the clients, the operator of random commands, and one operator for each command at a fixed time.
     let mut actors = Vec::with_capacity(usize::from(draw.clients) + 1 + scenario.orders.len());
-    let own_workload = crate::system::find_workload(system, scenario);
-    let has_clients = system.shape().has_clients();
+    let own_workload = system.workload(scenario);
+    let has_clients = system.description().shape.has_clients();
     for id in 0..draw.clients {
         let mut client = Client::new(ClientConfig {
             given: run_plan.map(|run_plan| run_plan.tasks_of(id)),
@@ -82,7 +74,7 @@ pub fn world<S: System>(
         } else if let Some(own) = &own_workload {
             client.follow(&**own, ClientId(id), draw);
         }
-        actors.push(Actor::from_client(system, client));
+        actors.push(Actor::from_client(system.connect(&nodes, ClientId(id)), client));
     }
     if let Some(operator) = &scenario.operator {
         let config = OperatorConfig {
@@ -90,19 +82,16 @@ pub fn world<S: System>(
             replaced,
             ..operator_config(scenario, operator)
         };
-        actors.push(Actor::operator_of(system, config, draw.nodes));
+        let caller = system.connect(&nodes, ClientId(draw.clients));
+        actors.push(Actor::operator_of(caller, config, draw.nodes));
     }
     let faults_end = Time(scenario.time.chaos_ns);
     for order in &scenario.orders {
-        actors.push(Actor::scripted_among(system, order, &scenario.orders, faults_end));
-    }
-    for (actor, id) in actors.iter_mut().zip(0..) {
-        if let Some(client) = hooks.own_client(&nodes, ClientId(id)) {
-            actor.set_own_client(client);
-        }
+        let caller = system.connect(&nodes, ClientId(actors.len() as u16));
+        actors.push(Actor::scripted_among(caller, order, &scenario.orders, faults_end));
     }
     let mut world = World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)?;
-    hooks.boot_cluster(&mut world);
+    system.host_hooks().boot_cluster(&mut world);
     Ok(world)
 }
 

@@ -12,7 +12,7 @@ use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
 use squall::scenario::{Model, Scenario, Setting, log};
 use squall::situations::{Situation, Sometimes};
-use squall::system::hooks::{HostHooks, Origin, ReplicationSizes};
+use squall::system::hooks::ReplicationSizes;
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
@@ -175,10 +175,6 @@ impl System for RaftKv {
         &limits::SETTINGS
     }
 
-    fn host_hooks(&self) -> &impl HostHooks<KvNode> {
-        self
-    }
-
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         assumptions::declare(cluster)
     }
@@ -316,12 +312,6 @@ impl System for RaftKv {
         (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
     ) -> bool {
         recovery::can_continue_without(all, lost, asked, scripted)
-    }
-}
-
-impl HostHooks<KvNode> for RaftKv {
-    fn bind(&self, scenario: &mut Scenario, _: Origin) -> Result<Option<String>, String> {
-        Ok(limits::replace_early_votes(scenario))
     }
 
     fn replication_sizes(&self, leader: &KvNode) -> Option<ReplicationSizes> {

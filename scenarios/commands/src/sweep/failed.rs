@@ -51,7 +51,7 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
             begins_with_seed: true,
             must_recur: false,
         };
-        if binding::find_declaration(global.system().known.system).is_some() {
+        if binding::traits_of(global.system().name).has_real_servers {
             let signature = plain::line(&finding.record.signature);
             let text = format!("retrying {signature}; if it passes, that takes up to about 90 runs");
             output::notice(global, &text);

@@ -390,9 +390,9 @@ fn header_from_args(
     let verify_every = args.verify_determinism.or(journal.map(|header| header.verify_every));
     let max_fail = args.max_fail.or(journal.map(|header| header.max_fail));
     // Real servers have several defects each, and the most frequent one must not use up a budget of time.
-    let is_of_file = |subject: &Subject| binding::find_declaration(subject.scenario.known.system).is_some();
+    let has_real_servers = |subject: &Subject| binding::traits_of(subject.scenario.known.system).has_real_servers;
     // A shard that stopped early would skip seeds without the other shards knowing.
-    let goes_on = args.shard.is_some() || args.time.is_some() && subjects.iter().any(is_of_file);
+    let goes_on = args.shard.is_some() || args.time.is_some() && subjects.iter().any(has_real_servers);
     let rules = SweepRules {
         verify_every: verify_every.unwrap_or(VERIFY_DEFAULT),
         max_fail: max_fail.unwrap_or(if goes_on { 0 } else { MAX_FAIL_DEFAULT }),

@@ -319,7 +319,7 @@ fn recovery_follows_the_configurations_in_a_mirrored_log() {
 #[test]
 fn the_defaults_describe_the_system() {
     let (info, attempt) = (
-        crate::run::compat::register_metadata(&Scripted),
+        crate::run::register(Scripted),
         Attempt {
             session: 0,
             sequence: 1,

@@ -5,7 +5,7 @@
 
 use super::{Run, outage};
 use crate::operation::{Operation, Reply};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
 use crate::workloads::client::Client;
 use simulator::{Duration, Exposure, NodeId};
@@ -187,12 +187,12 @@ impl Counter {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Returns the run's faults together with its other counts.
     pub(super) fn count_activity(&self) -> Exposure {
         let mut operations = Operations::default();
         // `workload.mix` does not apply to a system that draws its own operations, or has no clients.
-        if self.own_workload.is_none() && self.system.shape().has_clients() {
+        if self.own_workload.is_none() && self.system.description().shape.has_clients() {
             operations.plan(self.scenario);
         }
         let mut clients = Vec::new();

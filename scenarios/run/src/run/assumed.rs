@@ -1,8 +1,7 @@
 //! Connects a system's assumptions to its scenarios, and says in a failure which of them the run broke.
 
 use super::Run;
-use crate::system::hooks::HostHooks;
-use crate::system::{Cluster, System};
+use crate::system::{Cluster, Runnable};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
 use squall_base::signatures;
@@ -15,16 +14,16 @@ const VOLATILE: &str = "A node has restarted, and no node has anything on its di
                         a majority that has kept its state, return `recovers_from_peers()` instead.";
 
 /// Lets swarms and warnings, which know a system only by name, ask for its assumptions.
-pub(super) fn register<S: System>(system: &'static S) {
+pub(super) fn register<S: Runnable>(system: &'static S) {
     let declare = move |scenario: &Scenario, parameters: &Parameters| {
         system
             .assumptions(&Cluster::new(scenario, parameters))
-            .with_shape(system.shape())
+            .with_shape(system.description().shape.clone())
     };
-    register_assumptions(system.name(), Box::leak(Box::new(declare)));
+    register_assumptions(system.description().name, Box::leak(Box::new(declare)));
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Adds notes to a failure on what else may explain it: unsynced data that disks lost, and breaches, which are
     /// faults or settings beyond what the system says it tolerates. The failure's kind and signature stay, because it
     /// may be a bug all the same.
@@ -33,7 +32,7 @@ impl<S: System> Run<'_, S> {
         let is_crash =
             failure.kind == FailureKind::Panic || signatures::covers("keeps-running/dies", &failure.signature);
         // No file system excuses a server's crash, so the report names no setting that would hide it.
-        let names_settings = !(is_crash && self.system.host_hooks().traits().must_survive_any_disk);
+        let names_settings = !(is_crash && self.system.description().traits.must_survive_any_disk);
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
@@ -87,8 +86,8 @@ impl<S: System> Run<'_, S> {
     fn may_be_volatile(&self) -> bool {
         let exposure = self.world.exposure();
         self.scenario.is_generic()
-            && !self.system.shape().is_diskless()
-            && !self.system.host_hooks().traits().declares_durability
+            && !self.system.description().shape.is_diskless()
+            && !self.system.description().traits.declares_durability
             && exposure.count(FaultClass::Restart) > 0
             && self.world.nodes().all(|node| self.world.count_stored_bytes(node) == 0)
             && exposure.count(FaultClass::LostWrite) + exposure.count(FaultClass::Wipe) == 0

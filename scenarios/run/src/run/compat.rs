@@ -2,11 +2,9 @@
 //!
 //! Each only fills in a `RunRequest` or calls the registry. A new way to run belongs there, not in another function.
 
-use super::registry::{self, Info};
 use super::request::{RunRequest, Source};
 use super::{Branch, Deviation, RunOptions, RunReport, Steering};
 use crate::run_plan::RunPlan;
-use crate::system::System;
 use simulator::{ConfigError, DecisionSource, TraceSink};
 use squall_scenario::scenario::Scenario;
 use std::cell::Cell;
@@ -95,9 +93,4 @@ pub fn run_branched(scenario: &Scenario, seed: u64, options: RunOptions, branche
     let mut request = RunRequest::new(scenario, seed, options);
     request.steering.branches = branches;
     request.execute_guarded()
-}
-
-/// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
-pub fn register_metadata<S: System>(system: &S) -> &'static Info {
-    registry::add_without_runner(system)
 }

@@ -3,8 +3,7 @@
 
 use super::Run;
 use crate::situations::Situation;
-use crate::system::System;
-use crate::system::hooks::HostHooks;
+use crate::system::Runnable;
 use simulator::volume::FileRule;
 use simulator::{DiskEffect, NodeId};
 
@@ -34,7 +33,7 @@ pub fn describe_file_rule(rule: FileRule, names_setting: bool) -> String {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Tells the watcher of the effects that it does not know yet, after a step of `node` that may have had some.
     #[cold]
     pub(super) fn watch_disk(&mut self, node: NodeId) {
@@ -61,7 +60,7 @@ impl<S: System> Run<'_, S> {
             // For a program's files, the rules say more about a lost name.
             let is_told = |node| effect == DiskEffect::NameLost && self.world.has_applied(node, FileRule::Unsynced);
             let names = self.name_nodes(|node| self.world.count_disk_effect(node, effect) > 0 && !is_told(node))?;
-            let is_in_rust = self.system.host_hooks().traits().is_in_rust;
+            let is_in_rust = self.system.description().traits.is_in_rust;
             let in_rust = if is_in_rust { in_rust } else { "" };
             Some(format!("In this run, {names} {what}{in_rust}."))
         });

@@ -15,7 +15,7 @@ use super::{RunInputs, RunReport, Steering, assumed, pace};
 use crate::panics;
 use crate::system::hooks::{HostHooks, Origin};
 use crate::system::own_workload::OwnWorkload;
-use crate::system::{System, find_workload};
+use crate::system::{Inspector, Runnable, StateMachine, System};
 use simulator::ConfigError;
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
@@ -23,23 +23,47 @@ use std::sync::Arc;
 /// Registers a system under its name and returns its metadata. The first system registered is the default. If the name
 /// is already taken, this ignores `system` and returns the existing metadata.
 pub fn register<S: System>(system: S) -> &'static Info {
-    register_with(system, None)
+    Registered::from(system).info()
 }
 
-/// Registers a system as [`register`] does. If there is a `sandbox`, it makes all runs of the system.
-#[doc(hidden)]
-pub fn register_with<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> &'static Info {
-    registry::add_with_runner(system, sandbox, |system| {
-        // The crate that reads scenarios lies below this one, and must be told how to ask about the system.
-        assumed::register(system);
-        pace::install();
-        Box::leak(Box::new(SystemRunner(system)))
-    })
+/// A handle to a registered system, for passing to `squall::main`. Converting a system into one registers it.
+#[derive(Clone, Copy, Debug)]
+pub struct Registered(&'static Info);
+
+impl<S: System> From<S> for Registered {
+    fn from(system: S) -> Self {
+        Self::of_runnable(StateMachine::new(system), None)
+    }
 }
 
-struct SystemRunner<S: System>(&'static S);
+impl Registered {
+    /// Registers a system of any kind. If there is a `sandbox`, it makes all runs of the system.
+    #[doc(hidden)]
+    pub fn of_runnable<S: Runnable>(system: S, sandbox: Option<&'static dyn Sandbox>) -> Self {
+        Self(registry::find_or_add(system.description().name, || {
+            let system: &'static S = Box::leak(Box::new(system));
+            let mut properties = Vec::new();
+            for property in system.inspector().properties() {
+                properties.push((property.name, property.about, property.is_conformance));
+            }
+            let runner = Box::leak(Box::new(SystemRunner(system)));
+            let info = Info::of(system.description(), &properties, runner, sandbox);
+            // The crate that reads scenarios lies below this one, and must be told how to ask about the system.
+            assumed::register(system);
+            pace::install();
+            info
+        }))
+    }
 
-impl<S: System> Runner for SystemRunner<S> {
+    /// Returns the system's metadata.
+    pub fn info(self) -> &'static Info {
+        self.0
+    }
+}
+
+struct SystemRunner<S: Runnable>(&'static S);
+
+impl<S: Runnable> Runner for SystemRunner<S> {
     fn execute(&self, inputs: &RunInputs<'_>, steering: Steering<'_>) -> Result<RunReport, ConfigError> {
         let mut run = prepare(self.0, inputs, steering.sink)?;
         run.probe = steering.probe;
@@ -92,7 +116,7 @@ impl<S: System> Runner for SystemRunner<S> {
     }
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        find_workload(self.0, scenario)
+        self.0.workload(scenario)
     }
 
     fn nondeterminism_causes(&self) -> Option<&'static str> {

@@ -21,7 +21,7 @@ use super::history::{count_new_bytes, count_read_bytes};
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
-use crate::system::{Answer, Attempt, System};
+use crate::system::{Answer, Attempt, Runnable};
 use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
@@ -157,7 +157,7 @@ const RETRY_DELAY_MAX: Duration = Duration::from_millis(20);
 /// Event handlers.
 impl Client {
     /// Spreads the clients over the nodes by their IDs, and pauses before the first operation.
-    pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn start<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.session = u32::from(ctx.id().0);
         self.process = self.session;
         self.round_robin = ctx.id().0 % ctx.nodes().len() as u16;
@@ -169,7 +169,7 @@ impl Client {
     }
 
     /// Ends the operation in flight with a node's answer, or tries it again.
-    pub(super) fn on_answer<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_answer<S: Runnable>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         // An answer to any operation but the one in flight is late, or a second copy.
         let Some(current) = &self.current else { return };
         if answer.sequence != self.sequence {
@@ -207,7 +207,7 @@ impl Client {
     }
 
     /// Handles an attempt that has ended in an error, and may still take effect.
-    pub(super) fn lose_attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn lose_attempt<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         match &self.current {
             None => {}
             Some(current) if self.may_repeat(&current.operation, ctx) => self.retry_soon(None, ctx),
@@ -216,7 +216,7 @@ impl Client {
     }
 
     /// Begins the next operation after a pause, or else retries or gives up the one in flight.
-    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_timer<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(current) = &self.current else {
             return self.next_operation(ctx);
         };
@@ -376,7 +376,7 @@ impl Client {
 
     /// Returns whether an attempt of unknown outcome may be followed by another.
     #[inline]
-    fn may_repeat<S: System>(&self, operation: &Operation, ctx: &ActorContext<'_, '_, S>) -> bool {
+    fn may_repeat<S: Runnable>(&self, operation: &Operation, ctx: &ActorContext<'_, '_, S>) -> bool {
         match &self.own {
             Some(own) => own.retries,
             None => ctx.may_repeat(operation),
@@ -389,7 +389,7 @@ impl Client {
     }
 
     /// Begins the next operation of either phase. A client that has none left waits for the faults to end.
-    fn next_operation<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn next_operation<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if ctx.now() >= self.config.faults_end {
             return match self.own {
                 Some(_) => self.serve_own(ctx),
@@ -410,7 +410,7 @@ impl Client {
 
     /// Returns the next operation of the fault phase, or `None` once the client has begun them all. It comes from the
     /// stored run that is replayed, or else from the system's own workload, or else from the script.
-    fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
+    fn draw<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         if let Some(given) = &self.config.given {
             let task = given.tasks.get(self.started as usize)?;
             return Some(match &self.own {
@@ -450,7 +450,7 @@ impl Client {
     }
 
     /// Starts the next operation of the serve phase, if one is left. The first call enters that phase.
-    fn serve_next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn serve_next<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if !self.is_in_serve_phase() {
             // Drop any follow-up left over from the fault phase.
             self.follow_up = None;
@@ -471,7 +471,7 @@ impl Client {
     }
 
     /// Begins an operation, whose outcome becomes unknown at the time `give_up` if there is one.
-    fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
+    fn invoke<S: Runnable>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         self.value_bytes += count_new_bytes(&operation) as u64;
         if let Some(own) = &mut self.own {
@@ -500,7 +500,7 @@ impl Client {
     }
 
     /// Sends the operation in flight to `self.node`, for the first time or again, and sets the timer for the answer.
-    fn send_attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn send_attempt<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.as_mut().expect("an operation is in flight");
         current.begin_attempt();
         let earlier_timeouts = current.timeouts;
@@ -526,7 +526,7 @@ impl Client {
 
     /// Returns how long a request is held up on its way: zero, unless it is drawn as one of the `late_requests`.
     #[inline]
-    fn draw_stall<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
+    fn draw_stall<S: Runnable>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
         if self.late_requests.is_zero() || ctx.now() >= self.config.faults_end {
             return Duration::ZERO;
         }
@@ -565,13 +565,13 @@ impl Client {
     }
 
     /// Sets the timer to `at` or the operation's deadline, whichever is earlier.
-    fn wake<S: System>(&mut self, at: Time, ctx: &mut ActorContext<'_, '_, S>) {
+    fn wake<S: Runnable>(&mut self, at: Time, ctx: &mut ActorContext<'_, '_, S>) {
         let give_up = self.current.as_ref().and_then(|current| current.give_up);
         ctx.set_timer(Some(give_up.map_or(at, |give_up| at.min(give_up))));
     }
 
     /// Records the result of the operation in flight, shows it to the script, and pauses.
-    fn end_with_result<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_with_result<S: Runnable>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -592,7 +592,7 @@ impl Client {
     }
 
     /// Ends an operation whose only attempt was refused. The next one goes where a retry would have gone.
-    fn end_as_refused<S: System>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_as_refused<S: Runnable>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -616,7 +616,7 @@ impl Client {
     }
 
     /// Abandons an operation that timed out. Its outcome will never be known, so the client takes a new process ID.
-    fn end_as_unknown<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_as_unknown<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -636,7 +636,7 @@ impl Client {
 
     /// Handles an operation that cannot be retried: records its outcome as unknown and, in the serve phase, queues a
     /// replacement.
-    fn abandon<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn abandon<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());
         if let Some(left) = self.to_serve.as_mut().filter(|_| self.own.is_none()) {
             left.extend(operation);
@@ -685,7 +685,7 @@ impl Client {
 
     /// Chooses the node for the next attempt after one that failed, and sets the timer for it. The client follows a
     /// redirect to `leader`, but after a few in a row it picks the next node itself.
-    fn retry_soon<S: System>(&mut self, leader: Option<u16>, ctx: &mut ActorContext<'_, '_, S>) {
+    fn retry_soon<S: Runnable>(&mut self, leader: Option<u16>, ctx: &mut ActorContext<'_, '_, S>) {
         let stays = self.stays_after_refusal(leader.is_some(), ctx.nodes().len());
         let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = false;
@@ -713,7 +713,7 @@ impl Client {
 
     /// Repeats the operation in flight, whose outcome a node has said to be unknown. A deposed leader will name its
     /// successor next time. But a node that is no member may never know more, so the client does not stay for ever.
-    fn ask_again<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn ask_again<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.as_mut().expect("an operation is in flight");
         // In the fault phase the client gives the operation up in time, and moves on then.
         current.unknowns += u8::from(current.give_up.is_none());
@@ -733,7 +733,7 @@ impl Client {
     }
 
     /// Switches away from an unresponsive node. In the fault phase, a sticky client does so only one time in four.
-    fn move_on<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn move_on<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let leaves = !self.config.sticky || self.is_in_serve_phase() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
         if leaves {
             self.next_node(ctx);
@@ -741,13 +741,13 @@ impl Client {
     }
 
     /// Moves to the next node in round-robin order, regardless of redirects.
-    fn next_node<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn next_node<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.round_robin = (self.round_robin + 1) % ctx.nodes().len() as u16;
         self.node = NodeId(self.round_robin);
     }
 
     /// Sets the timer for the next operation. In the serve phase that follows at once.
-    fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn pause<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let mut think = Duration::ZERO;
         if ctx.now() < self.config.faults_end {
             think = self.think(ctx);
@@ -765,7 +765,7 @@ impl Client {
     /// Returns the pause before the next operation: that of the stored run that is replayed, or else the one that the
     /// system's own workload asks for, or else a random one. After its last operation, a stored run has the pause
     /// `rest`.
-    fn think<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
+    fn think<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
         let (min, max) = self.config.think;
         match &self.config.given {
             None => {

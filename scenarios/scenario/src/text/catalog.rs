@@ -7,7 +7,7 @@ use crate::syntax::document;
 use crate::syntax::section::Section;
 
 /// A scenario that comes with the binary.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Builtin {
     /// The scenario's name, which matches both the file name and the `name` key.
     pub name: &'static str,

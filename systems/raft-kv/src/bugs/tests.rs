@@ -1,6 +1,6 @@
 use super::super::RaftKv;
 use super::*;
-use squall::system::register;
+use squall::register;
 
 #[cfg(feature = "bugs")]
 #[test]
@@ -55,7 +55,7 @@ fn every_bug_of_the_catalogue_stands_somewhere_in_the_code() {
 #[cfg(feature = "bugs")]
 #[test]
 fn a_bug_breaks_a_property_that_there_is() {
-    let known = register(&RaftKv).known.properties;
+    let known = register(RaftKv).known.properties;
     for bug in planted_bugs() {
         assert!(bug.breaks.is_none_or(|property| known.contains(&property)), "{bug:?}");
     }
@@ -63,7 +63,7 @@ fn a_bug_breaks_a_property_that_there_is() {
 
 #[test]
 fn what_is_not_planted_says_why() {
-    let unknown = register(&RaftKv)
+    let unknown = register(RaftKv)
         .bug("campaignwithunappliedconf")
         .unwrap_err()
         .to_string();

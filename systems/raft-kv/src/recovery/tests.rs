@@ -4,8 +4,9 @@ use super::super::RaftKv;
 use super::{Elector, can_elect, window};
 use raft_core::{Configuration, EntryId, NodeId};
 use squall::parameters::Parameters;
+use squall::register;
 use squall::scenario::{Flips, parse};
-use squall::system::{Cluster, register};
+use squall::system::Cluster;
 
 fn ids(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
@@ -26,7 +27,7 @@ fn window_under(settings: &[(&str, &str)], flipped: &[&str], largest: u64) -> u6
         .iter()
         .map(|(name, value)| (format!("cluster.{name}"), (*value).to_owned()))
         .collect();
-    let info = register(&RaftKv);
+    let info = register(RaftKv);
     let calm = info.scenario("calm").unwrap();
     let scenario = parse("calm", calm.text, &overrides, &info.known).unwrap();
     let flipped = flipped.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();

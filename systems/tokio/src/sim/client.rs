@@ -12,18 +12,15 @@ use super::runtime::{Owner, Runtime};
 use super::script::Script;
 use crate::machine::packet::Packet;
 use crate::machine::{Environment, Machine};
-use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
 use simulator::{ClientContext, ClientId, ClientOf, Endpoint, Topic};
 use squall_base::names::DISTURBANCE;
 use squall_engine::prelude::*;
-use squall_engine::system::own_client::{Outcome, OwnClient};
+use squall_engine::system::caller::{Caller, Outcome};
 use squall_hosting::stalls::Stalls;
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::fmt;
-use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
@@ -38,8 +35,8 @@ pub(crate) struct Client {
     run: Arc<Run>,
     id: ClientId,
     stalls: Stalls,
-    /// Started by the first call. A run stays on one thread, but the engine's types do not say so.
-    started: Option<AssertUnwindSafe<SendWrapper<Started>>>,
+    /// Started by the first call.
+    started: Option<Started>,
 }
 
 struct Started {
@@ -85,13 +82,13 @@ impl Client {
         self.started.get_or_insert_with(|| {
             let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
             let random = Stream::new(seed, "tokio-client", self.id.0.into());
-            AssertUnwindSafe(SendWrapper::new(Started {
+            Started {
                 // A client boots only once.
                 runtime: self.run.start(self.id.into(), 1, ctx.now().0, random),
                 idle: Idle::default(),
                 errors: Rc::default(),
                 call: None,
-            }))
+            }
         })
     }
 
@@ -123,18 +120,23 @@ impl Client {
     }
 }
 
-impl<C: ClientOf<Node>> OwnClient<C> for Client {
+impl Caller<Node> for Client {
+    const IS_LIBRARY: bool = true;
+
     /// Spawns the task of an attempt, and cancels that of the attempt before if it is still running.
     ///
     /// `stall` is an injected fault: how much later than usual the request is to arrive.
-    fn call(
+    fn call<C: ClientOf<Node>>(
         &mut self,
         node: NodeId,
         operation: Operation,
         attempt: Attempt,
         stall: Duration,
         ctx: &mut ClientContext<'_, C>,
-    ) {
+    ) -> bool {
+        if operation.is_order() && !self.run.service.takes_command(&operation) {
+            return false;
+        }
         self.stalls.begin_call(ctx.now(), stall);
         let service = self.run.service;
         let cluster = Arc::clone(&self.run.cluster);
@@ -176,10 +178,21 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         });
         started.call = Some(Call { task, outcome, began });
         self.advance(None, ctx);
+        true
     }
 
-    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut ClientContext<'_, C>) {
+    fn receive<C: ClientOf<Node>>(
+        &mut self,
+        from: NodeId,
+        packet: Packet,
+        ctx: &mut ClientContext<'_, C>,
+    ) -> Option<Answer> {
         self.advance(Some((from.into(), packet)), ctx);
+        None
+    }
+
+    fn may_repeat(&self, operation: &Operation) -> bool {
+        self.run.service.is_idempotent(operation)
     }
 
     /// Returns when the runtime's next timer is due, or when the outcome of a finished call may be taken.
@@ -200,7 +213,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
             })
     }
 
-    fn wake(&mut self, ctx: &mut ClientContext<'_, C>) {
+    fn wake<C: ClientOf<Node>>(&mut self, ctx: &mut ClientContext<'_, C>) {
         self.advance(None, ctx);
     }
 
@@ -284,12 +297,6 @@ impl Drop for Started {
     fn drop(&mut self) {
         let idle = std::mem::take(&mut self.idle);
         drop(self.runtime.spawn(async move { drop(idle) }));
-    }
-}
-
-impl fmt::Debug for Client {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the runtime of {}", self.id)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Makes one of the engine's systems of a service.
+//! Makes a service runnable.
 
 use super::calls::Calls;
 use super::client::Client;
@@ -9,20 +9,18 @@ use super::node::{KeepsRunning, Node, NodeConfig, hides_processor};
 use super::sandbox::TokioSandbox;
 use super::script::Plan;
 use super::settings;
-use crate::machine::packet::{Body, KINDS, Packet};
-use simulator::ClientOf;
+use crate::machine::packet::KINDS;
 use squall_engine::Registered;
 use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
-use squall_engine::system::Workload;
-use squall_engine::system::hooks::{HostHooks, TestScript, Traits};
-use squall_engine::system::own_client::OwnClient;
+use squall_engine::system::GENERIC_SHARES;
+use squall_engine::system::hooks::{HostHooks, TestScript};
 use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::system::runnable::{Description, Inspector, Runnable, has_primary};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_hosting::{RESTART_AFTER, network};
-use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 /// What makes two runs differ although the C library is interposed.
@@ -63,15 +61,20 @@ struct Simulated {
     /// The test that the service stands for, if any.
     plan: Option<&'static Plan>,
     service: &'static dyn AnyService,
-    settings: &'static [Setting],
-    message_kinds: &'static [&'static str],
+    description: Description,
 }
 
 pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static Plan>) -> Registered {
     let has_binary = plan.is_some_and(Plan::has_binary);
-    let system = Simulated {
-        plan,
-        service,
+    let has_own_commands = service.workload().is_some();
+    let description = Description {
+        shape: describe_shape(service),
+        models: match service.models() {
+            // Every scenario has a model, although `Calls` takes its place here.
+            [] if !has_own_commands => &[Model::Register],
+            models => models,
+        },
+        has_own_commands,
         settings: [
             service.settings(),
             &settings::list(service.has_own_processes() || has_binary),
@@ -81,106 +84,90 @@ pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static P
         .concat()
         .leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
+        scenarios: list_scenarios(service),
+        // A single server has no leader to depose, so its swarm is worth no more than its other scenarios.
+        shares: if service.is_single() { &[] } else { GENERIC_SHARES },
+        sometimes: service.sometimes(),
+        log_properties: service.log_properties(),
+        bugs: service.bugs(),
+        ..Description::of_host(service.name(), service.about())
     };
-    Registered::in_sandbox(system, &TokioSandbox)
+    let system = Simulated {
+        plan,
+        service,
+        description,
+    };
+    Registered::of_runnable(system, Some(&TokioSandbox))
 }
 
-impl System for Simulated {
+fn describe_shape(service: &dyn AnyService) -> SystemShape {
+    let mut shape = service.shape();
+    if let Some(timeout) = service.election_timeout() {
+        shape = shape.paced_by(*timeout.end());
+    }
+    if service.is_single() && !shape.declares_sizes() {
+        return shape.nodes([1]);
+    }
+    shape
+}
+
+/// Returns the built-in scenarios that suit the service. One of its own replaces the one of the same name.
+fn list_scenarios(service: &dyn AnyService) -> Vec<(&'static str, &'static str)> {
+    let own = service.scenarios();
+    let mut built_in = if service.is_single() {
+        OF_SINGLE.to_vec()
+    } else {
+        [FOR_ANY_SYSTEM, OF_CLUSTER].concat()
+    };
+    built_in.retain(|(name, _)| own.iter().all(|it| it.0 != *name));
+    [built_in, own].concat()
+}
+
+impl Runnable for Simulated {
     type Process = Node;
+    type Caller = Client;
 
-    fn name(&self) -> &'static str {
-        self.service.name()
-    }
-
-    fn about(&self) -> &'static str {
-        self.service.about()
-    }
-
-    fn models(&self) -> &'static [Model] {
-        match self.service.models() {
-            // Every scenario has a model, although `Calls` takes its place here.
-            [] if self.service.workload().is_none() => &[Model::Register],
-            models => models,
-        }
-    }
-
-    fn workload(&self) -> Option<Workload> {
-        self.service.workload()
-    }
-
-    fn shape(&self) -> SystemShape {
-        let mut shape = self.service.shape();
-        if let Some(timeout) = self.service.election_timeout() {
-            shape = shape.paced_by(*timeout.end());
-        }
-        if self.service.is_single() && !shape.declares_sizes() {
-            return shape.nodes([1]);
-        }
-        shape
-    }
-
-    /// Makes the state that all nodes of a run share. `boot_all` calls this once, and gives each a clone.
-    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
-        NodeConfig::new(Run::new(self.service, self.plan, cluster))
-    }
-
-    /// Tells the engine whether the service takes an operation: any of a client, but an operator's command ("order")
-    /// only if it says so. The packet is a placeholder and never sent, since the service's own client makes the call.
-    fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
-        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        (!operation.is_order() || self.service.takes_command(&operation)).then(|| Packet {
-            body: Body::Udp {
-                from: nowhere,
-                to: nowhere,
-                bytes: Arc::default(),
-            },
-            describe: |_| None,
-        })
-    }
-
-    /// Only a client's own code reads packets, so this answers no operation.
-    fn answer(&self, _: Packet) -> Answer {
-        Answer::new(0, Reply::Unknown)
-    }
-
-    fn is_idempotent(&self, operation: &Operation) -> bool {
-        self.service.is_idempotent(operation)
-    }
-
-    /// Returns the built-in scenarios that suit the service. One of its own replaces the one of the same name.
-    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        let own = self.service.scenarios();
-        let built_in = if self.service.is_single() {
-            OF_SINGLE.to_vec()
-        } else {
-            [FOR_ANY_SYSTEM, OF_CLUSTER].concat()
-        };
-        let built_in = built_in.into_iter();
-        let kept: Vec<_> = built_in
-            .filter(|(name, _)| own.iter().all(|it| it.0 != *name))
-            .collect();
-        [kept, own].concat()
-    }
-
-    /// A single server has no leader to depose, so its swarm is worth no more than its other scenarios.
-    fn shares(&self) -> &'static [(&'static str, u32)] {
-        if self.service.is_single() {
-            &[]
-        } else {
-            squall_engine::system::GENERIC_SHARES
-        }
-    }
-
-    fn message_kinds(&self) -> &'static [&'static str] {
-        self.message_kinds
-    }
-
-    fn settings(&self) -> &'static [Setting] {
-        self.settings
+    fn description(&self) -> &Description {
+        &self.description
     }
 
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         self.service.assumptions(cluster)
+    }
+
+    fn workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        match self.service.workload() {
+            Some(commands) => Some(commands.into()),
+            None => self.service.models().is_empty().then(|| Arc::new(Calls) as _),
+        }
+    }
+
+    fn configure(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
+        vec![NodeConfig::new(Run::new(self.service, self.plan, cluster)); cluster.nodes().into()]
+    }
+
+    fn connect(&'static self, nodes: &[NodeConfig], id: ClientId) -> Client {
+        let run = &nodes[0].run;
+        run.network.add_client();
+        Client::new(Arc::clone(run), id)
+    }
+
+    fn inspector(&self) -> &impl Inspector<Node> {
+        self
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<Node> {
+        self
+    }
+}
+
+impl Inspector<Node> for Simulated {
+    fn takes_command(&self, command: &Operation) -> bool {
+        self.service.takes_command(command)
+    }
+
+    fn is_led(&self, survivors: &Survivors<'_, Node>) -> bool {
+        has_primary(survivors, |node| self.status(node))
     }
 
     fn status(&self, node: &Node) -> Option<NodeStatus> {
@@ -206,23 +193,11 @@ impl System for Simulated {
         node.reported.logbook.as_mut().map_or(Ok(()), |book| book.tell(tell))
     }
 
-    fn log_properties(&self) -> Vec<&'static str> {
-        self.service.log_properties()
-    }
-
     fn properties(&self) -> Vec<OwnProperty<Node>> {
         let about = "a node's `serve` returns only after an error of its disk";
         let mut properties = vec![OwnProperty::new::<KeepsRunning>("keeps-running", about)];
         properties.extend(self.service.properties());
         properties
-    }
-
-    fn sometimes(&self) -> &'static [Sometimes] {
-        self.service.sometimes()
-    }
-
-    fn bugs(&self) -> &'static [PlantedBug] {
-        self.service.bugs()
     }
 
     fn waits_until(&self, node: &Node) -> Option<LocalTime> {
@@ -238,34 +213,12 @@ impl System for Simulated {
         let of_network = network::catch_up(cluster.scenario, settings::is_first_edition(cluster));
         Duration(RESTART_AFTER.0 + of_network.0 + self.service.catch_up(cluster).0)
     }
-
-    fn host_hooks(&self) -> &impl HostHooks<Node> {
-        self
-    }
 }
 
 impl HostHooks<Node> for Simulated {
-    fn traits(&self) -> &'static Traits {
-        &Traits::WITH_FILES
-    }
-
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
-        Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
-    }
-
     fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
         config.run.network.count_cuts(counts);
         config.run.incidents().count(counts);
-    }
-
-    fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.service.models().is_empty().then(|| Arc::new(Calls) as _)
-    }
-
-    fn own_client<C: ClientOf<Node>>(&self, nodes: &[NodeConfig], id: ClientId) -> Option<Box<dyn OwnClient<C>>> {
-        let run = &nodes.first()?.run;
-        run.network.add_client();
-        Some(Box::new(Client::new(Arc::clone(run), id)))
     }
 
     fn test_script(&self, config: &NodeConfig) -> Option<Arc<dyn TestScript>> {

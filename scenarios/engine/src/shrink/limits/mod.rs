@@ -25,8 +25,7 @@ use outages::OutageLimit;
 use settings::SettingLimits;
 use simulator::{DecisionScope, Decisions, FaultAction, NodeId, Ratio, Subject, Time, Topic};
 use squall_base::seed::parse_seed;
-use squall_run::run::find_sandbox;
-use squall_run::run::sandbox::Sandbox;
+use squall_run::binding::traits_of;
 use squall_run::setup::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
 use squall_scenario::swarm;
@@ -68,7 +67,7 @@ impl Limits {
             allowances.push(allowance);
         }
         let budget = drawn.as_ref().map_or(0, |drawn| drawn.max_down(nodes.into()));
-        let has_real_servers = find_sandbox(&given.scenario).is_some_and(Sandbox::keeps_boots);
+        let has_real_servers = traits_of(given.scenario.known.system).has_real_servers;
         Self {
             outages: has_real_servers.then(|| OutageLimit::of_run(&periods, nodes)),
             settings: SettingLimits {

@@ -29,7 +29,6 @@ pub(super) use timetable::{Timetable, TimetableSink};
 use super::limits::Limits;
 use crate::capsule::Capsule;
 use squall_run::run::find_sandbox;
-use squall_run::run::sandbox::Sandbox;
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
@@ -45,11 +44,12 @@ pub(super) struct Evidence<'a> {
 }
 
 pub(super) fn is_slow(capsule: &Capsule) -> bool {
-    find_sandbox(&capsule.scenario).is_some_and(|sandbox| sandbox.keeps_boots() || capsule.outcome.events >= SLOW_RUN)
+    has_real_servers(&capsule.scenario)
+        || find_sandbox(&capsule.scenario).is_some() && capsule.outcome.events >= SLOW_RUN
 }
 
 /// Returns whether a scenario is of real servers, which have a measure of size and time limits of their own.
 #[doc(hidden)]
 pub fn has_real_servers(scenario: &Scenario) -> bool {
-    find_sandbox(scenario).is_some_and(Sandbox::keeps_boots)
+    squall_run::binding::traits_of(scenario.known.system).has_real_servers
 }

@@ -1,15 +1,20 @@
 //! What is known of a registered system without its type: its names, scenarios, properties and planted bugs.
 
+use crate::run::runner::Runner;
+use crate::run::sandbox::Sandbox;
 use crate::situations::Situation;
-use crate::system::hooks::HostHooks;
-use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
+use crate::system::hooks::Traits;
+use crate::system::runnable::Description;
+use crate::system::shorthands::Shorthands;
+use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, UnknownBug};
 use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
     Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, nearest,
 };
+use std::fmt;
 
 /// The metadata of a registered system.
-#[derive(Debug)]
+#[derive(Clone)]
 pub struct Info {
     /// The name used by `--system` and in scenario files.
     pub name: &'static str,
@@ -35,6 +40,20 @@ pub struct Info {
     pub not_planted: &'static [NotPlanted],
     /// The names that its scenarios may use.
     pub known: KnownNames,
+    pub(super) runner: &'static dyn Runner,
+    /// Where its runs are made, if not on the caller's thread.
+    pub(super) sandbox: Option<&'static dyn Sandbox>,
+    pub(super) shares: &'static [(&'static str, u32)],
+    /// Its own properties, each with whether it is a conformance check.
+    pub(super) conformance: Vec<(&'static str, bool)>,
+    pub(super) shorthands: Option<&'static Shorthands>,
+    pub(super) traits: &'static Traits,
+}
+
+impl fmt::Debug for Info {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Info").field("name", &self.name).finish_non_exhaustive()
+    }
 }
 
 /// Returns the names of the `[cluster]` settings if `in_cluster` is set, and otherwise of the `[system]` settings.
@@ -64,9 +83,9 @@ fn list_all_models() -> &'static [Model] {
 
 /// Returns a system's scenarios. One of its own takes the place of a generic one of the same name, so a system that
 /// adds to the generic catalogue keeps its names when the catalogue grows.
-fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, &'static str)> {
-    let mut all = system.scenarios();
-    if system.shape().claims_progress() {
+fn list_scenarios(system: &Description) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let mut all = system.scenarios.clone();
+    if system.shape.claims_progress() {
         for claimed in FOR_CLAIMED_PROGRESS {
             if all.iter().all(|(name, _)| *name != claimed.0) {
                 all.push(*claimed);
@@ -83,31 +102,33 @@ fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, 
 }
 
 impl Info {
-    /// Asks a system for its metadata, and fits the built-in scenarios to its shape: the cluster sizes that it
-    /// supports, and whether it survives restarts and has clients. A scenario that cannot be fitted is left out.
-    pub(super) fn of<S: System>(system: &S) -> Self {
-        let mut situations = system.situations();
+    /// Fits the built-in scenarios to a system's shape: the cluster sizes that it supports, and whether it survives
+    /// restarts and has clients. A scenario that cannot be fitted is left out. Each of `own` is the name of a property,
+    /// what it is about, and whether it is a conformance check.
+    pub(in crate::run) fn of(
+        system: &Description,
+        own: &[(&'static str, &'static str, bool)],
+        runner: &'static dyn Runner,
+        sandbox: Option<&'static dyn Sandbox>,
+    ) -> Self {
+        let mut situations = system.situations.clone();
         // `sometimes` has the situations that the system defines itself.
-        situations.extend(system.sometimes().iter().copied().map(Situation::declare));
-        let own_properties: Vec<(&'static str, &'static str)> = system
-            .properties()
-            .iter()
-            .map(|property| (property.name, property.about))
-            .collect();
-        let shape = system.shape();
-        let has_workload = system.workload().is_some();
-        let models = match system.models() {
+        situations.extend(system.sometimes.iter().copied().map(Situation::declare));
+        let own_properties: Vec<_> = own.iter().map(|&(name, about, _)| (name, about)).collect();
+        let shape = &system.shape;
+        let has_workload = system.has_own_commands;
+        let models = match system.models {
             models if has_workload => models,
             // Every scenario has a model, although no operation of it is drawn here.
             [] if !shape.has_clients() => &[Model::Register],
             [] => panic!(
                 "the system `{}` names no model: name one in `models`, or say `without_clients` in `shape`",
-                system.name()
+                system.name
             ),
             models => models,
         };
-        let settings = system.settings();
-        let log_properties = system.log_properties();
+        let settings = system.settings;
+        let log_properties = system.log_properties.clone();
         let mut properties = log_properties.clone();
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
@@ -121,7 +142,7 @@ impl Info {
         let mut node_keys = vec!["nodes"];
         node_keys.extend(per_node_settings.map(|setting| setting.name));
         let known = KnownNames {
-            system: system.name(),
+            system: system.name,
             systems: |name| super::find(name).ok().map(|info| info.known),
             // The system's own commands take the place of whichever model a scenario names.
             models: if has_workload { list_all_models() } else { models },
@@ -129,13 +150,13 @@ impl Info {
             fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
             situations: leak(situations.iter().copied().chain(of_disk).map(Situation::name).collect()),
             swarm_classes: leak(squall_scenario::swarm::CLASSES.iter().map(|class| class.name).collect()),
-            message_kinds: system.message_kinds(),
+            message_kinds: system.message_kinds,
             settings,
             system_keys: leak(std::iter::once("name").chain(keys(settings, false)).collect()),
             node_keys: leak(node_keys),
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
-            client_connections: system.has_client_connections(),
-            has_files: system.host_hooks().traits().has_files,
+            client_connections: system.has_client_connections,
+            has_files: system.traits.has_files,
         };
         let mut scenarios = Vec::new();
         for (name, text) in list_scenarios(system) {
@@ -144,22 +165,31 @@ impl Info {
             }
         }
         Self {
-            name: system.name(),
-            about: system.about(),
+            name: system.name,
+            about: system.about,
             models,
             situations,
             log_properties,
             own_properties,
             scenarios,
-            bugs: system.bugs(),
-            ladder: system.ladder(),
-            drills: system.drills(),
-            not_planted: system.not_planted(),
+            bugs: system.bugs,
+            ladder: system.ladder,
+            drills: system.drills,
+            not_planted: system.not_planted,
+            runner,
+            sandbox,
+            shares: system.shares,
+            conformance: own
+                .iter()
+                .map(|&(name, _, is_conformance)| (name, is_conformance))
+                .collect(),
+            shorthands: system.shorthands,
+            traits: system.traits,
             known,
         }
     }
 
-    /// Returns a scenario's [share](System::shares).
+    /// Returns a scenario's [share](crate::system::System::shares).
     pub fn share_of(&self, scenario: &str) -> u32 {
         super::find_share(self.name, scenario).map_or(1, |share| share.clamp(1, SHARE_MAX))
     }

@@ -10,8 +10,7 @@ pub use info::Info;
 use super::handlers::Handler;
 use super::runner::Runner;
 use super::sandbox::Sandbox;
-use crate::system::System;
-use crate::system::hooks::{HostHooks, Origin, Traits};
+use crate::system::hooks::{Origin, Traits};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
@@ -19,78 +18,32 @@ use squall_scenario::harness::{find_untestable_catching_up, find_untestable_prog
 use squall_scenario::scenario::Scenario;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
-/// All that is known of one system. Users can write an [`Info`] as a literal, so new facts go here.
-struct Registration {
-    info: &'static Info,
-    /// `None` if only the metadata was registered.
-    runner: Option<&'static dyn Runner>,
-    /// Where its runs are made, if not on the caller's thread.
-    sandbox: Option<&'static dyn Sandbox>,
-    shares: &'static [(&'static str, u32)],
-    /// Its own properties, each with whether it is a conformance check.
-    properties: Vec<(&'static str, bool)>,
-    shorthands: Option<&'static Shorthands>,
-    traits: &'static Traits,
-}
-
 /// In the order of registration, so the default system is first.
-static REGISTRY: RwLock<Vec<Registration>> = RwLock::new(Vec::new());
+static REGISTRY: RwLock<Vec<&'static Info>> = RwLock::new(Vec::new());
 
-fn read_registry() -> RwLockReadGuard<'static, Vec<Registration>> {
+fn read_registry() -> RwLockReadGuard<'static, Vec<&'static Info>> {
     REGISTRY.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Adds a system with the runner that `make_runner` returns for it, unless a system of that name has one already.
-pub(super) fn add_with_runner<S: System>(
-    system: S,
-    sandbox: Option<&'static dyn Sandbox>,
-    make_runner: fn(&'static S) -> &'static dyn Runner,
-) -> &'static Info {
+/// Returns the system of this name. If there is none, adds the one that `describe` returns.
+pub(super) fn find_or_add(name: &str, describe: impl FnOnce() -> Info) -> &'static Info {
     let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
-    let registration = find_or_add(&mut registry, &system);
-    if registration.runner.is_none() {
-        let system: &'static S = Box::leak(Box::new(system));
-        registration.runner = Some(make_runner(system));
-        registration.sandbox = sandbox;
-    }
-    registration.info
-}
-
-/// Adds a system whose scenarios can then be read, but not run.
-pub(super) fn add_without_runner<S: System>(system: &S) -> &'static Info {
-    let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
-    find_or_add(&mut registry, system).info
-}
-
-/// Returns the registration with the system's name, which is added if there is none. A new one has no runner yet.
-fn find_or_add<'a, S: System>(registry: &'a mut Vec<Registration>, system: &S) -> &'a mut Registration {
-    if let Some(index) = registry.iter().position(|known| known.info.name == system.name()) {
-        return &mut registry[index];
+    if let Some(known) = registry.iter().find(|known| known.name == name) {
+        return known;
     }
     // Lets the crates below this one ask about properties and bugs by name. Only the first call has an effect.
     names::set_lookup(SystemLookup {
         is_conformance,
         describe_bug,
     });
-    let mut properties = Vec::new();
-    for property in system.properties() {
-        properties.push((property.name, property.is_conformance));
-    }
-    registry.push(Registration {
-        info: Box::leak(Box::new(Info::of(system))),
-        runner: None,
-        sandbox: None,
-        shares: system.shares(),
-        properties,
-        shorthands: system.host_hooks().shorthands(),
-        traits: system.host_hooks().traits(),
-    });
-    registry.last_mut().expect("one was just added")
+    let info = Box::leak(Box::new(describe()));
+    registry.push(info);
+    info
 }
 
 /// Returns all registered systems, default first.
 pub fn all() -> Vec<&'static Info> {
-    read_registry().iter().map(|registration| registration.info).collect()
+    read_registry().clone()
 }
 
 /// Returns the default system, which is the first one registered.
@@ -108,11 +61,9 @@ pub fn default() -> &'static Info {
 /// # Errors
 /// Returns an error if no such system is registered.
 pub fn find(name: &str) -> Result<&'static Info, UnknownSystem> {
-    let systems = all();
-    let found = systems.iter().find(|info| info.name == name).copied();
-    found.ok_or_else(|| UnknownSystem {
+    look_up(name).ok_or_else(|| UnknownSystem {
         name: name.chars().take(64).collect(),
-        known: systems.iter().map(|info| info.name).collect(),
+        known: all().iter().map(|info| info.name).collect(),
     })
 }
 
@@ -134,18 +85,12 @@ pub struct UnknownSystem {
     pub known: Vec<&'static str>,
 }
 
-/// Copies a part of the named system's registration, so that the lock is free again while the caller uses it.
-fn look_up<T>(system: &str, part: fn(&Registration) -> Option<T>) -> Option<T> {
-    for registration in read_registry().iter() {
-        if registration.info.name == system {
-            return part(registration);
-        }
-    }
-    None
+fn look_up(system: &str) -> Option<&'static Info> {
+    read_registry().iter().copied().find(|info| info.name == system)
 }
 
 fn find_runner(scenario: &Scenario) -> Option<&'static dyn Runner> {
-    look_up(scenario.known.system, |registration| registration.runner)
+    Some(look_up(scenario.known.system)?.runner)
 }
 
 /// Returns the runner for the scenario's system.
@@ -157,7 +102,7 @@ pub(super) fn runner(scenario: &Scenario) -> &'static dyn Runner {
 
 /// Returns the share of a sweep's seeds that a system has declared for one of its scenarios.
 pub(super) fn find_share(system: &str, scenario: &str) -> Option<u32> {
-    let shares = look_up(system, |registration| Some(registration.shares))?;
+    let shares = look_up(system)?.shares;
     let (_, share) = shares.iter().find(|(name, _)| *name == scenario)?;
     Some(*share)
 }
@@ -165,12 +110,12 @@ pub(super) fn find_share(system: &str, scenario: &str) -> Option<u32> {
 /// Returns whether some system has this property, and all that have it call it a conformance check.
 fn is_conformance(property: &str) -> bool {
     let mut is_known = false;
-    for registration in read_registry().iter() {
+    for info in read_registry().iter() {
         // If two systems disagree about a name, a violation must not be played down.
-        if registration.properties.contains(&(property, false)) {
+        if info.conformance.contains(&(property, false)) {
             return false;
         }
-        is_known |= registration.properties.contains(&(property, true));
+        is_known |= info.conformance.contains(&(property, true));
     }
     is_known
 }
@@ -180,42 +125,35 @@ fn describe_bug(id: &str) -> Option<&'static str> {
 }
 
 pub(crate) fn find_shorthands() -> Option<&'static Shorthands> {
-    read_registry().iter().find_map(|registration| registration.shorthands)
+    read_registry().iter().find_map(|info| info.shorthands)
 }
 
 /// Returns what the system of this name is like.
 pub(crate) fn find_traits(system: &str) -> &'static Traits {
-    look_up(system, |registration| Some(registration.traits)).unwrap_or(&Traits::USUAL)
+    look_up(system).map_or(&Traits::USUAL, |info| info.traits)
 }
 
 /// Returns the sandbox of the scenario's system, if it has one.
-#[doc(hidden)]
 pub fn find_sandbox(scenario: &Scenario) -> Option<&'static dyn Sandbox> {
-    look_up(scenario.known.system, |registration| registration.sandbox)
+    look_up(scenario.known.system)?.sandbox
 }
 
 /// Returns the sandboxes of all registered systems.
-#[doc(hidden)]
 pub fn list_sandboxes() -> Vec<&'static dyn Sandbox> {
-    read_registry()
-        .iter()
-        .filter_map(|registration| registration.sandbox)
-        .collect()
+    read_registry().iter().filter_map(|info| info.sandbox).collect()
 }
 
-/// Calls [`HostHooks::nondeterminism_causes`] of the scenario's system.
-#[doc(hidden)]
+/// Calls the hook `nondeterminism_causes` of the scenario's system.
 pub fn find_nondeterminism_causes(scenario: &Scenario) -> Option<&'static str> {
     find_runner(scenario)?.nondeterminism_causes()
 }
 
-/// Calls [`HostHooks::bind`] of the scenario's system.
+/// Calls the hook `bind` of the scenario's system.
 pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     find_runner(scenario).map_or(Ok(None), |runner| runner.bind(scenario, origin))
 }
 
 /// Returns whether a built-in scenario runs when the user names none.
-#[doc(hidden)]
 pub fn runs_by_default(scenario: &Scenario) -> bool {
     // An override that is meant for all scenarios, such as a short `time.chaos`, may leave this one nothing to test.
     if find_untestable_progress(scenario).is_some() || find_untestable_catching_up(scenario).is_some() {
@@ -225,13 +163,11 @@ pub fn runs_by_default(scenario: &Scenario) -> bool {
 }
 
 /// Returns the workload that the scenario's system brings, if any.
-#[doc(hidden)]
 pub fn find_own_workload(scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
     find_runner(scenario)?.own_workload(scenario)
 }
 
 /// Returns the handlers of the scenario's system.
-#[doc(hidden)]
 pub fn list_handlers(scenario: &Scenario) -> Vec<Handler> {
     runner(scenario).list_handlers()
 }
