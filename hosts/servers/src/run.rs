@@ -17,7 +17,7 @@ use simulator::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_engine::prelude::*;
 use squall_engine::run::activity::Activity;
-use squall_engine::system::own_client::Outcome;
+use squall_engine::system::caller::Outcome;
 use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
 use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};
@@ -196,7 +196,7 @@ impl HostedCluster for Run {
         match Servers::boot(&self.setup, node, start) {
             Ok(mut servers) => {
                 servers.machine.expose();
-                servers.await_ready(context);
+                servers.await_ready();
                 self.nodes[node.index()].replace(Some(servers));
             }
             Err(failure) => self.setup.record().halt(*failure),

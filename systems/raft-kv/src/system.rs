@@ -12,7 +12,7 @@ use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
 use squall::scenario::{Model, Scenario, Setting, log};
 use squall::situations::{Situation, Sometimes};
-use squall::system::hooks::{HostHooks, ReplicationSizes};
+use squall::system::hooks::ReplicationSizes;
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
@@ -175,10 +175,6 @@ impl System for RaftKv {
         &limits::SETTINGS
     }
 
-    fn host_hooks(&self) -> &impl HostHooks<KvNode> {
-        self
-    }
-
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         assumptions::declare(cluster)
     }
@@ -317,9 +313,7 @@ impl System for RaftKv {
     ) -> bool {
         recovery::can_continue_without(all, lost, asked, scripted)
     }
-}
 
-impl HostHooks<KvNode> for RaftKv {
     fn replication_sizes(&self, leader: &KvNode) -> Option<ReplicationSizes> {
         Some(super::frame::estimate_replication(leader.raft()))
     }

@@ -3,7 +3,7 @@
 use super::Run;
 use super::outage::{self, Outage};
 use crate::operation::{Operation, Reply};
-use crate::system::System;
+use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
 use crate::workloads::client::Client;
 use simulator::{Duration, NodeId};
@@ -13,7 +13,7 @@ use std::borrow::Cow;
 
 pub use crate::activity::*;
 
-impl<S: System> Run<'_, S> {
+impl<S: Runnable> Run<'_, S> {
     /// Returns the longest outage so far, or `None` if no client has tried to write.
     pub(super) fn find_longest_outage(&self) -> Option<Outage> {
         let pause_max = Duration(self.scenario.workload.timeout_ns);
@@ -25,7 +25,7 @@ impl<S: System> Run<'_, S> {
     pub(super) fn count_activity(&self) -> Activity {
         let mut operations = Operations::default();
         // `workload.mix` does not apply to a system that draws its own operations, or has no clients.
-        if self.own_workload.is_none() && self.system.shape().has_clients() {
+        if self.own_workload.is_none() && self.system.description().shape.has_clients() {
             operations.plan(self.scenario);
         }
         for client in self.list_clients() {

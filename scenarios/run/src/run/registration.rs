@@ -15,7 +15,7 @@ use super::{RunInputs, RunReport, Steering, assumed, pace};
 use crate::panics;
 use crate::system::hooks::{HostHooks, Origin};
 use crate::system::own_workload::OwnWorkload;
-use crate::system::{System, find_workload};
+use crate::system::{Inspector, Runnable, StateMachine, System};
 use simulator::ConfigError;
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
@@ -32,21 +32,22 @@ pub struct Registered(&'static Info);
 
 impl<S: System> From<S> for Registered {
     fn from(system: S) -> Self {
-        Self::new(system, None)
+        Self::of_runnable(StateMachine::new(system), None)
     }
 }
 
 impl Registered {
-    /// Registers a system whose runs are all made in `sandbox`.
+    /// Registers a system of any kind. If there is a `sandbox`, it makes all runs of the system.
     #[doc(hidden)]
-    pub fn in_sandbox(system: impl System, sandbox: &'static dyn Sandbox) -> Self {
-        Self::new(system, Some(sandbox))
-    }
-
-    fn new<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> Self {
-        Self(registry::find_or_add(system.name(), || {
+    pub fn of_runnable<S: Runnable>(system: S, sandbox: Option<&'static dyn Sandbox>) -> Self {
+        Self(registry::find_or_add(system.description().name, || {
             let system: &'static S = Box::leak(Box::new(system));
-            let info = Info::of(system, Box::leak(Box::new(SystemRunner(system))), sandbox);
+            let mut properties = Vec::new();
+            for property in system.inspector().properties() {
+                properties.push((property.name, property.about, property.is_conformance));
+            }
+            let runner = Box::leak(Box::new(SystemRunner(system)));
+            let info = Info::of(system.description(), &properties, runner, sandbox);
             // The crate that reads scenarios lies below this one, and must be told how to ask about the system.
             assumed::register(system);
             pace::install();
@@ -60,9 +61,9 @@ impl Registered {
     }
 }
 
-struct SystemRunner<S: System>(&'static S);
+struct SystemRunner<S: Runnable>(&'static S);
 
-impl<S: System> Runner for SystemRunner<S> {
+impl<S: Runnable> Runner for SystemRunner<S> {
     fn execute(&self, inputs: &RunInputs<'_>, steering: Steering<'_>) -> Result<RunReport, ConfigError> {
         let mut run = prepare(self.0, inputs, steering.sink)?;
         run.probe = steering.probe;
@@ -115,7 +116,7 @@ impl<S: System> Runner for SystemRunner<S> {
     }
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        find_workload(self.0, scenario)
+        self.0.workload(scenario)
     }
 
     fn nondeterminism_causes(&self) -> Option<&'static str> {
