@@ -244,7 +244,7 @@ impl Servers {
                     let slot = find_slot(&mut self.slots, job);
                     let name = &slot.process.name;
                     let how = describe_exit(&ended.end);
-                    context.tell("process-ends", &format!("its process {name} has {how}"));
+                    context.tell_of("process-ends", name, &format!("its process {name} has {how}"));
                     slot.take_exit(&ended, &self.machine, moment);
                 }
                 Notice::Reply(_) => unreachable!("only a driven client replies"),

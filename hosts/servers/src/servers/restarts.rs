@@ -84,7 +84,7 @@ impl Slot {
         };
         context.trace(
             "process-restarts",
-            &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job }),
+            &|| json!({ DISTURBANCE: format!("restarts its process {name}{version}"), "process": self.job, "name": name }),
         );
         match context.true_time() {
             Some(time) if self.is_stopped() => {
