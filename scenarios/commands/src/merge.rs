@@ -50,7 +50,6 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
         shards,
         subjects,
         report,
-        failed_seeds,
         missing,
     } = shard_folders::merge_folders(&args.folders, global.system(), global)?;
     let header = &shards[0].kept.header;
@@ -66,7 +65,6 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        failed_seeds: &failed_seeds,
         circumstances: Circumstances::of_parts(shards.len(), missing, header, &subjects),
         shrink: args.shrink.options(header.shrinks, processors()),
         out: &args.out,

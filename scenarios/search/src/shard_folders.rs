@@ -7,7 +7,7 @@ use crate::error::LoadError;
 use crate::store::journal::{Journal, JournalContents};
 use crate::subject::Subject;
 use crate::sweep::merge::{MergedSweep, SweepPart};
-use crate::sweep::{FailedSeeds, Group, Seeds, SweepReport};
+use crate::sweep::{Group, Seeds, SweepReport};
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
 use squall_base::program;
@@ -120,8 +120,6 @@ pub struct MergedShards {
     pub subjects: Vec<Subject>,
     /// The report that one sweep of all their seeds would have given.
     pub report: SweepReport,
-    /// The seeds of the runs that have failed.
-    pub failed_seeds: FailedSeeds,
     /// A sentence about each gap, with the command that fills it.
     pub missing: Vec<String>,
 }
@@ -177,23 +175,17 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
         missing.extend(skipped_notes);
     }
     let subjects = shards[0].kept.header.subjects(system)?;
-    let (report, failed_seeds) = sum_shards(&shards, &subjects, &found, notices);
+    let report = sum_shards(&shards, &subjects, &found, notices);
     Ok(MergedShards {
         shards,
         subjects,
         report,
-        failed_seeds,
         missing,
     })
 }
 
 /// Adds up the shards' results. `found` has the failures of all attempts, including those that were dropped.
-fn sum_shards(
-    shards: &[ShardOutput],
-    subjects: &[Subject],
-    found: &[Group],
-    notices: &dyn Notices,
-) -> (SweepReport, FailedSeeds) {
+fn sum_shards(shards: &[ShardOutput], subjects: &[Subject], found: &[Group], notices: &dyn Notices) -> SweepReport {
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let mut merged = MergedSweep::new(scenarios.len());
     for ShardOutput { kept, .. } in shards {
@@ -205,15 +197,13 @@ fn sum_shards(
         merged.add(&kept.header.seeds, SweepPart { begun, took: kept.took });
     }
     rescue(notices, &mut merged, found);
-    let failed_seeds = merged.failed_seeds().clone();
-    let report = SweepReport {
+    SweepReport {
         out_of_time: shards
             .iter()
             .map(ShardOutput::count_out_of_time)
             .fold(0, u64::saturating_add),
         ..merged.report(&scenarios)
-    };
-    (report, failed_seeds)
+    }
 }
 
 /// Adds and reports each failure in `found` that the merged parts do not contain.

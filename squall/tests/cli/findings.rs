@@ -173,6 +173,47 @@ fn a_finding_survives_a_damaged_capsule_and_is_dropped_with_its_record() {
 }
 
 #[test]
+fn a_campaign_knows_that_another_command_has_closed_its_failure() {
+    let at = prepare("findings-campaign-closed");
+    let night = "campaign run target/squall short.toml --bug E4 --runs 1 --shrink-time 1ms";
+    call(&at, night, 100);
+    let report = "campaign report target/squall";
+    assert!(call(&at, report, 0).out.contains("1 failure is open"));
+    // To `sweep --failed`, this is what a fix is. The ledger still names the run.
+    let [_, record] = &list_files(&at)[..] else { panic!() };
+    let text = fs::read_to_string(record).unwrap();
+    fs::write(record, text.replace(r#""open": true"#, r#""open": false"#)).unwrap();
+    assert!(call(&at, report, 0).out.contains("nothing is open"));
+    assert!(call(&at, night, 100).out.contains("fails again"));
+    assert!(call(&at, report, 0).out.contains("1 failure is open"));
+}
+
+#[test]
+fn a_night_that_skips_the_property_of_a_failure_leaves_it_open() {
+    let at = prepare("findings-campaign-skipped");
+    let night = "campaign run n short.toml --runs 1 --shrink-time 1ms";
+    // Without a capsule, the retry runs only seeds. Some runs near a capsule would panic.
+    let found = start(&at, &format!("{night} --bug E4"))
+        .env("SQUALL_ARTIFACTS", "off")
+        .output();
+    assert_eq!(found.unwrap().status.code(), Some(100));
+    let skipping = format!("{SHORT}expect.properties = ['recovers']\ntime.settle = '1s'");
+    fs::write(at.join("short.toml"), skipping).unwrap();
+    assert!(call(&at, night, 0).out.contains("skips"));
+    assert!(call(&at, "campaign report n", 0).out.contains("1 failure is open"));
+}
+
+#[test]
+fn the_layout_of_a_recorded_scenario_is_no_change_of_it() {
+    let at = prepare("findings-layout");
+    call(&at, FAILING, 100);
+    let [record] = &list_files(&at)[..] else { panic!() };
+    let text = fs::read_to_string(record).unwrap();
+    fs::write(record, text.replace("nodes = 3", "nodes=3 # as ever")).unwrap();
+    assert!(!call(&at, "sweep --failed", 100).out.contains("has changed"));
+}
+
+#[test]
 fn results_that_are_copied_into_a_used_directory_are_retried() {
     let at = prepare("findings-copied");
     call(&at, FAILING, 100);

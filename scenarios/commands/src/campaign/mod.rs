@@ -65,9 +65,9 @@ pub(crate) fn campaign(args: &CampaignArgs, global: &Global) -> Done {
         CampaignCommand::Run(args) => night::run(args, global),
         CampaignCommand::Report(args) => {
             let ledger = LedgerFile::read(&args.folder)?;
-            let standing = CampaignReport::of(&ledger);
+            let standing = CampaignReport::read(&ledger, &args.folder, global)?;
             output::result(global, &standing, || standing.text(layout()))?;
-            page::write_page(&ledger, &args.folder, global);
+            page::write_page(&standing, &ledger, &args.folder, global);
             Ok(exit::PASSED)
         }
         CampaignCommand::Bisect(args) => bisect::bisect(args, global),

@@ -11,11 +11,12 @@ use crate::terminal::output::{self, layout};
 use crate::terminal::signals::{self, interruption};
 use chrono::NaiveTime;
 use clap::Args;
+use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::parse_seed;
 use squall_engine::judge::{Judgement, Policy};
 use squall_report::campaign::night::{NightResult, head};
-use squall_report::campaign::page;
+use squall_report::campaign::page::{self, CampaignReport};
 use squall_report::cut::UnfinishedRow;
 use squall_report::sweep;
 use squall_report::sweep::circumstances::Circumstances;
@@ -187,8 +188,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     runner.sweep(&weights, &mut display);
     display.finish();
     let reports = std::mem::take(&mut runner.reports);
-    let seeds = std::mem::take(&mut runner.failed_seeds);
-    let (ran, mut report, seeds) = merge_batches(&subjects, reports, seeds, interrupted.load(Ordering::Relaxed));
+    let (ran, mut report) = merge_batches(&subjects, reports, interrupted.load(Ordering::Relaxed));
     if ran.is_empty() && retried.is_empty() && runner.unfinished.is_empty() && !report.interrupted {
         let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
@@ -196,9 +196,8 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     if !report.interrupted {
         runner.ledger_file.add(Entry::End(report.took()), global);
     }
-    let was_fixed = |signature: &String| before.find(signature).is_some_and(|known| !known.is_open());
     let signatures = report.groups.iter().map(|group| group.failure.signature.clone());
-    let back: Vec<String> = signatures.filter(was_fixed).collect();
+    let back: Vec<String> = signatures.filter(|it| runner.was_closed(it)).collect();
     attribute_to_first_runs(&before, &retried, &ran, &mut report);
     let keep = |subject: &Subject, group: &Group, seed: u64| {
         display.find_saved(group, seed).unwrap_or_else(|| SavedFailure {
@@ -206,7 +205,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
             ..SavedFailure::default()
         })
     };
-    let failures = sweep::list_failures(&ran, &report, &seeds, keep);
+    let failures = sweep::list_failures(&ran, &report, keep);
     let known = list_still_failing(&args.folder, &before, &retried, &report);
     let circumstances = Circumstances {
         unfinished: UnfinishedRow::list(&runner.unfinished, &subjects),
@@ -235,7 +234,11 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     let suite = result.suite(&ran);
     publish(global, drafts, &night, &suite, || night.text(global.verbose, layout()));
     sweep::write_results(global, &args.folder, &result);
-    page::write_page(&runner.ledger_file.ledger, &args.folder, global);
+    let ledger = &runner.ledger_file.ledger;
+    // The verdict is out, and a record that another command has damaged meanwhile must not change it.
+    if let Some(standing) = attempt(global, || CampaignReport::read(ledger, &args.folder, global)) {
+        page::write_page(&standing, ledger, &args.folder, global);
+    }
     if result.judgement == Judgement::Passed {
         remind_of_open_findings(global, &args.folder);
     }

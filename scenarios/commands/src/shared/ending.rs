@@ -19,14 +19,13 @@ use squall_search::error::LoadError;
 use squall_search::findings::record::Record;
 use squall_search::findings::{Findings, OUT_DEFAULT};
 use squall_search::subject::Subject;
-use squall_search::sweep::{FailedSeeds, Group, SweepReport};
+use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
 
 /// A sweep whose runs are over, and where its results go.
 pub(crate) struct EndedSweep<'a> {
     pub(crate) subjects: &'a [Subject],
     pub(crate) report: &'a SweepReport,
-    pub(crate) failed_seeds: &'a FailedSeeds,
     pub(crate) circumstances: Circumstances,
     /// How to shrink, or `None` to skip it.
     pub(crate) shrink: Option<(ShrinkTime, usize)>,
@@ -70,7 +69,7 @@ impl EndedSweep<'_> {
             shrink: self.shrink,
             interrupted: &interruption(),
         };
-        let failures = list_failures(subjects, report, self.failed_seeds, |subject, group, seed| {
+        let failures = list_failures(subjects, report, |subject, group, seed| {
             if let Some(saved) = find_saved(group) {
                 if !is_retry {
                     findings.adopt_capsule(&describe(group, seed));

@@ -18,7 +18,7 @@ use squall_search::findings::retry::{Patience, RetryRequest, RetryResult};
 use squall_search::findings::{Findings, StoredFinding};
 use squall_search::store::{failures, files};
 use squall_search::subject::Subject;
-use squall_search::sweep::{FailedSeeds, Group, SweepReport};
+use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
 
 /// Runs `squall sweep --failed`.
@@ -61,7 +61,7 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
         result
     };
     let retried: Vec<RetryResult> = open.iter().map(retry).collect();
-    let (subjects, mut report, failed_seeds) = sum_up(&retried);
+    let (subjects, mut report) = sum_up(&retried);
     report.wall = watch.elapsed();
     report.cpu = watch.cpu();
 
@@ -85,7 +85,6 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        failed_seeds: &failed_seeds,
         circumstances,
         shrink: args.shrink.options(true, args.jobs()),
         out,
@@ -138,9 +137,8 @@ fn has_failure(result: &RetryResult, group: &Group) -> bool {
     failed.is_some_and(|run| run.failure.signature == group.failure.signature)
 }
 
-/// Gives the retries the form of a sweep's report, and returns it with its subjects and the seeds that have failed.
-fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport, FailedSeeds) {
-    let mut failed_seeds = FailedSeeds::default();
+/// Gives the retries the form of a sweep's report, and returns it with its subjects.
+fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport) {
     let mut subjects: Vec<Subject> = Vec::new();
     let mut report = SweepReport {
         is_time_whole: true,
@@ -156,19 +154,12 @@ fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport, FailedSeeds) {
         });
         report.scenarios[index].merge(tally);
         let Some(run) = &result.failed else { continue };
+        let mut group = Group::new(run.failure.clone(), index, run.seed);
         // If only a capsule still has the failure, its seed passes now.
-        if run.is_seed {
-            failed_seeds.add(&run.failure, index, run.seed);
+        if !run.is_seed {
+            group = group.without_seeds();
         }
-        match report.groups.iter_mut().find(|group| has_failure(result, group)) {
-            Some(group) => group.count += 1,
-            None => report.groups.push(Group {
-                failure: run.failure.clone(),
-                count: 1,
-                scenario: index,
-                seed: Some(run.seed),
-            }),
-        }
+        group.add_to(&mut report.groups);
     }
-    (subjects, report, failed_seeds)
+    (subjects, report)
 }

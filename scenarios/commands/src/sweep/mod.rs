@@ -26,7 +26,7 @@ use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
 use squall_search::store::journal::{Journal, JournalContents};
 use squall_search::subject::Subject;
 use squall_search::sweep::journal::Record;
-use squall_search::sweep::{Seeds, Sweep, SweepState, resume_with_seeds};
+use squall_search::sweep::{Seeds, Sweep, SweepState, resume};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -166,7 +166,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     findings.import_earlier();
     display.findings = Some(findings);
     let runs_before: u64 = begun.tallies().iter().map(|tally| tally.runs).sum();
-    let (report, failed_seeds) = resume_with_seeds(&plan, begun, &interrupted, &mut display);
+    let report = resume(&plan, begun, &interrupted, &mut display);
     display.finish();
     let mut unfinished = display.unfinished;
     let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
@@ -214,7 +214,6 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        failed_seeds: &failed_seeds,
         circumstances,
         shrink: args.shrink.options(header.shrinks, args.jobs()),
         out: args.out(),

@@ -14,8 +14,10 @@ use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, plural, span};
 use squall_engine::pairs::Pairs;
-use squall_search::campaign::{FailureStatus, KnownFailure, Ledger, NightSummary};
+use squall_search::campaign::{FailureStatus, Ledger, NightSummary};
 use squall_search::commit;
+use squall_search::error::LoadError;
+use squall_search::findings::{CampaignFinding, Findings};
 use squall_search::night::outlook::Outlook;
 use squall_search::store::failures;
 use squall_story::view::hash_of;
@@ -121,11 +123,12 @@ impl NightRow {
 }
 
 impl FailureRow {
-    fn of(known: &KnownFailure) -> Self {
+    fn of(finding: &CampaignFinding) -> Self {
+        let known = &finding.known;
         Self {
             signature: known.failure.signature.clone(),
             message: known.failure.message.clone(),
-            now: known.now,
+            now: finding.status(),
             found: known.found + 1,
             last: known.last + 1,
             runs: known.runs,
@@ -137,17 +140,21 @@ impl FailureRow {
 }
 
 impl CampaignReport {
-    /// Summarizes all nights so far.
-    pub fn of(ledger: &Ledger) -> Self {
-        Self {
+    /// Summarizes all nights so far, with the failures whose records are in `folder`.
+    ///
+    /// # Errors
+    /// Fails if such a record is damaged.
+    pub fn read(ledger: &Ledger, folder: &Path, notices: &dyn Notices) -> Result<Self, LoadError> {
+        let findings = Findings::at(folder, notices).list_of_campaign(ledger)?;
+        Ok(Self {
             schema: "squall-campaign-report/1",
             nights: (0..ledger.nights.len())
                 .rev()
                 .map(|place| NightRow::of(ledger, place))
                 .collect(),
-            failures: ledger.known.iter().map(FailureRow::of).collect(),
+            failures: findings.iter().map(FailureRow::of).collect(),
             outlook: Outlook::of(ledger),
-        }
+        })
     }
 
     fn open(&self) -> usize {
@@ -192,8 +199,7 @@ impl CampaignReport {
 }
 
 /// Renders the page and badge of the campaign in `folder`.
-fn render_page(ledger: &Ledger, folder: &Path) -> CampaignPage {
-    let standing = CampaignReport::of(ledger);
+fn render_page(standing: &CampaignReport, ledger: &Ledger, folder: &Path) -> CampaignPage {
     let runs: u64 = standing.nights.iter().map(|night| night.runs).sum();
     let open = standing.open();
     let (mood, title) = match open {
@@ -388,8 +394,8 @@ fn badge(open: usize, runs: u64) -> String {
 }
 
 /// Writes the HTML report and the badge next to the ledger, and reports the page's path.
-pub fn write_page(ledger: &Ledger, folder: &Path, notices: &dyn Notices) {
-    let page = render_page(ledger, folder);
+pub fn write_page(standing: &CampaignReport, ledger: &Ledger, folder: &Path, notices: &dyn Notices) {
+    let page = render_page(standing, ledger, folder);
     let written = attempt(notices, || {
         let write = |name: &str, text: &str| {
             let path = folder.join(name);

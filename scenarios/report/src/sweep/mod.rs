@@ -20,7 +20,7 @@ use squall_engine::judge::Judgement;
 use squall_engine::system::binding;
 use squall_search::findings::record::ReplaySpec;
 use squall_search::subject::Subject;
-use squall_search::sweep::{FailedSeeds, Group, SweepReport};
+use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
 
 /// Writes the results to a directory as JSON and HTML, and reports the page's path.
@@ -37,7 +37,6 @@ pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
 pub fn list_failures(
     subjects: &[Subject],
     report: &SweepReport,
-    failed_seeds: &FailedSeeds,
     keep: impl Fn(&Subject, &Group, u64) -> SavedFailure,
 ) -> Vec<FailureGroup> {
     let write = |group: &Group| {
@@ -45,7 +44,7 @@ pub fn list_failures(
         let seed = group.seed?;
         let subject = &subjects[group.scenario];
         let saved = keep(subject, group, seed);
-        let seeds = failed_seeds.list(&group.failure.signature).into_iter();
+        let seeds = group.seeds().into_iter();
         Some(FailureGroup {
             signature: group.failure.signature.clone(),
             count: group.count,
@@ -54,7 +53,7 @@ pub fn list_failures(
             seeds: seeds
                 .map(|(scenario, seeds)| ScenarioSeeds::new(&subjects[scenario].scenario.name, &seeds))
                 .collect(),
-            variants: list_variants(subjects, failed_seeds, group),
+            variants: list_variants(subjects, group),
             replay: saved.replay.or_else(|| Some(subject.replay_of(seed, &group.failure))),
             run: ReplaySpec::of(subject),
             failure: group.failure.clone(),
@@ -67,9 +66,9 @@ pub fn list_failures(
     report.groups.iter().filter_map(write).collect()
 }
 
-fn list_variants(subjects: &[Subject], failed_seeds: &FailedSeeds, group: &Group) -> Vec<VariantRow> {
+fn list_variants(subjects: &[Subject], group: &Group) -> Vec<VariantRow> {
     let mut rows = Vec::new();
-    for variant in failed_seeds.list_variants(&group.failure.signature) {
+    for variant in group.list_variants() {
         let subject = &subjects[variant.scenario];
         rows.push(VariantRow {
             line: variant.line.clone(),

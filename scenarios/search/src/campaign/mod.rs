@@ -1,9 +1,10 @@
-//! Campaigns: nightly sweeps over successive commits that never repeat a seed and remember their findings.
+//! Campaigns: nightly sweeps over successive commits that never repeat a seed.
 //!
 //! This module owns the stored records ([`Entry`]), the state derived from them ([`Ledger`]), the choice of the next
 //! scenario ([`choice`]), and estimates of unseen failures ([`risk`]). The CLI handles runs, files and output.
 //!
-//! Failures are told apart by their *signature*, a name such as `read-freshness/stale-read`.
+//! Failures are told apart by their *signature*, a name such as `read-freshness/stale-read`. The ledger says what each
+//! night has seen of them. Whether one is open is said only by its record in `findings`.
 
 pub mod choice;
 pub mod risk;
@@ -170,8 +171,8 @@ pub struct KnownFailure {
     pub last: usize,
     /// How many runs showed it.
     pub runs: u64,
-    /// The status when the failure was last seen or retried.
-    pub now: FailureStatus,
+    /// What the last night that hit or retried the failure has seen. Its record may have changed since.
+    pub(crate) seen: FailureStatus,
     /// The commit that introduced the failure, if it has been bisected.
     pub since: Option<String>,
 }
@@ -213,13 +214,6 @@ impl NightSummary {
     }
 }
 
-impl KnownFailure {
-    /// Returns whether the failure still needs retrying because it is not known to be fixed.
-    pub fn is_open(&self) -> bool {
-        self.now != FailureStatus::Passes
-    }
-}
-
 impl Ledger {
     /// Adds an entry.
     ///
@@ -237,19 +231,24 @@ impl Ledger {
                 is_over: false,
             }),
             Entry::Found(found) => {
-                // This adds 0 runs, because the entry of the run's batch will count it.
                 let night = self.current_night()?;
-                self.record_failure(found.run, &found.failure, 0, night);
+                let signature = &found.failure.signature;
+                let place = self.known.iter().position(|it| it.failure.signature == *signature);
+                // The entry of the run's batch will count it.
+                let known = self.record_failure(place, &found.run, &found.failure, night);
+                // If a fixed failure is back, its old run passes, so later nights must retry the new one.
+                known.run = found.run;
+                known.shown = night;
             }
             Entry::Retried(retried) => {
                 let night = self.current_night()?;
                 let known = self.known_mut(&retried.signature)?;
-                known.now = retried.now;
+                known.seen = retried.now;
                 // `last` moves unless the failure is fixed. `shown` moves only if the run failed in the very same way.
-                if known.is_open() {
+                if retried.now != FailureStatus::Passes {
                     known.last = night;
                 }
-                if known.now == FailureStatus::Fails {
+                if retried.now == FailureStatus::Fails {
                     known.shown = night;
                 }
             }
@@ -267,9 +266,10 @@ impl Ledger {
         Ok(&mut self.known[place])
     }
 
-    /// Finds a failure by its signature, or an open one by the shorter signature that a release has given it.
+    /// Finds a failure by its signature, or by the shorter one that a release has given it, unless it has passed since.
     fn locate(&self, signature: &str) -> Option<usize> {
-        let is_renamed = |known: &KnownFailure| known.is_open() && was_once(&known.failure.signature, signature);
+        let is_renamed =
+            |known: &KnownFailure| known.seen != FailureStatus::Passes && was_once(&known.failure.signature, signature);
         let same = self.known.iter().position(|known| known.failure.signature == signature);
         same.or_else(|| self.known.iter().position(is_renamed))
     }
@@ -303,36 +303,39 @@ impl Ledger {
                 bug: bug.clone(),
                 seed: group.seed.unwrap_or_default(),
             };
-            self.record_failure(run, &group.failure, group.count, night);
+            let place = self.locate(&group.failure.signature);
+            self.record_failure(place, &run, &group.failure, night).runs += group.count;
         }
         let next = batch.first.wrapping_add(batch.runs);
         self.next.insert(batch.scenario, next);
         Ok(())
     }
 
-    /// Records that `runs` more runs had this failure in `night`. `run` is the first of them.
-    fn record_failure(&mut self, run: RunSpec, failure: &Failure, runs: u64, night: usize) {
-        if let Ok(known) = self.known_mut(&failure.signature) {
-            if !known.is_open() {
-                // A fixed failure is back. Its old run passes, so later nights must retry the new one.
-                known.run = run;
-                known.shown = night;
-            }
-            known.last = night;
-            known.runs += runs;
-            known.now = FailureStatus::Fails;
-            return;
-        }
-        self.known.push(KnownFailure {
-            failure: failure.clone(),
-            run,
-            shown: night,
-            found: night,
-            last: night,
-            runs,
-            now: FailureStatus::Fails,
-            since: None,
+    /// Records that `run` had this failure in `night`. `place` is that of the failure, unless it is new.
+    fn record_failure(
+        &mut self,
+        place: Option<usize>,
+        run: &RunSpec,
+        failure: &Failure,
+        night: usize,
+    ) -> &mut KnownFailure {
+        let place = place.unwrap_or_else(|| {
+            self.known.push(KnownFailure {
+                failure: failure.clone(),
+                run: run.clone(),
+                shown: night,
+                found: night,
+                last: night,
+                runs: 0,
+                seen: FailureStatus::Fails,
+                since: None,
+            });
+            self.known.len() - 1
         });
+        let known = &mut self.known[place];
+        known.last = night;
+        known.seen = FailureStatus::Fails;
+        known
     }
 
     /// Returns the scenario's first unused seed.

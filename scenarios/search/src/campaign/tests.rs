@@ -14,6 +14,10 @@ fn night(build: &str) -> Entry {
     })
 }
 
+fn fail(property: &str) -> Failure {
+    Failure::new(FailureKind::Safety, property, "here", "it is so".to_owned())
+}
+
 /// Builds a batch starting at seed `first`. `failed` holds the number of failing runs per signature.
 fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch {
     let tally = Tally {
@@ -22,11 +26,10 @@ fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch
         events: 100 * runs,
         ..Tally::default()
     };
-    let group = |(signature, count): &(&str, u64)| Group {
-        failure: Failure::new(FailureKind::Safety, signature, "here", "it is so".to_owned()),
-        count: *count,
-        scenario: 0,
-        seed: Some(first),
+    let group = |(signature, count): &(&str, u64)| {
+        let mut group = Group::new(fail(signature), 0, first);
+        group.count = *count;
+        group
     };
     Batch {
         scenario: scenario.to_owned(),
@@ -92,16 +95,23 @@ fn no_seed_is_run_twice_and_each_failure_is_found_once() {
     assert_eq!(second.nights[0].runs(), 22);
     let a = second.find("a/here").unwrap();
     assert_eq!(
-        (a.runs, a.found, a.last, a.is_open(), (&*a.run.scenario, a.run.seed)),
-        (3, 0, 0, false, ("storm", 0))
+        (a.runs, a.found, a.last, a.seen, (&*a.run.scenario, a.run.seed)),
+        (3, 0, 0, FailureStatus::Passes, ("storm", 0))
     );
-    assert!(second.find("b/here").unwrap().is_open());
-    // A fixed failure that comes back is reopened with a new run.
+    assert_eq!(second.find("b/here").unwrap().seen, FailureStatus::Fails);
+    // A fixed failure that comes back gets a new run.
+    let run = RunSpec {
+        scenario: "gusts".to_owned(),
+        seed: 3,
+        ..a.run.clone()
+    };
+    let failure = fail("a");
+    entries.push(Entry::Found(Box::new(Found { run, failure })));
     entries.push(ran(batch("gusts", 3, 1, &[("a", 1)])));
     let third = ledger(entries);
     let a = third.find("a/here").unwrap();
     assert_eq!(
-        (a.found, a.last, a.now, (&*a.run.scenario, a.run.seed)),
+        (a.found, a.last, a.seen, (&*a.run.scenario, a.run.seed)),
         (0, 1, FailureStatus::Fails, ("gusts", 3))
     );
     assert_eq!(third.known.len(), 2);

@@ -2,7 +2,7 @@
 //!
 //! `results.json` and `failures/` show the last command, and the next one replaces them. So each finding has a file of
 //! its own in `findings/`, with its capsule beside it. No command writes the file of another's finding, and several may
-//! run at once.
+//! run at once. Nothing else says whether a failure of the directory is open, not even a campaign's ledger.
 //!
 //! `record` has the file's format, `earlier` reads the failures that have no such file yet, and `retry` asks
 //! whether a finding is fixed.
@@ -12,6 +12,7 @@ pub mod program;
 pub mod record;
 pub mod retry;
 
+use crate::campaign::{FailureStatus, KnownFailure, Ledger};
 use crate::error::LoadError;
 use crate::input::Input;
 use crate::store::{failures, files};
@@ -46,6 +47,27 @@ pub struct StoredFinding {
     pub path: PathBuf,
     /// The capsule's file, if it has one.
     pub capsule: Option<PathBuf>,
+}
+
+/// A failure that a campaign has found.
+#[derive(Clone, Debug)]
+pub struct CampaignFinding {
+    /// What the nights have seen of it.
+    pub known: KnownFailure,
+    /// Its record.
+    pub stored: StoredFinding,
+}
+
+impl CampaignFinding {
+    /// Returns `Passes` if and only if the record is closed. Otherwise the last night has the details.
+    pub fn status(&self) -> FailureStatus {
+        match self.known.seen {
+            _ if !self.stored.record.is_open => FailureStatus::Passes,
+            // Another command has opened it again, or the pass has shown no fix.
+            FailureStatus::Passes => FailureStatus::Fails,
+            seen => seen,
+        }
+    }
 }
 
 /// The findings of one output directory.
@@ -194,7 +216,7 @@ impl<'a> Findings<'a> {
             if name.starts_with('.') || name.ends_with(CAPSULE_ENDING) || !name.ends_with(".json") {
                 continue;
             }
-            let capsule = path.with_extension(&CAPSULE_ENDING[1..]);
+            let capsule = capsule_beside(&path);
             findings.push(StoredFinding {
                 record: read_record(&path)?,
                 capsule: capsule.exists().then_some(capsule),
@@ -222,19 +244,32 @@ impl<'a> Findings<'a> {
         Ok(findings)
     }
 
-    /// Picks the finding of a campaign's failure from the `stored` ones. There is none if the user has dropped it.
-    pub(crate) fn find_known(self, stored: &[StoredFinding], wanted: &Record) -> Option<StoredFinding> {
-        let alike = stored
-            .iter()
-            .filter(|it| it.record.identify_run() == wanted.identify_run());
-        // There are several if the scenario or its overrides have changed.
-        let best = alike.max_by_key(|it| (it.record.run.set == wanted.run.set, it.record.is_open));
-        let mut finding = best?.clone();
-        // The capsule that a night has copied from a corpus is only there.
-        let shown = failures::folder_of(self.out, &finding.record.signature).join("capsule.json");
-        finding.capsule = finding.capsule.or(shown.exists().then_some(shown));
-        Some(finding)
+    /// Reads the findings of a campaign, in the order of their discovery. Those that the user has dropped are left out.
+    ///
+    /// # Errors
+    /// Fails if a record is damaged.
+    pub fn list_of_campaign(self, ledger: &Ledger) -> Result<Vec<CampaignFinding>, LoadError> {
+        let all = self.list()?;
+        let mut findings = Vec::new();
+        for known in &ledger.known {
+            let run = Record::of_known(known).identify_run();
+            let alike = all.iter().filter(|it| it.record.identify_run() == run);
+            // There are several if the scenario or its overrides have changed.
+            let best = alike.max_by_key(|it| (it.record.run.set == known.run.set, it.record.is_open));
+            let Some(mut stored) = best.cloned() else { continue };
+            // The capsule that a night has copied from a corpus is only there.
+            let shown = failures::folder_of(self.out, &stored.record.signature).join("capsule.json");
+            stored.capsule = stored.capsule.or(shown.exists().then_some(shown));
+            let known = known.clone();
+            findings.push(CampaignFinding { known, stored });
+        }
+        Ok(findings)
     }
+}
+
+/// Returns the place of the capsule that belongs to the record at this path.
+fn capsule_beside(record: &Path) -> PathBuf {
+    record.with_extension(&CAPSULE_ENDING[1..])
 }
 
 fn read_record(path: &Path) -> Result<Record, FileError> {

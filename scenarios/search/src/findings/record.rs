@@ -18,6 +18,7 @@ use squall_engine::system::{self, Info};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
 use std::time::Duration;
+use toml::Table;
 
 /// The format that this version reads and writes.
 const SCHEMA: &str = "squall-failure/1";
@@ -184,10 +185,10 @@ impl Record {
         }
     }
 
-    /// Describes a failure in a campaign's ledger.
+    /// Describes a failure in a campaign's ledger, for which a release may have written no record.
     pub(crate) fn of_known(known: &crate::campaign::KnownFailure) -> Self {
         Self {
-            is_open: known.is_open(),
+            is_open: known.seen != crate::campaign::FailureStatus::Passes,
             kind: Some(known.failure.kind),
             message: known.failure.message.clone(),
             ..Self::bare(
@@ -220,16 +221,22 @@ impl Record {
     /// Returns the stem of the record's files. It is the same whenever the same arguments and the same scenario find
     /// the same failure, so a sweep that is repeated leaves no second record, even after an edit of the code.
     pub(super) fn name(&self) -> String {
-        let scenario = list_settings(self.toml.as_deref().unwrap_or_default());
+        let scenario = self.toml.as_deref().map(read_settings);
         let identity = json!([self.run, self.seed, scenario]).to_string();
         format!("{}-{}", folder_name(&self.signature), &hash(identity.as_bytes())[..12])
     }
 
     /// Returns whether the scenario was recorded, and is not the `current` one.
     pub fn differs_from(&self, current: &Scenario) -> bool {
-        let Some(toml) = &self.toml else { return false };
+        self.read_scenario(current)
+            .is_some_and(|then| then != read_settings(&current.to_capsule_toml()))
+    }
+
+    /// Returns the recorded scenario, in a form that can be compared with the `current` one.
+    fn read_scenario(&self, current: &Scenario) -> Option<Table> {
+        let toml = self.toml.as_ref()?;
         let hashed = system_text::replace_in_toml(toml, &self.run.set, current);
-        list_settings(hashed.as_ref().unwrap_or(toml)) != list_settings(&current.to_capsule_toml())
+        Some(read_settings(hashed.as_ref().unwrap_or(toml)))
     }
 
     /// Loads the scenario as its file and the system file have it today.
@@ -242,10 +249,9 @@ impl Record {
     /// Returns a key of the scenario to which an edit of the system file has given another value.
     pub(super) fn find_edited_key(&self, current: &Scenario) -> Option<&'static str> {
         let declaration = binding::find_declaration(current.known.system)?;
-        let toml = self.toml.as_ref()?;
-        let hashed = system_text::replace_in_toml(toml, &self.run.set, current);
-        let now = current.to_capsule_toml();
-        let differs = |path: &str| find_value(hashed.as_ref().unwrap_or(toml), path) != find_value(&now, path);
+        let then = self.read_scenario(current)?;
+        let now = read_settings(&current.to_capsule_toml());
+        let differs = |path: &str| find_value(&then, path) != find_value(&now, path);
         // With the same file, the difference comes from the scenario or from another release.
         if !differs("system.file") {
             return None;
@@ -314,10 +320,15 @@ impl Record {
     }
 }
 
-/// Returns the lines of a scenario that Squall has written, but for those that only say which code it was run on.
-fn list_settings(toml: &str) -> Vec<&str> {
-    let is_of_code = |line: &str| line.starts_with(PROGRAM_HASH) || line.starts_with("program = ");
-    toml.lines().filter(|line| !is_of_code(line)).collect()
+/// Reads a scenario that Squall has written, without the keys that only say which code it was run on. A damaged text
+/// gives no keys, and so differs from every scenario.
+fn read_settings(toml: &str) -> Table {
+    let mut settings: Table = toml.parse().unwrap_or_default();
+    if let Some(toml::Value::Table(system)) = settings.get_mut("system") {
+        system.remove(PROGRAM_HASH);
+        system.remove("program");
+    }
+    settings
 }
 
 /// Returns the keys that a scenario file has got from the system file.
@@ -328,10 +339,8 @@ fn list_declared(subject: &Subject) -> Vec<String> {
     used.map(|(path, _)| path.clone()).collect()
 }
 
-/// Returns the value of `section.key` in a scenario that Squall has written, which has each key on one line.
-fn find_value<'a>(toml: &'a str, path: &str) -> Option<&'a str> {
+/// Returns the value at a dotted path, such as `cluster.nodes`.
+fn find_value<'a>(settings: &'a Table, path: &str) -> Option<&'a toml::Value> {
     let (section, key) = path.split_once('.')?;
-    let (_, rest) = toml.split_once(&format!("\n[{section}]\n"))?;
-    let mut lines = rest.lines().take_while(|line| !line.starts_with('['));
-    lines.find_map(|line| line.strip_prefix(key)?.strip_prefix(" = "))
+    key.split('.').try_fold(settings.get(section)?, toml::Value::get)
 }

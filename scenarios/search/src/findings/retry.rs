@@ -2,7 +2,7 @@
 //! campaign's night both do that here. The search itself is `squall_engine::retry`.
 
 use super::record::Record;
-use super::{Findings, StoredFinding};
+use super::{Findings, StoredFinding, capsule_beside};
 use crate::campaign::FailureStatus;
 use crate::error::LoadError;
 use crate::store::header::identify_code;
@@ -221,7 +221,9 @@ impl Findings<'_> {
         if let Some(mut capsule) = finding.capsule.clone()
             && capsule.mark_fixed().is_ok()
         {
-            self.attach(&stored.record, &capsule);
+            // Not `attach`: a release may have named the record's files in another way.
+            let path = capsule_beside(&stored.path);
+            attempt(self.notices, || self.write(&path, &capsule.to_json()));
         }
     }
 

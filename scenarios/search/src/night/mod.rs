@@ -2,7 +2,7 @@
 //! in the ledger. An observer shows the night and saves its failures.
 //!
 //! A *campaign* tests successive commits night after night, and its *ledger* is the file that remembers the used seeds
-//! and the failures. A *batch* is consecutive seeds of one *subject*: a scenario with its overrides. Those of its runs
+//! and the nights. A *batch* is consecutive seeds of one *subject*: a scenario with its overrides. Those of its runs
 //! that fail with one *signature*, the name of a failure, form a *group*.
 
 pub mod bisect;
@@ -12,8 +12,7 @@ mod retry;
 pub mod weight;
 
 use crate::campaign::choice::{self, Share};
-use crate::campaign::{Batch, Entry, KnownFailure, Ledger};
-use crate::campaign::{Found, RunSpec};
+use crate::campaign::{Batch, Entry, Found, RunSpec};
 use crate::corpus::CorpusEntry;
 use crate::error::LoadError;
 use crate::findings::retry::RetryResult;
@@ -21,14 +20,11 @@ use crate::findings::{self, Findings};
 use crate::night::weight::Weight;
 use crate::store::failures;
 use crate::store::header::{Header, SweepRules, VERIFY_DEFAULT};
-use crate::store::ledger::{LedgerFile, LedgerWriter};
+use crate::store::ledger::LedgerFile;
 use crate::subject::Subject;
 use crate::sweep::isolate::GivenLimits;
 use crate::sweep::journal::Record;
-use crate::sweep::{
-    FailedSeeds, Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun,
-    resume_with_seeds,
-};
+use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun, resume};
 use squall_base::clock::Stopwatch;
 use squall_base::notices::Notices;
 use squall_engine::shrink::Options;
@@ -139,8 +135,9 @@ pub struct NightRunner<'a> {
     pub ledger_file: LedgerFile,
     /// The scenario index and report of each batch.
     pub reports: Vec<(usize, SweepReport)>,
-    /// The seeds that have failed in those batches. Their scenarios are indices of the plan's subjects.
-    pub failed_seeds: FailedSeeds,
+    /// The signatures of the campaign's failures that were open when the night began, and of those that are now.
+    open_before: Vec<String>,
+    open: Vec<String>,
     /// The runs that the end of the night has cut off. Their scenarios are indices of the plan's subjects.
     pub unfinished: Vec<UnfinishedRun>,
 }
@@ -155,7 +152,8 @@ impl<'a> NightRunner<'a> {
             in_corpus: BTreeMap::new(),
             ledger_file,
             reports: Vec::new(),
-            failed_seeds: FailedSeeds::default(),
+            open_before: Vec::new(),
+            open: Vec::new(),
             unfinished: Vec::new(),
         }
     }
@@ -247,12 +245,12 @@ impl<'a> NightRunner<'a> {
             verify_every: header.verify_every,
             isolation: isolation.as_ref(),
         };
-        let (ledger, writer) = self.ledger_file.parts();
         let earlier = self.reports.iter().map(|(_, report)| &report.scenarios[0]);
         let mut batch_observer = BatchObserver {
             subject,
-            ledger,
-            writer,
+            ledger_file: &mut self.ledger_file,
+            open: &self.open,
+            new: Vec::new(),
             watch: self.watch,
             runs_before: earlier.clone().map(|tally| tally.runs).sum(),
             failed_before: earlier.map(|tally| tally.failed).sum(),
@@ -261,8 +259,8 @@ impl<'a> NightRunner<'a> {
             findings: Findings::at(self.plan.folder, self.notices),
             unfinished: Vec::new(),
         };
-        let (mut report, failed_seeds) =
-            resume_with_seeds(&plan, SweepState::new(1), self.plan.interrupted, &mut batch_observer);
+        let mut report = resume(&plan, SweepState::new(1), self.plan.interrupted, &mut batch_observer);
+        let new = batch_observer.new;
         let left = batch_observer.unfinished;
         self.note_unfinished(index, first.saturating_add(report.scenarios[0].runs), left);
         if report.scenarios[0].runs == 0 {
@@ -272,8 +270,11 @@ impl<'a> NightRunner<'a> {
 
         // A finding without a seed, such as an expectation that no run met, is judged over the whole night instead.
         report.groups.retain(|group| group.seed.is_some());
-        self.failed_seeds.join(failed_seeds.renumber(|_| index));
-        self.record_batch(subject, first, &report, observer);
+        self.record_batch(subject, first, &report);
+        for group in report.groups.iter().filter(|it| new.contains(&it.failure.signature)) {
+            self.save_failure(subject, group, observer);
+        }
+        self.open.extend(new);
         Some(report)
     }
 
@@ -294,11 +295,13 @@ impl<'a> NightRunner<'a> {
         }
     }
 
-    /// Adds the batch that began at the seed `first` to the ledger, and saves its new failures.
-    fn record_batch(&mut self, subject: &Subject, first: u64, report: &SweepReport, observer: &mut dyn NightObserver) {
-        // Look for new failures first: once the ledger has the batch, it knows them all.
-        let mut new = report.groups.clone();
-        new.retain(|group| !is_open_failure(&self.ledger_file.ledger, group));
+    /// Adds the batch that began at the seed `first` to the ledger.
+    fn record_batch(&mut self, subject: &Subject, first: u64, report: &SweepReport) {
+        // The ledger is kept for ever, and an open failure may have millions of seeds.
+        let counted = SweepReport {
+            groups: report.groups.iter().cloned().map(Group::without_seeds).collect(),
+            ..report.clone()
+        };
         self.ledger_file.add(
             Entry::Batch(Box::new(Batch {
                 scenario: subject.name.clone(),
@@ -306,13 +309,10 @@ impl<'a> NightRunner<'a> {
                 first,
                 runs: report.scenarios[0].runs,
                 took: report.took(),
-                came: Record::of(report),
+                came: Record::of(&counted),
             })),
             self.notices,
         );
-        for group in &new {
-            self.save_failure(subject, group, observer);
-        }
     }
 
     /// Writes a failure's files, among them its *capsule*: the run with all its inputs, shrunk to what the failure
@@ -347,6 +347,13 @@ impl<'a> NightRunner<'a> {
         (is_same_run && folder.is_dir()).then_some(folder)
     }
 
+    /// Returns whether an earlier night has found this failure, and it was not open when this one began.
+    pub fn was_closed(&self, signature: &str) -> bool {
+        let ledger = &self.ledger_file.ledger;
+        let earlier = ledger.find(signature).filter(|it| it.found + 1 < ledger.nights.len());
+        earlier.is_some_and(|known| !self.open_before.contains(&known.failure.signature))
+    }
+
     /// Returns the number of runs that the ledger has of a scenario.
     fn runs_before(&self, scenario: &str) -> u64 {
         let nights = self.ledger_file.ledger.nights.iter();
@@ -354,17 +361,13 @@ impl<'a> NightRunner<'a> {
     }
 }
 
-/// Returns whether the ledger has this failure, and does not count it as fixed.
-fn is_open_failure(ledger: &Ledger, group: &Group) -> bool {
-    ledger.find(&group.failure.signature).is_some_and(KnownFailure::is_open)
-}
-
 /// Passes a batch's progress on, and records each failure in the ledger before it is reported.
 struct BatchObserver<'a> {
     subject: &'a Subject,
-    /// The results of earlier batches and nights.
-    ledger: &'a Ledger,
-    writer: &'a mut LedgerWriter,
+    ledger_file: &'a mut LedgerFile,
+    /// The signatures of the failures that were open before this batch, and of the others that it has found.
+    open: &'a [String],
+    new: Vec<String>,
     /// Measures the time since the night began.
     watch: Stopwatch,
     /// The runs of tonight's earlier batches.
@@ -392,9 +395,11 @@ impl SweepObserver for BatchObserver<'_> {
 
     fn found(&mut self, group: &Group) {
         // A failure that is known and not fixed has been reported before. It is only counted, when the batch ends.
-        if is_open_failure(self.ledger, group) {
+        let known = self.ledger_file.ledger.find(&group.failure.signature);
+        if known.is_some_and(|known| self.open.contains(&known.failure.signature)) {
             return;
         }
+        self.new.push(group.failure.signature.clone());
         let run = RunSpec {
             scenario: self.subject.name.clone(),
             set: self.subject.set.clone(),
@@ -404,8 +409,8 @@ impl SweepObserver for BatchObserver<'_> {
         let failure = group.failure.clone();
         self.findings
             .open(&findings::record::Record::new(self.subject, run.seed, &failure));
-        self.writer
-            .write(&Entry::Found(Box::new(Found { run, failure })), self.notices);
+        self.ledger_file
+            .add(Entry::Found(Box::new(Found { run, failure })), self.notices);
         self.observer.report_failure(self.subject, group);
     }
 }

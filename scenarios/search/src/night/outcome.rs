@@ -6,19 +6,17 @@
 use crate::campaign::{FailureStatus, Ledger};
 use crate::findings::retry::RetryResult;
 use crate::subject::Subject;
+use crate::sweep::SweepReport;
 use crate::sweep::merge::in_turn;
-use crate::sweep::{FailedSeeds, SweepReport};
 use squall_engine::checker::sort;
 use squall_engine::scenario::Scenario;
 
-/// Returns the subjects that ran, the merged report of their batches, and the failed seeds by the index among those
-/// subjects. Each batch comes with its subject's index.
+/// Returns the subjects that ran, and the merged report of their batches. Each batch has its subject's index.
 pub fn merge_batches(
     subjects: &[Subject],
     reports: Vec<(usize, SweepReport)>,
-    failed_seeds: FailedSeeds,
     interrupted: bool,
-) -> (Vec<Subject>, SweepReport, FailedSeeds) {
+) -> (Vec<Subject>, SweepReport) {
     let with_runs = reports.iter().filter(|(_, report)| report.scenarios[0].runs > 0);
     let mut ran: Vec<usize> = with_runs.map(|(index, _)| *index).collect();
     sort::ascending(&mut ran);
@@ -33,16 +31,16 @@ pub fn merge_batches(
         }
     }
     let report = in_turn(&scenarios, renumbered);
-    let failed_seeds = failed_seeds.renumber(|old| ran.binary_search(&old).expect("a subject that failed has run"));
-    (ran_subjects, SweepReport { interrupted, ..report }, failed_seeds)
+    (ran_subjects, SweepReport { interrupted, ..report })
 }
 
-/// Makes the report cite the run that first hit a failure, if that failure was known and unfixed `before` tonight. The
+/// Makes the report cite the run that first hit a failure, if that was `before` tonight and the run still fails. The
 /// saved files that explain the failure are those of that run. But after a change, that seed may well pass.
 pub fn attribute_to_first_runs(before: &Ledger, retried: &[RetryResult], ran: &[Subject], report: &mut SweepReport) {
     for group in &mut report.groups {
-        let known = before.find(&group.failure.signature).filter(|known| known.is_open());
-        let Some(known) = known else { continue };
+        let Some(known) = before.find(&group.failure.signature) else {
+            continue;
+        };
         let mut retries = retried
             .iter()
             .filter(|result| result.signature == known.failure.signature);

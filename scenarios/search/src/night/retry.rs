@@ -1,12 +1,11 @@
 //! Retries the failures of earlier nights, and enters the results in the ledger.
 //!
-//! The *ledger* remembers each night and each failure, and a failure is *open* until a retry passes.
+//! The *ledger* remembers what each night has seen. The record of a failure says whether it is *open*.
 
 use crate::campaign::{Entry, FailureStatus, Found, KnownFailure, Retried, RunSpec};
 use crate::error::LoadError;
-use crate::findings::Findings;
-use crate::findings::record::Record;
 use crate::findings::retry::{Patience, RetryRequest, RetryResult};
+use crate::findings::{CampaignFinding, Findings};
 use crate::night::{NightObserver, NightRunner};
 use crate::store::failures;
 use crate::sweep::Group;
@@ -22,16 +21,12 @@ impl NightRunner<'_> {
     /// Fails if the record of a finding is damaged.
     pub fn retry_all(&mut self, observer: &mut dyn NightObserver) -> Result<Vec<RetryResult>, LoadError> {
         let findings = Findings::at(self.plan.folder, self.notices);
-        let stored = findings.list()?;
-        let known_failures = self.ledger_file.ledger.known.clone();
-        let open = known_failures.iter().filter(|known| known.is_open());
-        let open: Vec<String> = open.map(|known| known.failure.signature.clone()).collect();
+        let before = findings.list_of_campaign(&self.ledger_file.ledger)?;
+        self.note_dropped(&before);
+        self.open_before = list_open(&before);
+        let open = self.open_before.clone();
         let mut results = Vec::new();
-        for known in &known_failures {
-            let Some(finding) = findings.find_known(&stored, &Record::of_known(known)) else {
-                self.drop_failure(known);
-                continue;
-            };
+        for CampaignFinding { known, stored } in &before {
             let request = RetryRequest {
                 system: self.plan.system,
                 limits: self.plan.limits,
@@ -43,8 +38,8 @@ impl NightRunner<'_> {
                 begins_with_seed: false,
                 must_recur: self.must_recur(known),
             };
-            let result = findings.retry(&finding, request);
-            let was_fixed = !known.is_open();
+            let result = findings.retry(stored, request);
+            let was_fixed = !stored.record.is_open;
             // Only an open failure keeps the night from passing if there was no time for it.
             if was_fixed && result.now.is_none() && self.is_over() {
                 continue;
@@ -56,13 +51,17 @@ impl NightRunner<'_> {
             }
             results.push(result);
         }
+        self.open = list_open(&findings.list_of_campaign(&self.ledger_file.ledger)?);
         Ok(results)
     }
 
-    /// Closes a failure whose record the user has deleted.
-    fn drop_failure(&mut self, known: &KnownFailure) {
-        if known.is_open() {
-            let signature = known.failure.signature.clone();
+    /// Tells the user, once, of each failure whose record has gone since a night saw it fail.
+    fn note_dropped(&mut self, kept: &[CampaignFinding]) {
+        for known in self.ledger_file.ledger.known.clone() {
+            let signature = known.failure.signature;
+            if known.seen == FailureStatus::Passes || kept.iter().any(|it| it.known.failure.signature == signature) {
+                continue;
+            }
             let text = format_args!(
                 "{} is dropped without a retry: its record is gone",
                 plain::line(&signature)
@@ -90,12 +89,7 @@ impl NightRunner<'_> {
             // Either the failure is new, or a kill or a signal has interrupted the night that found it.
             let capsule = failures::folder_of(self.plan.folder, &run.failure.signature).join("capsule.json");
             if run.is_seed && !capsule.exists() {
-                let group = Group {
-                    failure: run.failure.clone(),
-                    count: 1,
-                    scenario: 0,
-                    seed: Some(run.seed),
-                };
+                let group = Group::new(run.failure.clone(), 0, run.seed);
                 self.save_failure(subject, &group, observer);
             }
         }
@@ -120,4 +114,10 @@ impl NightRunner<'_> {
             && [TIMEOUT, NOT_STARTED, "memory", "killed"].contains(&known.failure.rule());
         is_same_build && !has_outside_code && !lacked_resources
     }
+}
+
+/// Returns the signatures of those that are open.
+fn list_open(findings: &[CampaignFinding]) -> Vec<String> {
+    let open = findings.iter().filter(|finding| finding.stored.record.is_open);
+    open.map(|finding| finding.known.failure.signature.clone()).collect()
 }

@@ -1,7 +1,7 @@
 //! The ledger file of a campaign, `campaign.jsonl`. Every night appends to it.
 //!
-//! A *campaign* tests successive commits, in one session a *night*. Its ledger remembers the used seeds and the
-//! failures.
+//! A *campaign* tests successive commits, in one session a *night*. Its ledger remembers the used seeds, and
+//! what each night has seen.
 
 use crate::campaign::{Entry, Ledger};
 use crate::input::Kind;
@@ -34,18 +34,7 @@ struct LedgerHeader {
 pub struct LedgerFile {
     /// The state built from the entries so far.
     pub ledger: Ledger,
-    writer: LedgerWriter,
-}
-
-/// Appends entries to the ledger file.
-#[derive(Debug)]
-pub(crate) struct LedgerWriter(JsonLog);
-
-impl LedgerWriter {
-    /// Appends an entry and syncs it to disk. A write error is reported once, and the night continues.
-    pub(crate) fn write(&mut self, entry: &Entry, notices: &dyn Notices) {
-        self.0.append(entry, Durability::Synced, notices);
-    }
+    log: JsonLog,
 }
 
 impl LedgerFile {
@@ -72,10 +61,7 @@ impl LedgerFile {
         let ledger = read_entries(&mut reader)?;
         // A kill may have left half a line at the end, which would corrupt the next entry.
         log.drop_torn_line(&reader, FileError::not_creatable)?;
-        Ok(Self {
-            ledger,
-            writer: LedgerWriter(log),
-        })
+        Ok(Self { ledger, log })
     }
 
     /// Reads the ledger in a directory.
@@ -92,18 +78,13 @@ impl LedgerFile {
         read_entries(&mut files::open_log(&path, Kind::Ledger, LINE_MAX)?)
     }
 
-    /// Adds an entry to the ledger and appends it to the file.
+    /// Adds an entry to the ledger and syncs it to the file. A write error is reported once, and the night continues.
     pub fn add(&mut self, entry: Entry, notices: &dyn Notices) {
         // Validate first: an inconsistent entry would make the whole file unreadable.
         let line = entry.clone();
         let added = self.ledger.add(entry);
         added.expect("a night's entries are consistent with its own runs");
-        self.writer.write(&line, notices);
-    }
-
-    /// Borrows the ledger and its writer separately.
-    pub(crate) fn parts(&mut self) -> (&Ledger, &mut LedgerWriter) {
-        (&self.ledger, &mut self.writer)
+        self.log.append(&line, Durability::Synced, notices);
     }
 }
 

@@ -9,8 +9,8 @@
 use super::job_queue::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
 use super::schedule::{Job, Schedule};
-use super::{FailedSeeds, build_report, has_reached_max_fail};
 use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun};
+use super::{build_report, has_reached_max_fail};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
 use squall_base::deadlines;
@@ -40,7 +40,6 @@ pub(super) struct Fold<'a> {
     schedule: Schedule,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
-    pub failed_seeds: FailedSeeds,
     /// The next job to fold.
     next: u64,
     /// Outcomes that arrived out of order.
@@ -68,7 +67,6 @@ impl<'a> Fold<'a> {
         let SweepState {
             tallies,
             groups,
-            failed_seeds,
             next,
             early,
             schedule,
@@ -81,7 +79,6 @@ impl<'a> Fold<'a> {
             reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
             is_over: has_reached_max_fail(&groups, sweep.max_fail),
             groups,
-            failed_seeds,
             next,
             arrived_at: early.keys().map(|index| (*index, Duration::ZERO)).collect(),
             reported_early: BTreeMap::new(),
@@ -205,7 +202,7 @@ impl<'a> Fold<'a> {
                 observer.keep(&Record::Early(Box::new(Early::new(index, &outcome))));
             }
             if let Some(group) = self.count(index, outcome) {
-                self.add_group(group, observer);
+                self.report_group(&group, observer);
             }
         }
     }
@@ -252,12 +249,11 @@ impl<'a> Fold<'a> {
 
     /// Counts the job that is next in order, both in the totals and in the journal's next record.
     fn fold_one(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
-        let Job { scenario, seed_index } = self.schedule.look_up(index);
+        let scenario = self.schedule.look_up(index).scenario;
         self.next = index + 1;
         self.unsaved.count(scenario, &outcome.tally);
         if let Some(failure) = &outcome.failure {
-            let seed = self.sweep.seeds.at(seed_index);
-            self.unsaved.failed(failure, scenario, seed);
+            self.unsaved.failed(self.start_group(index, failure.clone()));
         }
         let Some(group) = self.count(index, outcome) else {
             return;
@@ -267,35 +263,24 @@ impl<'a> Fold<'a> {
         self.save_progress(observer);
         // If the very first boot fails, the system file is most likely wrong, and each further run would only say so.
         let cannot_boot = index == 0 && group.failure.is_failed_boot();
-        self.add_group(group, observer);
+        self.report_group(&group, observer);
         self.is_over = cannot_boot || has_reached_max_fail(&self.groups, self.sweep.max_fail);
     }
 
-    /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.
+    /// Adds an outcome to the totals. Returns its group if its failure has a new signature.
     fn count(&mut self, index: u64, outcome: JobOutcome) -> Option<Group> {
-        let Job { scenario, seed_index } = self.schedule.look_up(index);
-        self.tallies[scenario].merge(&outcome.tally);
-        let failure = outcome.failure?;
+        self.tallies[self.schedule.look_up(index).scenario].merge(&outcome.tally);
+        let group = self.start_group(index, outcome.failure?);
         self.failed += 1;
-        let seed = self.sweep.seeds.at(seed_index);
-        self.failed_seeds.add(&failure, scenario, seed);
-        if let Some(group) = self
-            .groups
-            .iter_mut()
-            .find(|group| group.failure.signature == failure.signature)
-        {
-            group.count += 1;
-            return None;
-        }
-        Some(self.start_group(index, failure))
+        let is_new = group.add_to(&mut self.groups);
+        self.groups.last().filter(|_| is_new).cloned()
     }
 
-    /// Keeps a new group, and reports it unless that has been done out of order.
-    fn add_group(&mut self, group: Group, observer: &mut dyn SweepObserver) {
+    /// Reports a new group, unless that has been done out of order.
+    fn report_group(&mut self, group: &Group, observer: &mut dyn SweepObserver) {
         if self.reported.insert(group.failure.signature.clone()) {
-            observer.found(&group);
+            observer.found(group);
         }
-        self.groups.push(group);
     }
 
     /// Builds the sweep's report, and says in it why the sweep has ended.
@@ -342,11 +327,6 @@ impl<'a> Fold<'a> {
     /// Starts a group with the failure of job `index`.
     fn start_group(&self, index: u64, failure: Failure) -> Group {
         let Job { scenario, seed_index } = self.schedule.look_up(index);
-        Group {
-            failure,
-            count: 1,
-            scenario,
-            seed: Some(self.sweep.seeds.at(seed_index)),
-        }
+        Group::new(failure, scenario, self.sweep.seeds.at(seed_index))
     }
 }

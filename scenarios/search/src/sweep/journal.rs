@@ -7,7 +7,8 @@
 //! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
 //! with one *signature*, the name of a failure.
 
-use super::{FailedSeeds, Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
+use super::variants::Variant;
+use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
@@ -44,28 +45,14 @@ impl Record {
     /// a whole, such as a fault that never fired, and follow from the counts.
     pub fn of(report: &SweepReport) -> Self {
         let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
-        let found = report.groups.iter().filter(|group| group.seed.is_some());
-        Self::Progressed(Progressed {
+        let found = Vec::from_iter(report.groups.iter().filter(|group| group.seed.is_some()).cloned());
+        let range = UnsavedProgress {
             from: 0,
-            to: report.scenarios.iter().map(|tally| tally.runs).sum(),
-            tallies: ran.map(|(scenario, tally)| (scenario, Counted::of(tally))).collect(),
-            failed: found
-                .clone()
-                .map(|group| (group.failure.signature.clone(), group.count))
-                .collect(),
-            first: found.cloned().collect(),
-            seeds: FailedSeeds::default(),
-        })
-    }
-
-    /// Adds the seeds that have failed to the record [of](Self::of) a whole sweep.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_seeds(mut self, seeds: FailedSeeds) -> Self {
-        if let Self::Progressed(range) = &mut self {
-            range.seeds = seeds;
-        }
-        self
+            tallies: ran.map(|(scenario, tally)| (scenario, tally.clone())).collect(),
+            first: found.clone(),
+            failed: found,
+        };
+        range.into_record(report.scenarios.iter().map(|tally| tally.runs).sum())
     }
 
     /// Drops counters that this version does not know, so that a record from a different version remains usable.
@@ -111,8 +98,12 @@ pub struct Progressed {
     /// The first failure with each new signature.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     first: Vec<Group>,
-    #[serde(flatten)]
-    seeds: FailedSeeds,
+    /// The scenario index and the seed of each run that failed, by signature. Releases up to be3b190 lack this.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    seeds: BTreeMap<String, Vec<(usize, u64)>>,
+    /// The first run with each small number in the line of its failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    variants: Vec<Variant>,
 }
 
 /// Accumulates the results of a range of jobs for the next record.
@@ -120,9 +111,9 @@ pub struct Progressed {
 pub(super) struct UnsavedProgress {
     from: u64,
     tallies: BTreeMap<usize, Tally>,
-    failed: BTreeMap<String, u64>,
+    /// The runs of this range that have failed.
+    failed: Vec<Group>,
     first: Vec<Group>,
-    seeds: FailedSeeds,
 }
 
 impl UnsavedProgress {
@@ -138,9 +129,8 @@ impl UnsavedProgress {
         self.tallies.entry(scenario).or_default().merge(tally);
     }
 
-    pub(crate) fn failed(&mut self, failure: &Failure, scenario: usize, seed: u64) {
-        self.seeds.add(failure, scenario, seed);
-        *self.failed.entry(failure.signature.clone()).or_default() += 1;
+    pub(crate) fn failed(&mut self, run: Group) {
+        run.add_to(&mut self.failed);
     }
 
     pub(crate) fn found(&mut self, group: &Group) {
@@ -149,22 +139,31 @@ impl UnsavedProgress {
 
     /// Returns the record for the jobs before `to` and starts a new range. Returns `None` if the range is empty.
     pub(crate) fn take(&mut self, to: u64) -> Option<Record> {
-        if to == self.from {
-            return None;
-        }
-        let range = std::mem::replace(self, Self::from(to));
-        let tallies = range
+        (to != self.from).then(|| std::mem::replace(self, Self::from(to)).into_record(to))
+    }
+
+    fn into_record(self, to: u64) -> Record {
+        let tallies = self
             .tallies
             .iter()
             .map(|(scenario, tally)| (*scenario, Counted::of(tally)));
-        Some(Record::Progressed(Progressed {
-            from: range.from,
+        let mut range = Progressed {
+            from: self.from,
             to,
             tallies: tallies.collect(),
-            failed: range.failed,
-            first: range.first,
-            seeds: range.seeds,
-        }))
+            failed: BTreeMap::new(),
+            first: self.first,
+            seeds: BTreeMap::new(),
+            variants: Vec::new(),
+        };
+        for group in self.failed {
+            range.failed.insert(group.failure.signature.clone(), group.count);
+            range.variants.extend(group.variants.0);
+            if !group.seeds.is_empty() {
+                range.seeds.insert(group.failure.signature, group.seeds);
+            }
+        }
+        Record::Progressed(range)
     }
 }
 
@@ -367,32 +366,42 @@ impl SweepState {
             let tally = self.tallies.get_mut(*scenario).ok_or(Gap::Unknown)?;
             tally.merge(&counted.tally().ok_or(Gap::Unknown)?);
         }
-        if !range.seeds.fit(self.tallies.len()) {
+        let of_seeds = range.seeds.values().flatten().map(|(scenario, _)| *scenario);
+        let of_variants = range.variants.iter().map(|variant| variant.scenario);
+        let of_groups = range.first.iter().map(|group| group.scenario);
+        let mut scenarios = of_seeds.chain(of_variants).chain(of_groups);
+        if scenarios.any(|scenario| scenario >= self.tallies.len()) {
             return Err(Gap::Unknown);
         }
         for group in range.first {
-            if group.scenario >= self.tallies.len() {
-                return Err(Gap::Unknown);
-            }
             // A release has recorded only the first seed of each signature.
-            if range.seeds.is_empty() {
-                self.failed_seeds.add_first(&group);
-            }
+            let first_run = group.to_first_run().filter(|_| range.seeds.is_empty());
             // The next loop counts all failed runs, including this first one.
-            self.groups.push(Group { count: 0, ..group });
+            self.groups.push(Group {
+                count: 0,
+                ..first_run.unwrap_or_else(|| group.without_seeds())
+            });
         }
         for (signature, count) in range.failed {
-            let known = self
-                .groups
-                .iter_mut()
-                .find(|group| group.failure.signature == signature);
-            known.ok_or(Gap::Unknown)?.count += count;
+            self.find_group(&signature)?.count += count;
         }
-        self.failed_seeds.join(range.seeds);
+        for (signature, seeds) in range.seeds {
+            self.find_group(&signature)?.seeds.extend(seeds);
+        }
+        for variant in range.variants {
+            self.find_group(&variant.signature)?.variants.insert(variant);
+        }
         self.next = range.to;
         // The range's counts include those of its jobs that were recorded out of order before.
         self.early.retain(|index, _| *index >= range.to);
         Ok(())
+    }
+
+    fn find_group(&mut self, signature: &str) -> Result<&mut Group, Gap> {
+        let mut groups = self.groups.iter_mut();
+        groups
+            .find(|group| group.failure.signature == signature)
+            .ok_or(Gap::Unknown)
     }
 
     /// Returns whether the failure limit has been reached.

@@ -5,7 +5,7 @@
 
 use super::journal::Took;
 use super::schedule::Job;
-use super::{FailedSeeds, Group, Seeds, SweepReport, SweepState, build_report};
+use super::{Group, Seeds, SweepReport, SweepState, build_report};
 use squall_engine::judge::Policy;
 use squall_engine::scenario::Scenario;
 use std::time::Duration;
@@ -65,14 +65,7 @@ impl MergedSweep {
             let Job { scenario, seed_index } = schedule.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
             if let Some(failure) = outcome.failure {
-                let group = Group {
-                    failure,
-                    count: 1,
-                    scenario,
-                    seed: Some(seeds.at(seed_index)),
-                };
-                self.all.failed_seeds.add_first(&group);
-                self.all.add_group(group);
+                Group::new(failure, scenario, seeds.at(seed_index)).add_to(&mut self.all.groups);
             }
         }
     }
@@ -93,23 +86,13 @@ impl MergedSweep {
         };
         tally.runs += 1;
         tally.failed += 1;
-        self.all.failed_seeds.add_first(group);
-        self.all.groups.push(Group {
-            count: 1,
-            ..group.clone()
-        });
+        self.all.groups.extend(group.to_first_run());
         true
     }
 
     /// How many parts were added.
     pub fn parts(&self) -> usize {
         self.parts
-    }
-
-    /// Returns the seeds of the runs that have failed, as far as the parts have recorded them.
-    #[doc(hidden)]
-    pub fn failed_seeds(&self) -> &FailedSeeds {
-        &self.all.failed_seeds
     }
 
     /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
@@ -142,7 +125,7 @@ pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> Sw
         // A group without a seed is about a whole sweep, such as an expectation that no run met. Another part may have
         // met it, so `build_report` judges that again from the sums.
         let found = report.groups.into_iter().filter(|group| group.seed.is_some());
-        part.groups = found.map(|group| Group { scenario, ..group }).collect();
+        part.groups = found.map(|group| group.renumbered(scenario)).collect();
         all.join(part);
     }
     SweepReport {
@@ -171,18 +154,8 @@ impl SweepState {
         for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
             tally.merge(more);
         }
-        self.failed_seeds.join(later.failed_seeds);
         for group in later.groups {
-            self.add_group(group);
-        }
-    }
-
-    /// Adds a group's runs to the group with its signature, which keeps its own first failure, or else adds the group.
-    fn add_group(&mut self, group: Group) {
-        let mut known = self.groups.iter_mut();
-        match known.find(|known| known.failure.signature == group.failure.signature) {
-            Some(known) => known.count += group.count,
-            None => self.groups.push(group),
+            group.add_to(&mut self.groups);
         }
     }
 }

@@ -20,7 +20,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
 use squall_base::signatures::covers;
-use squall_engine::account::Omission;
 pub use squall_engine::divergence;
 use squall_engine::expectation::{self, MissedGoal};
 use squall_engine::judge::{self, Evidence, Policy};
@@ -35,8 +34,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-mod failed_seeds;
 mod fold;
+mod group;
 pub mod isolate;
 mod job_queue;
 mod jobs;
@@ -47,9 +46,7 @@ pub(crate) mod schedule;
 mod tests;
 mod variants;
 
-#[doc(hidden)]
-pub use failed_seeds::FailedSeeds;
-#[doc(hidden)]
+pub use group::Group;
 pub use variants::Variant;
 
 /// Which seeds a sweep runs.
@@ -164,31 +161,6 @@ pub struct SweepReport {
     pub scenario_times: Vec<Duration>,
 }
 
-/// The failures that share a signature.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Group {
-    /// The first failure. Later ones differ in run-specific numbers.
-    pub failure: Failure,
-    /// The number of runs that failed this way, or 0 for a finding about the sweep as a whole.
-    pub count: u64,
-    /// The index of the first failure's scenario.
-    pub scenario: usize,
-    /// The first failure's seed (the lowest, in a range), or `None` for a finding about the sweep as a whole.
-    pub seed: Option<u64>,
-}
-
-impl Group {
-    /// Wraps something that no run has exercised as a finding about the whole sweep.
-    fn of_omission(omission: Omission) -> Self {
-        Self {
-            failure: omission.failure,
-            count: 0,
-            scenario: omission.scenario,
-            seed: None,
-        }
-    }
-}
-
 /// A run of a sweep that has not ended.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -223,7 +195,6 @@ pub trait SweepObserver {
 pub struct SweepState {
     tallies: Vec<Tally>,
     groups: Vec<Group>,
-    failed_seeds: FailedSeeds,
     /// The next job to fold. All earlier jobs have been counted.
     next: u64,
     /// The known outcomes of later jobs.
@@ -241,7 +212,6 @@ impl SweepState {
         Self {
             tallies: vec![Tally::default(); scenarios],
             groups: Vec::new(),
-            failed_seeds: FailedSeeds::default(),
             next: 0,
             early: BTreeMap::new(),
             schedule: Schedule::new(scenarios, &[]),
@@ -369,17 +339,6 @@ pub fn resume(
     interrupted: &AtomicBool,
     observer: &mut dyn SweepObserver,
 ) -> SweepReport {
-    resume_with_seeds(sweep, begun, interrupted, observer).0
-}
-
-/// Like [`resume`], and also returns the seeds of all runs that the report counts as failed.
-#[doc(hidden)]
-pub fn resume_with_seeds(
-    sweep: &Sweep<'_>,
-    begun: SweepState,
-    interrupted: &AtomicBool,
-    observer: &mut dyn SweepObserver,
-) -> (SweepReport, FailedSeeds) {
     assert!(sweep.jobs > 0, "a sweep needs a thread to run on");
     assert_eq!(
         begun.tallies.len(),
@@ -392,13 +351,11 @@ pub fn resume_with_seeds(
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
     fold.complete(&queue, interrupted, watch, observer);
-    let failed_seeds = std::mem::take(&mut fold.failed_seeds);
-    let report = SweepReport {
+    SweepReport {
         is_time_whole,
         scenario_times: if is_time_whole { queue.spent() } else { Vec::new() },
         ..fold.finish(watch, interrupted.load(Ordering::Relaxed))
-    };
-    (report, failed_seeds)
+    }
 }
 
 /// How the signature begins of a run in which a dependency of a system file has not come back.

@@ -21,7 +21,7 @@ const LINE_CHARS_MAX: usize = 300;
 /// The first run in whose failure a number follows a word.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Variant {
-    signature: String,
+    pub(super) signature: String,
     word: String,
     number: i8,
     /// The seed of the run.
@@ -33,21 +33,16 @@ pub struct Variant {
 }
 
 impl Variant {
-    fn key(&self) -> (&str, &str, i8) {
-        (&self.signature, &self.word, self.number)
+    fn key(&self) -> (&str, i8) {
+        (&self.word, self.number)
     }
 }
 
-/// The variants of all signatures, in order.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(transparent)]
+/// The variants of one signature, in order.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Variants(pub(super) Vec<Variant>);
 
 impl Variants {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     /// Notes a run that has failed.
     pub(super) fn add(&mut self, failure: &Failure, scenario: usize, seed: u64) {
         let Some(line) = failure.telling_line() else { return };
@@ -71,9 +66,9 @@ impl Variants {
         }
     }
 
-    /// Returns runs of `signature` whose lines differ in a small number, or none if all lines are alike.
-    pub(super) fn list(&self, signature: &str) -> Vec<&Variant> {
-        let own: Vec<&Variant> = self.0.iter().filter(|it| it.signature == signature).collect();
+    /// Returns runs whose lines differ in a small number, or none if all lines are alike.
+    pub(super) fn list(&self) -> Vec<&Variant> {
+        let own: Vec<&Variant> = self.0.iter().collect();
         let mut by_word: Vec<&[&Variant]> = own.chunk_by(|one, other| one.word == other.word).collect();
         by_word.retain(|variants| variants.len() > 1);
         // A count has fewer values than an identifier, so it comes first.
@@ -124,7 +119,7 @@ mod tests {
             let failure = Failure::new(FailureKind::Safety, "test", "audit", String::new());
             variants.add(&failure.with_line(Some(&line)), 0, seed);
         }
-        let listed = variants.list("test/audit").into_iter();
+        let listed = variants.list().into_iter();
         listed.map(|it| (it.seed, it.line.clone())).collect()
     }
 

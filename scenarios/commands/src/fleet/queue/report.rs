@@ -52,7 +52,6 @@ pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
     shard_folders::rescue(global, &mut merged, &found);
     let parts = merged.parts();
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let failed_seeds = merged.failed_seeds().clone();
     let report = merged.report(&scenarios);
     let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
     if missing.is_empty() && Some(runs) < header.runs() {
@@ -61,7 +60,6 @@ pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        failed_seeds: &failed_seeds,
         circumstances: Circumstances::of_parts(parts, missing, &header, &subjects),
         shrink: args.shrink.options(true, processors()),
         out: &args.out,

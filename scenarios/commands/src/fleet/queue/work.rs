@@ -28,9 +28,7 @@ use squall_search::store::header::{Header, build};
 use squall_search::subject::Subject;
 use squall_search::sweep::isolate::{NOT_STARTED, PROCESS};
 use squall_search::sweep::journal::Record;
-use squall_search::sweep::{
-    FailedSeeds, Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, resume_with_seeds,
-};
+use squall_search::sweep::{Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, resume};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -263,7 +261,7 @@ impl WorkerSession<'_> {
             Some(loaded) if loaded.id == job.sweep => loaded,
             _ => last.insert(self.load(job)?),
         };
-        let (report, failed_seeds) = self.run(job, loaded, printed)?;
+        let report = self.run(job, loaded, printed)?;
         if let Some(group) = report.groups.iter().find(|group| is_of_this_host(group)) {
             return Err(LoadError::NoProcess(std::io::Error::other(group.failure.message.clone())).into());
         }
@@ -282,7 +280,7 @@ impl WorkerSession<'_> {
             is_complete: true,
             runs,
             failed,
-            journal: stored::pack(&[Record::of(&report).with_seeds(failed_seeds), Record::End(report.took())]),
+            journal: stored::pack(&[Record::of(&report), Record::End(report.took())]),
         };
         self.with_retries(|queue| {
             found().try_for_each(|group| queue.add_finding(&job.sweep, &loaded.finding(group)))?;
@@ -300,12 +298,7 @@ impl WorkerSession<'_> {
         Ok(true)
     }
 
-    fn run(
-        &self,
-        job: &Job,
-        loaded: &LoadedSweep,
-        printed: &mut Printed,
-    ) -> Result<(SweepReport, FailedSeeds), CliError> {
+    fn run(&self, job: &Job, loaded: &LoadedSweep, printed: &mut Printed) -> Result<SweepReport, CliError> {
         let mut header = loaded.header.clone();
         let seeds = Shard::new(job.shard, job.shards).and_then(|shard| shard.part(&header.seeds).ok());
         let no_such = || CliError::BadDatabase(format!("sweep {} has no shard {}", job.sweep, job.shard));
@@ -330,7 +323,7 @@ impl WorkerSession<'_> {
             so_far: SweepState::new(loaded.scenarios.len()),
             display: SweepDisplay::new(self.global, &loaded.subjects, None, None),
         };
-        let ended = resume_with_seeds(&plan, begun, &self.interrupted, &mut observer);
+        let ended = resume(&plan, begun, &self.interrupted, &mut observer);
         observer.display.finish();
         Ok(ended)
     }
