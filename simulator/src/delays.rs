@@ -135,16 +135,6 @@ pub fn find_hold_interval(subject: Subject) -> Option<u64> {
     }
 }
 
-/// Returns the nanoseconds for which a hold or a slow site delays its thread. The kernel keeps them in the lowest bits
-/// of the decision, in units of 10 µs or of 1 µs.
-pub fn find_hold_length(subject: Subject, decision: u64) -> u64 {
-    if subject.topic == HOLDS {
-        decision % (1 << 15) * 10_000
-    } else {
-        decision % (1 << 18) * 1_000
-    }
-}
-
 fn decide_whole(stream: &mut Stream, topic: Topic, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {
     let decision = stream.on(topic, |stream| stream.decide(0, |stream| draw(stream).unwrap_or(0)));
     (decision > 0).then_some(decision)

@@ -133,7 +133,7 @@ pub struct Damage {
 }
 
 /// A way in which a file system lets a program down, and which a setting turns off.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum FileRule {
     /// A sector is half old and half new.
     TornSector,

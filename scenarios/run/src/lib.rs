@@ -50,6 +50,7 @@ pub mod run_plan;
 pub mod setup;
 #[doc(hidden)]
 pub mod shorthands;
+pub mod timetable;
 pub mod watchdog;
 pub mod workloads;
 

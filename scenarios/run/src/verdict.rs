@@ -156,6 +156,11 @@ impl Failure {
         self.kind == FailureKind::Safety && names::is_conformance(&self.property)
     }
 
+    /// Returns whether the code under test has panicked, or a server has died.
+    pub fn is_crash(&self) -> bool {
+        self.kind == FailureKind::Panic || signatures::covers("keeps-running/dies", &self.signature)
+    }
+
     /// Returns whether `expect.known` accepts the failure. Only a bug of the code under test can be known: a run
     /// without a verdict has not shown that there is no other.
     #[doc(hidden)]

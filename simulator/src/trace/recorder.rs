@@ -239,13 +239,6 @@ impl Recorder {
         self.remarks.is_some()
     }
 
-    pub fn wants_boot(&self) -> bool {
-        match &self.output {
-            Output::Memory { .. } => true,
-            Output::Sink(sink) => sink.wants_boot(),
-        }
-    }
-
     /// Attaches a log record to the event being handled.
     pub fn log(&mut self, level: LogLevel, target: &str, text: &str) {
         if let Some(remarks) = &self.remarks {

@@ -253,12 +253,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.trace.wants_remarks()
     }
 
-    /// Returns whether a trace is to have the events of a boot that comes before the run.
-    #[doc(hidden)]
-    pub fn traces_boot(&self) -> bool {
-        self.kernel.trace.wants_boot()
-    }
-
     /// Attaches what has changed in a node's state to the event that the node has just handled, as a
     /// [`StateUpdate`](crate::trace::StateUpdate). Call this after a step and before the trace is taken; `state` is
     /// called only if there is such an event. It takes no event number and does not change the digest.

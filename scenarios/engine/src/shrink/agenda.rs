@@ -16,8 +16,9 @@ use super::jury::{Attempt, FailingRun, Jury, Variant};
 use super::limits::Limits;
 use super::passes::{Demand, Pass, Source};
 use super::remix::Mixer;
-use super::slow::{Evidence, Timetable, holds};
+use super::slow::{Evidence, holds};
 use crate::capsule::{Capsule, Size};
+use squall_run::timetable::Timetable;
 use std::sync::Arc;
 
 /// The work of an attempt that is as long as the current run.
@@ -192,7 +193,6 @@ impl Agenda {
                 variant,
                 cost_to_beat: self.find_cost_to_beat(pass.demand, events),
                 before: self.size,
-                needs_timetable: self.ledger.passes.iter().any(|pass| pass.source.is_slow()),
             });
         }
     }

@@ -5,11 +5,10 @@
 //! `Parameters::new` gives the same sizes for seed 0 as for any other.
 
 use crate::capsule::{Capsule, ends_a_fault};
-use checker::sort;
 use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target};
 use squall_run::operation::Operation;
 use squall_run::setup::Parameters;
-use squall_run::workloads::tasks::{Task, Tasks};
+use squall_run::workloads::tasks::Tasks;
 use squall_scenario::harness::raise_progress_bound;
 use squall_scenario::scenario::{Choice, Damage};
 use std::sync::Arc;
@@ -212,18 +211,6 @@ pub(super) fn without_clients(capsule: &Capsule, gone: &[u16]) -> Option<Capsule
     Some(smaller)
 }
 
-/// Has the client `to` do the work of the client `from` too, and removes that one.
-pub fn merged_clients(capsule: &Capsule, from: u16, to: u16) -> Option<Capsule> {
-    let clients = Parameters::new(&capsule.scenario, 0).clients;
-    let mut merged = capsule.clone();
-    let run_plan = &mut merged.run_plan;
-    // The plan need not list the last clients if they are idle.
-    run_plan.clients.resize(clients.into(), Tasks::default());
-    let tasks = interleaved(&run_plan.clients[usize::from(from)], &run_plan.clients[usize::from(to)]);
-    run_plan.clients[usize::from(to)] = tasks;
-    without_client(&merged, from)
-}
-
 /// Removes all clients but `kept`. Returns `None` if there is no other.
 pub(super) fn with_only_client(capsule: &Capsule, kept: u16) -> Option<Capsule> {
     let clients = Parameters::new(&capsule.scenario, 0).clients;
@@ -232,30 +219,6 @@ pub(super) fn with_only_client(capsule: &Capsule, kept: u16) -> Option<Capsule> 
         return None;
     }
     without_clients(capsule, &gone)
-}
-
-/// Merges two task lists by start time, assuming that operations take no time.
-fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
-    // A task has only its pause after the previous one. Convert the pauses to start times, sort, and convert back.
-    let mut all = Vec::new();
-    for list in [one, other] {
-        let mut time = Duration::ZERO;
-        for task in &list.tasks {
-            time = time + task.pause;
-            all.push((time, task.operation.clone()));
-        }
-    }
-    sort::by_any_key(&mut all, |(time, _)| *time);
-    let mut before = Duration::ZERO;
-    let tasks = all.into_iter().map(|(time, operation)| {
-        let pause = Duration(time.0 - before.0);
-        before = time;
-        Task { pause, operation }
-    });
-    Tasks {
-        tasks: tasks.collect(),
-        rest: other.rest,
-    }
 }
 
 /// Removes a node and renumbers the later ones.

@@ -6,9 +6,9 @@
 //! "Simplifying and isolating failure-inducing input", 2002): all of a list, then each half, down to single items.
 
 use super::change::{
-    self, CHAOS_MIN, Edit, MILLISECOND, changed, decisions, edit_each, edits_of, faults, operations, span_of,
-    task_lists, with_decisions, with_only_client, without_client, without_clients, without_decisions, without_faults,
-    without_node, without_operations,
+    CHAOS_MIN, Edit, MILLISECOND, changed, decisions, edit_each, edits_of, faults, operations, span_of, task_lists,
+    with_decisions, with_only_client, without_client, without_clients, without_decisions, without_faults, without_node,
+    without_operations,
 };
 use super::remix::FEW_NODES;
 use super::settings;
@@ -18,13 +18,10 @@ use simulator::{Duration, FaultAction, Subject, Time};
 use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_run::setup::Parameters;
 use squall_run::verdict::RECOVERS;
-use std::ops::Range;
 use std::sync::Arc;
 
 /// The most items of a list that get edits of their own. Each edit costs a run.
 const ITEMS_MAX: usize = 64;
-/// The most pairs of clients that are merged.
-const MERGERS_MAX: usize = 256;
 /// A list is divided into about this many chunks at most, if only large ones are wanted.
 const LARGE_CHUNKS: usize = 8;
 
@@ -256,14 +253,6 @@ fn count_tasks(capsule: &Capsule, client: u16) -> usize {
     list.map_or(0, |list| list.tasks.len())
 }
 
-/// Has one client do the work of two.
-pub(super) fn merged_clients(capsule: &Capsule) -> Vec<Edit> {
-    let clients = Parameters::new(&capsule.scenario, 0).clients;
-    let pairs = (0..clients).flat_map(|to| (0..clients).rev().map(move |from| (from, to)));
-    let pairs = pairs.filter(|(from, to)| from != to).take(MERGERS_MAX);
-    edit_each(pairs, |capsule, (from, to)| change::merged_clients(capsule, from, to))
-}
-
 /// Moves everything earlier, or only the faults from a given one onward.
 pub(super) fn sooner(capsule: &Capsule) -> Vec<Edit> {
     let mut edits = edit_each([(1, 4), (1, 2), (3, 4), (7, 8)], |capsule, (numerator, denominator)| {
@@ -315,41 +304,6 @@ fn earlier_from(capsule: &mut Capsule, from: u64, by: u64) {
     }
     let chaos = capsule.scenario.time.chaos_ns.saturating_sub(by).max(CHAOS_MIN);
     capsule.scenario.end_faults_at(chaos);
-}
-
-/// Removes or halves the pauses between operations: first all of them, and then one at a time.
-pub(super) fn shorter_pauses(capsule: &Capsule) -> Vec<Edit> {
-    let singles = (0..operations(capsule).min(ITEMS_MAX)).map(|index| (index, index + 1));
-    let mut cuts = Vec::new();
-    for (from, to) in std::iter::once((0, usize::MAX)).chain(singles) {
-        cuts.extend([(from, to, 0), (from, to, 1)]);
-    }
-    edit_each(cuts, |capsule, (from, to, halves)| {
-        Some(with_pauses(capsule, &(from..to), halves))
-    })
-}
-
-/// Leaves so many `halves` of the pauses before the operations with these `indices`, counted through all task lists.
-fn with_pauses(capsule: &Capsule, indices: &Range<usize>, halves: u64) -> Capsule {
-    changed(capsule, |capsule| {
-        for (index, task) in task_lists(capsule).flat_map(|tasks| &mut tasks.tasks).enumerate() {
-            if indices.contains(&index) {
-                task.pause = Duration(task.pause.0 / 2 * halves);
-            }
-        }
-    })
-}
-
-/// Shortens one crash, pause or disk fault at a time, to a sixteenth or else to a half.
-pub(super) fn shorter_spans(capsule: &Capsule) -> Vec<Edit> {
-    let indices = 0..capsule.run_plan.faults.len().min(ITEMS_MAX);
-    let cuts = indices.flat_map(|index| [(index, 16), (index, 2)]);
-    edit_each(cuts, |capsule, (index, divisor)| {
-        let mut shorter = capsule.clone();
-        let span = span_of(&mut shorter.run_plan.faults[index].action).filter(|span| span.0 >= MILLISECOND)?;
-        span.0 /= divisor;
-        Some(shorter)
-    })
 }
 
 pub(super) fn quieter(capsule: &Capsule) -> Vec<Edit> {

@@ -1,23 +1,26 @@
 //! Finds out which rules of the file system a failure needs.
 //!
-//! A failure's text names the rules that had an effect in its run, and most of those are bystanders. So each is turned
+//! A failing run's report lists the rules that had an effect in it, and most of those are bystanders. So each is turned
 //! off in turn, with the setting that a user would take, and stays off if the run still fails in the same way. The
 //! least common go first: a run that fails without them shows a bug that ext4 would bring out too.
 
 use crate::capsule::{Capsule, is_same_failure};
 use simulator::volume::FileRule;
-use simulator::{DiskFault, FaultAction, Ratio, Topic};
-use squall_run::run::{RunOptions, describe_file_rule};
-use squall_run::verdict::Failure;
+use simulator::{DiskFault, FaultAction, Ratio};
+use squall_run::binding::traits_of;
+use squall_run::run::{RunOptions, RunReport, describe_file_rule};
+use squall_run::verdict::{Failure, FailureKind, UNDECIDED};
 use squall_run::watchdog::{self, PoolOptions};
 use std::sync::atomic::AtomicBool;
 
 /// Returns the lines of a report on the rules that a capsule's failure needs. There are none if its run has met no
 /// rule, or if the check is interrupted.
 pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec<String> {
-    if !may_have_met_rules(capsule) {
+    // No rule explains that a check was too hard, and each run would use up its whole budget.
+    if capsule.signature() == Some(UNDECIDED) {
         return Vec::new();
     }
+    let traits = traits_of(capsule.scenario.known.system);
     let capsule = capsule.clone();
     let found = watchdog::watch(PoolOptions::new(interrupted), move || find_needed(capsule), |_| {});
     let Ok(Some((needed, failure))) = found else {
@@ -27,12 +30,7 @@ pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec
         return vec!["it needs no rule of the file system: it also fails with those turned off".to_owned()];
     }
     // The report of a server's crash names no setting that would hide it, and these lines follow suit.
-    let is_named = |rule: &FileRule| {
-        [&failure.message, &failure.details]
-            .iter()
-            .any(|text| text.contains(rule.about()))
-    };
-    let names_settings = FileRule::ALL.iter().any(is_named);
+    let names_settings = !(failure.is_crash() && traits.must_survive_any_disk);
     let mut lines: Vec<String> = needed
         .iter()
         .map(|rule| format!("it needs: {}", describe_file_rule(*rule, names_settings)))
@@ -49,67 +47,59 @@ pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec
     lines
 }
 
-/// Saves a run for most systems. A capsule keeps only a failure's message, which lacks all rules if it is a panic's,
-/// and always the order of listings. The key of that order is a decision.
-fn may_have_met_rules(capsule: &Capsule) -> bool {
-    let message = capsule.outcome.message.as_deref().unwrap_or_default();
-    let is_panic = capsule
-        .signature()
-        .is_some_and(|it| it.starts_with("panic/") || it.starts_with("sanitizer/"));
-    let mut subjects = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject);
-    is_panic
-        || FileRule::ALL.iter().any(|rule| mentions(message, *rule))
-        || subjects.any(|subject| subject.topic == Topic::File)
-}
-
 /// Returns the rules with the failure that needs them, or `None` if the run has met no rule.
 fn find_needed(mut capsule: Capsule) -> Option<(Vec<FileRule>, Failure)> {
-    let mut failure = capsule.run(RunOptions::default()).failure?;
-    if !FileRule::ALL.iter().any(|rule| has_met(&failure, *rule)) {
+    let report = capsule.run(RunOptions::default());
+    let mut met = report.file_rules;
+    let failure = report.failure?;
+    // No rule can excuse a failure of another kind.
+    let is_bug = matches!(
+        failure.kind,
+        FailureKind::Safety | FailureKind::Liveness | FailureKind::Panic
+    );
+    if met.is_empty() || !is_bug {
         return None;
     }
     let mut needed = Vec::new();
     for rule in FileRule::ALL {
         // Turning one rule off may bring in a later one, as when a write is lost in place of torn.
-        if !has_met(&failure, rule) {
+        if !met.contains(&rule) {
             continue;
         }
         let unneeded = FileRule::ALL
             .into_iter()
             .filter(|other| *other < rule && !needed.contains(other));
         match fail_without(turn_off(capsule.clone(), rule), unneeded.collect(), &failure) {
-            Some(milder) => (capsule, failure) = milder,
+            Some(milder) => (capsule, met) = milder,
             None => needed.push(rule),
         }
     }
     Some((needed, failure))
 }
 
-/// Returns the capsule and its failure, if it fails like `original` without any of the rules in `unneeded`. The run
+/// Returns the capsule and the rules that it meets, if it fails like `original` without any in `unneeded`. The run
 /// goes on past the original failure, and may meet one of them for the first time there.
-fn fail_without(mut capsule: Capsule, mut unneeded: Vec<FileRule>, original: &Failure) -> Option<(Capsule, Failure)> {
+fn fail_without(
+    mut capsule: Capsule,
+    mut unneeded: Vec<FileRule>,
+    original: &Failure,
+) -> Option<(Capsule, Vec<FileRule>)> {
     loop {
-        let failure = capsule.run(RunOptions::default()).failure?;
+        let RunReport {
+            failure, file_rules, ..
+        } = capsule.run(RunOptions::default());
+        let failure = failure?;
         if !is_same_failure(
             (&failure.signature, &failure.message),
             (&original.signature, &original.message),
         ) {
             return None;
         }
-        let Some(index) = unneeded.iter().position(|rule| has_met(&failure, *rule)) else {
-            return Some((capsule, failure));
+        let Some(index) = unneeded.iter().position(|rule| file_rules.contains(rule)) else {
+            return Some((capsule, file_rules));
         };
         capsule = turn_off(capsule, unneeded.remove(index));
     }
-}
-
-/// A report has no field for the rules, and its type can get none.
-fn has_met(failure: &Failure, rule: FileRule) -> bool {
-    mentions(&failure.message, rule) || mentions(&failure.details, rule)
-}
-
-fn mentions(text: &str, rule: FileRule) -> bool {
-    text.contains(rule.about()) || text.contains(&describe_file_rule(rule, false))
 }
 
 fn turn_off(mut capsule: Capsule, rule: FileRule) -> Capsule {

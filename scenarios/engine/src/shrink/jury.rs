@@ -9,10 +9,10 @@
 use super::change::{end_of, trim_fault_phase};
 use super::cost::{self, Measure};
 use super::limits::Limits;
-use super::slow::{Timetable, TimetableSink};
 use crate::capsule::{Capsule, Marks, Recorded, Size, space_marks};
-use simulator::{DecisionSource, TraceSink};
+use simulator::DecisionSource;
 use squall_run::run::{RunOptions, SizeLimit};
+use squall_run::timetable::Timetable;
 use squall_scenario::scenario::{self, Scenario};
 use std::num::NonZeroU64;
 use std::sync::Arc;
@@ -57,7 +57,6 @@ pub(super) struct Attempt {
     pub cost_to_beat: u64,
     /// The size of the capsule that it was made from.
     pub before: Size,
-    pub needs_timetable: bool,
 }
 
 /// The record of a run that has failed.
@@ -65,7 +64,6 @@ pub(super) struct Attempt {
 pub(super) struct FailingRun {
     /// It has only what actually happened.
     pub capsule: Capsule,
-    /// It is empty unless it was asked for.
     pub timetable: Arc<Timetable>,
     /// Whether the digest and the marks are those of a replay. A fault that was skipped is an event of the run, but is
     /// not in the capsule.
@@ -76,11 +74,7 @@ pub(super) struct FailingRun {
 ///
 /// # Errors
 /// Returns `Err(None)` if the run passes, or the failure message if it aborts or is abandoned.
-pub(super) fn evaluate(
-    variant: Variant,
-    limit: Option<SizeLimit>,
-    needs_timetable: bool,
-) -> Result<FailingRun, Option<String>> {
+pub(super) fn evaluate(variant: Variant, limit: Option<SizeLimit>) -> Result<FailingRun, Option<String>> {
     // There may be no time to run the result again, so each candidate takes its own marks.
     let every = space_marks(variant.capsule.outcome.events);
     let options = RunOptions {
@@ -89,9 +83,7 @@ pub(super) fn evaluate(
         marks: NonZeroU64::new(every),
         ..RunOptions::default()
     };
-    let timetable = TimetableSink::default();
-    let sink = needs_timetable.then(|| Box::new(timetable.clone()) as Box<dyn TraceSink>);
-    let mut report = variant.capsule.execute(&variant.source, variant.seed, options, sink);
+    let mut report = variant.capsule.run_by(&variant.source, variant.seed, options);
     let Some(failure) = &report.failure else {
         return Err(None);
     };
@@ -102,7 +94,7 @@ pub(super) fn evaluate(
     let due = variant.capsule.run_plan.faults.iter().filter(|fault| fault.at.0 <= end);
     Ok(FailingRun {
         is_exact: due.eq(&run_plan.faults),
-        timetable: Arc::new(timetable.take()),
+        timetable: Arc::new(std::mem::take(&mut report.timetable)),
         capsule: Capsule {
             run_plan: *run_plan,
             outcome: Recorded {
@@ -144,7 +136,7 @@ impl Jury {
                 per_fault: 0,
             },
         };
-        let mut run = evaluate(variant, Some(limit), attempt.needs_timetable).ok()?;
+        let mut run = evaluate(variant, Some(limit)).ok()?;
         trim_fault_phase(&mut run.capsule);
         // Some timers of a run are a share of `time.settle`.
         run.is_exact &= !self.limits.keep_deadline(&mut run.capsule);

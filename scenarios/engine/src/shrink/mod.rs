@@ -57,7 +57,7 @@ use squall_run::watchdog::{self, Cut, PoolOptions};
 /// Single edits of a capsule, for this crate's tests, which need a system and therefore stand outside it.
 #[doc(hidden)]
 pub mod edits {
-    pub use super::change::{merged_clients, without_node};
+    pub use super::change::without_node;
     pub use super::excerpt::excerpt;
     pub use super::limits::Limits;
     pub use super::passes::sample_candidates;
@@ -200,9 +200,8 @@ pub fn shrink(
         return Ok(conclude(capsule.clone(), 0, true));
     }
     // First make sure that the capsule still fails as it was recorded.
-    let is_slow = slow::is_slow(capsule);
     let replay = move || {
-        let replayed = jury::evaluate(unchanged, None, is_slow)?;
+        let replayed = jury::evaluate(unchanged, None)?;
         // This may run the code under test too, so it belongs under the watchdog.
         // Without a scenario that this build can read, the capsule itself is the limit.
         let original = replayed.capsule.read_original().ok().flatten();

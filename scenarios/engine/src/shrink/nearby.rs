@@ -79,7 +79,7 @@ impl NearbyRun {
     pub fn capture(&self) -> Option<Capsule> {
         let (source, seed) = self.find_decisions(DecisionSource::Recorded);
         let variant = Variant::new(self.complete(), source, seed);
-        let mut capsule = evaluate(variant, None, false).ok()?.capsule;
+        let mut capsule = evaluate(variant, None).ok()?.capsule;
         let signature = capsule.outcome.signature.clone();
         let untrimmed = capsule.scenario.clone();
         trim_fault_phase(&mut capsule);

@@ -68,7 +68,6 @@ pub(super) const PASSES: &[Pass] = &[
     own("nodes", far_fewer_nodes, 400),
     own("clients", far_fewer_clients, 30),
     fresh("nodes", far_fewer_nodes, 100),
-    fresh("clients", far_fewer_clients, 40),
     own("time", cuts::until_failure, 400),
     own("clients", cuts::without_idle_clients, 100),
     own("operations", cuts::without_any_operation, 30),
@@ -81,7 +80,6 @@ pub(super) const PASSES: &[Pass] = &[
     own("clients", cuts::fewer_clients, 30),
     own("decisions", cuts::without_any_decision, 60),
     own("operations", cuts::fewer_operations, 30),
-    own("time", cuts::shorter, 10),
     own("time", cuts::sooner, 10),
     Pass {
         label: "remixes",
@@ -90,17 +88,12 @@ pub(super) const PASSES: &[Pass] = &[
         patience: 60,
     },
     fresh("nodes", cuts::three_nodes, 40),
-    fresh("nodes", cuts::fewer_nodes, 6),
-    fresh("operations", cuts::far_fewer_operations, 6),
     fresh("time", cuts::sooner, 10),
     fresh("quiet", cuts::quieter, 5),
     fresh("snapshots", cuts::sooner_snapshots, 20),
     fresh("chance", cuts::unchanged, 25),
-    own("clients", cuts::merged_clients, 5),
     own("decisions", cuts::fewer_topics, 5),
     // These gain little, so they wait until all others are done.
-    own("spans", cuts::shorter_spans, 0),
-    own("pauses", cuts::shorter_pauses, 0),
     own("decisions", cuts::fewer_subjects, 0),
     own("decisions", cuts::fewer_decisions, 0),
     own("settings", cuts::plainer, 0).demanding(Demand::Slack(1)),
@@ -112,13 +105,10 @@ pub(super) const PASSES: &[Pass] = &[
 /// costs. So these passes remove what comes before the stall, even if the stall then gets a little busier. Each removes
 /// something that none adds, so they come to an end. Clients that retry without end cause most of the events.
 pub(super) const BEFORE_STALL: &[Pass] = &[
-    own("nodes", far_fewer_nodes, 400),
     own("quiet", cuts::quieter, 200),
     fresh("quiet", cuts::quieter, 2),
     own("clients", cuts::one_client, 200),
-    own("decisions", cuts::without_any_decision, 100),
     own("time", cuts::shorter, 30).demanding(LENIENT),
-    own("clients", cuts::fewer_clients, 30).demanding(LENIENT),
     own("operations", cuts::far_fewer_operations, 30).demanding(LENIENT),
     own("faults", cuts::far_fewer_faults, 30).demanding(LENIENT),
     own("nodes", cuts::three_nodes, 30).demanding(LENIENT),
@@ -127,22 +117,16 @@ pub(super) const BEFORE_STALL: &[Pass] = &[
 
 /// The passes that come first for a run of real servers, which takes a second where others take a millisecond.
 pub(super) const BEFORE_SLOW: &[Pass] = &[
-    own("time", cuts::until_failure, 800),
     slow_own("episodes", slow::episodes::steady_excerpts, 12),
-    slow_own("holds", slow::holds::without_idle_holds, 10),
-    slow_own("time", slow::time::earlier_ends, 8),
     slow_own("episodes", slow::episodes::aimed_excerpts, 5),
     slow_own("noise", slow::noise::less_noise, 6).demanding(Demand::Slack(100)),
     slow_own("holds", slow::holds::fewer_holds, 6),
     slow_own("operations", slow::operations::likely_operations, 4),
-    slow_own("faults", slow::faults::fewer_faults, 4),
-    slow_own("operations", slow::operations::fewer_operations, 3),
+    own("faults", cuts::fewer_faults, 4),
+    own("operations", cuts::fewer_operations, 3),
     slow_fresh("episodes", slow::episodes::excerpts, 4),
-    slow_fresh("operations", slow::operations::likely_operations, 1),
-    slow_fresh("faults", slow::faults::fewer_faults, 1),
     slow_own("time", slow::time::shorter_gaps, 2),
     own("clients", cuts::without_idle_clients, 1),
-    slow_own("syncs", slow::noise::usual_syncs, 0).demanding(Demand::Slack(100)),
 ];
 
 const fn slow_own(label: &'static str, edits: fn(&Evidence<'_>) -> Vec<Edit>, patience: u64) -> Pass {

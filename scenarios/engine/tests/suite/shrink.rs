@@ -275,31 +275,6 @@ fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_i
 }
 
 #[test]
-fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
-    let mut capsule = failing("slow-links", 0, "Q1");
-    capsule.scenario.workload.clients = squall_engine::scenario::Choice::one(2);
-    let task = |pause: u64, value: &str| squall_engine::workloads::tasks::Task {
-        pause: simulator::Duration(pause),
-        operation: squall_engine::operation::Operation::Write {
-            key: 0,
-            value: value.into(),
-        },
-    };
-    let tasks = |tasks: Vec<_>| squall_engine::workloads::tasks::Tasks {
-        tasks,
-        rest: simulator::Duration::ZERO,
-    };
-    capsule.run_plan.clients = vec![
-        tasks(vec![task(10, "a"), task(30, "d")]),
-        tasks(vec![task(20, "b"), task(5, "c")]),
-    ];
-    let merged = edits::merged_clients(&capsule, 1, 0).unwrap();
-    assert_eq!(merged.size().clients, 1);
-    let all = vec![task(10, "a"), task(10, "b"), task(5, "c"), task(15, "d")];
-    assert_eq!(merged.run_plan.clients, [tasks(all)]);
-}
-
-#[test]
 fn settings_that_are_tried_are_ones_that_a_file_may_have() {
     let capsule = failing("stale-node", 0, "S1");
     let tried = [edits::sooner_snapshots, edits::quieter, edits::plainer].map(|of| of(&capsule));

@@ -5,7 +5,6 @@ use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
-use squall_base::signatures;
 use squall_scenario::harness::register_assumptions;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
@@ -30,10 +29,8 @@ impl<S: System> Run<'_, S> {
     /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         let is_stall = failure.kind == FailureKind::Liveness;
-        let is_crash =
-            failure.kind == FailureKind::Panic || signatures::covers("keeps-running/dies", &failure.signature);
         // No file system excuses a server's crash, so the report names no setting that would hide it.
-        let names_settings = !(is_crash && self.system.host_hooks().traits().must_survive_any_disk);
+        let names_settings = !(failure.is_crash() && self.system.host_hooks().traits().must_survive_any_disk);
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,

@@ -25,8 +25,7 @@ const LOSSES: [(DiskEffect, &str, &str); 2] = [
     ),
 ];
 
-/// Describes a rule, with or without the setting that turns it off. Shrinking finds a rule in a failure by this text.
-#[doc(hidden)]
+/// Describes a rule, with or without the setting that turns it off.
 pub fn describe_file_rule(rule: FileRule, names_setting: bool) -> String {
     match rule.about().split_once("; off with ") {
         Some((what, _setting)) if !names_setting => format!("{what})"),
@@ -76,12 +75,17 @@ impl<S: System> Run<'_, S> {
         Some(format!("On {names}, {what}. That may be unrelated."))
     }
 
+    /// Lists the rules that have had an effect on the files of programs.
+    pub(super) fn list_file_rules(&self) -> Vec<FileRule> {
+        let mut rules = FileRule::ALL.to_vec();
+        rules.retain(|rule| self.world.nodes().any(|node| self.world.has_applied(node, *rule)));
+        rules
+    }
+
     /// Returns a note with the other rules that have had an effect on the files of programs.
     fn describe_file_rules(&self, names_settings: bool) -> Option<String> {
-        let mut rules = FileRule::ALL.to_vec();
-        rules.retain(|rule| {
-            *rule != FileRule::ListingOrder && self.world.nodes().any(|node| self.world.has_applied(node, *rule))
-        });
+        let mut rules = self.list_file_rules();
+        rules.retain(|rule| *rule != FileRule::ListingOrder);
         let names = self.name_nodes(|node| rules.iter().any(|rule| self.world.has_applied(node, *rule)))?;
         let rules: Vec<String> = rules
             .iter()

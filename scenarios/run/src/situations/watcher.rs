@@ -10,6 +10,7 @@ use super::node_mask::{NodeMask, bit, first_nodes, select_nodes};
 use super::view::{Lease, MemberMasks, NodeView};
 use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};
+use simulator::NodeId;
 use std::hint::cold_path;
 
 /// The minimum number of truncated entries in a long divergence.
@@ -19,7 +20,8 @@ const MASS_RESTART_WINDOW: u64 = 1_000_000_000;
 /// The number of terms whose candidates are remembered.
 const TERMS: usize = 4;
 
-/// Counts the situations that a run reaches. Observations do not allocate, except for new terms and configurations.
+/// Counts the situations that a run reaches. Observations do not allocate, except for crashes, new terms and
+/// configurations.
 #[derive(Clone, Debug)]
 pub struct Watcher {
     now: u64,
@@ -49,6 +51,9 @@ pub struct Watcher {
     trail: Option<Trail>,
     /// The situations that are still awaited, the next one last.
     awaited: Vec<Situation>,
+    /// The time and the node of each crash, and of each change of status that left a node the primary.
+    pub(crate) crashes: Vec<(u64, NodeId)>,
+    pub(crate) primaries: Vec<(u64, NodeId)>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -80,6 +85,8 @@ impl Watcher {
             broken: None,
             trail: None,
             awaited: Vec::new(),
+            crashes: Vec::new(),
+            primaries: Vec::new(),
         }
     }
 
@@ -202,6 +209,11 @@ impl Watcher {
                 None => {}
             }
         }
+    }
+
+    /// Notes that a node has a new status, in which it believes that it leads.
+    pub(crate) fn note_primary(&mut self, node: NodeId) {
+        self.primaries.push((self.now, node));
     }
 
     /// Counts a situation that was noticed elsewhere.
@@ -449,6 +461,7 @@ impl Watcher {
     /// Detects what a crash has interrupted, and forgets what the node had only in memory.
     #[cold]
     fn crashed(&mut self, node: usize) {
+        self.crashes.push((self.now, NodeId(node as u16)));
         let view = &self.views[node];
         let last = view.last;
         let durable = view.durable;

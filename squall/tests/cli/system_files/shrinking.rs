@@ -3,7 +3,7 @@
 use super::{CLIENT, Lab, SERVER, assert_ends};
 use serde_json::Value;
 use simulator::Decisions;
-use simulator::delays::{find_hold_interval, find_hold_length};
+use simulator::delays::find_hold_interval;
 
 /// A long run with a busy server, holds, and faults of several sorts. Only a crash is needed to lose a write.
 const EVERYTHING: &str = "
@@ -93,31 +93,18 @@ fn a_search_that_is_cut_off_has_a_whole_capsule_and_never_more_faults() {
 }
 
 #[test]
-fn the_decision_of_a_hold_tells_its_length_and_its_earliest_time() {
+fn the_decision_of_a_hold_tells_its_earliest_time() {
     let lab = find_loss(CLIENT, EVERYTHING, "g-set/lost");
     let capsule = read_json(&lab, "found.json");
     let decisions: Decisions = serde_json::from_value(capsule["course"]["decisions"].clone()).unwrap();
-    let mut holds = Vec::new();
-    for (subject, place, decision) in decisions.iter() {
-        let time = find_hold_interval(subject).map(|interval| u64::from(place.number) * interval);
-        holds.extend(time.map(|time| (time, find_hold_length(subject, decision))));
-    }
-    let last = holds.iter().map(|(time, _)| *time).max();
+    let times = decisions
+        .iter()
+        .filter_map(|(subject, place, _)| Some(u64::from(place.number) * find_hold_interval(subject)?));
+    let last = times.max();
     assert!(
         last.is_some_and(|time| (10_000_000_000..=12_100_000_000).contains(&time)),
         "{last:?}"
     );
-    lab.squall("replay found.json --trace trace.jsonl");
-    let trace = lab.read("trace.jsonl");
-    let held = Vec::from_iter(trace.lines().filter(|line| line.contains("\"thread-held\"")));
-    assert!(!held.is_empty());
-    for line in held {
-        let event: Value = serde_json::from_str(line).unwrap();
-        assert!(
-            holds.iter().any(|(_, length)| event["nanoseconds"] == *length),
-            "{line}"
-        );
-    }
 }
 
 #[test]

@@ -129,14 +129,9 @@ impl Limits {
         self.settings.drawn.as_ref()
     }
 
-    /// Returns the user's scenario, if that is known.
-    pub(super) fn original(&self) -> Option<&Scenario> {
-        self.settings.original.as_ref()
-    }
-
     /// Returns whether the user's scenario is known to treat all nodes alike, so that two may trade their parts.
     pub(super) fn may_swap_nodes(&self) -> bool {
-        self.original().is_some_and(|original| {
+        self.settings.original.as_ref().is_some_and(|original| {
             let names_node = original.faults.iter().any(|fault| fault.kind.fewest_nodes() > 0);
             !names_node && original.apart.is_empty() && original.orders.is_empty()
         })

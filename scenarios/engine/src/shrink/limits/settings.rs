@@ -178,9 +178,6 @@ fn take_listed_values(expected: &mut Scenario, candidate: &Scenario, original: &
             expected.settings.set(at, value);
         }
     }
-    if candidate.disk.sync == original.disk.sync {
-        expected.disk.sync = original.disk.sync;
-    }
     let sticky = &candidate.workload.sticky;
     if original.workload.sticky.options().contains(&sticky.largest()) {
         expected.workload.sticky = sticky.clone();

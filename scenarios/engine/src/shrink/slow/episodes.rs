@@ -5,7 +5,6 @@
 
 use super::stretches::Stretches;
 use super::timeline;
-use super::timetable::Call;
 use super::{Evidence, holds, noise};
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, MILLISECOND, changed, rename};
@@ -13,10 +12,11 @@ use crate::shrink::periods::{Period, list_periods};
 use checker::sort;
 use simulator::supervisor::Order;
 use simulator::{ClientId, Endpoint, FaultAction, NodeId};
+use squall_run::timetable::Call;
 use std::ops::Range;
 
 /// The time that is kept before and after an episode, for some operations to run. In nanoseconds.
-pub(super) const MARGIN: u64 = 300 * MILLISECOND;
+const MARGIN: u64 = 300 * MILLISECOND;
 /// The numbers of episodes in a row that are kept.
 const CHAIN_LENGTHS: [usize; 4] = [1, 2, 3, 5];
 const EXCERPTS_MAX: usize = 24;
@@ -117,7 +117,7 @@ pub(in crate::shrink) fn excerpts(evidence: &Evidence<'_>) -> Vec<Edit> {
 ///
 /// Such a window lasts milliseconds, so an excerpt misses it as soon as any delay differs.
 pub(in crate::shrink) fn aimed_excerpts(evidence: &Evidence<'_>) -> Vec<Edit> {
-    let named = evidence.timetable.list_named(evidence.capsule);
+    let named = evidence.list_named();
     let Some(call) = named.first() else {
         return Vec::new();
     };
@@ -172,7 +172,7 @@ fn move_faults(capsule: &mut Capsule, from: u64, to: u64) {
 /// Lists the excerpts that save much of the run, the most promising first.
 fn list_excerpts(evidence: &Evidence<'_>) -> Vec<Excerpt> {
     let capsule = evidence.capsule;
-    let named = evidence.timetable.list_named(capsule);
+    let named = evidence.list_named();
     let episodes = list_episodes(evidence);
     let suspects = rank_suspects(capsule, &episodes, &named);
     let mut ranked = Vec::new();
@@ -261,7 +261,7 @@ fn cut_out(evidence: &Evidence<'_>, periods: Vec<Period>, time: Range<u64>, name
     Excerpt {
         periods,
         stretches: Stretches::new(evidence.capsule, of_named.chain([time])),
-        calls: timetable.list_tasks(evidence.capsule),
+        calls: evidence.list_tasks(),
         leaders: leaders.filter(|(then, first)| then != first && evidence.limits.may_swap_nodes()),
     }
 }

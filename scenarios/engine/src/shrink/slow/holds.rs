@@ -3,9 +3,9 @@
 use super::Evidence;
 use super::stretches::{Stretches, add_slack};
 use crate::capsule::Capsule;
-use crate::shrink::change::{Edit, changed, edits_of};
+use crate::shrink::change::{Edit, changed};
 use crate::shrink::cuts::list_chunks;
-use simulator::delays::{find_hold_interval, find_hold_length};
+use simulator::delays::find_hold_interval;
 use simulator::{DecisionIndex, Subject};
 use squall_scenario::scenario::SettingValue;
 use std::sync::Arc;
@@ -27,16 +27,6 @@ pub(in crate::shrink) fn without_holds(capsule: &Capsule) -> Capsule {
         }
     }
     smaller
-}
-
-/// Removes the holds that no thread has run into, which are most. That leaves the run as it was.
-pub(in crate::shrink) fn without_idle_holds(evidence: &Evidence<'_>) -> Vec<Edit> {
-    let mut smaller = evidence.capsule.clone();
-    Arc::make_mut(&mut smaller.run_plan.decisions).retain(|subject, _, decision| {
-        // A trace does not say which decision has held a thread, but the lengths are random and seldom equal.
-        find_hold_interval(subject).is_none() || evidence.timetable.has_delay(find_hold_length(subject, decision))
-    });
-    edits_of(vec![smaller])
 }
 
 /// Removes all holds, or else chunks of them. The earliest go first, since a race mostly shows at once.

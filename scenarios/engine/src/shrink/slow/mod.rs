@@ -9,29 +9,24 @@
 //!
 //! | module | owns |
 //! |---|---|
-//! | `timetable` | when a run's operations, crashes and elections happened |
 //! | `stretches`, `timeline` | keeping only some faults, operations and stretches of time |
 //! | `episodes` | a few faults with their operations, moved to the start |
-//! | `faults`, `holds`, `noise`, `operations`, `time` | the edits that remove those in place |
+//! | `holds`, `noise`, `operations`, `time` | the edits that remove those in place |
 
 pub(super) mod episodes;
-pub(super) mod faults;
 pub(super) mod holds;
 pub(super) mod noise;
 pub(super) mod operations;
 mod stretches;
 pub(super) mod time;
 mod timeline;
-mod timetable;
-
-pub(super) use timetable::{Timetable, TimetableSink};
 
 use super::limits::Limits;
 use crate::capsule::Capsule;
 use squall_run::run::find_sandbox;
 use squall_run::run::sandbox::Sandbox;
+use squall_run::timetable::{Call, Timetable};
 use squall_scenario::scenario::Scenario;
-use std::sync::Arc;
 
 /// The events from which a run of a Tokio service or of a program is slow. One of real servers always is.
 const SLOW_RUN: u64 = 3_000;
@@ -40,8 +35,25 @@ const SLOW_RUN: u64 = 3_000;
 pub(super) struct Evidence<'a> {
     pub capsule: &'a Capsule,
     /// That of the capsule's run.
-    pub timetable: &'a Arc<Timetable>,
+    pub timetable: &'a Timetable,
     pub limits: &'a Limits,
+}
+
+impl Evidence<'_> {
+    /// Lists the operations that are in the capsule's plan.
+    fn list_tasks(&self) -> Vec<Call> {
+        let clients = &self.capsule.run_plan.clients;
+        let is_task = |call: &Call| clients.get(call.client).is_some_and(|it| call.task < it.tasks.len());
+        self.timetable.calls.iter().copied().filter(is_task).collect()
+    }
+
+    /// Lists those of them that the capsule's failure names.
+    fn list_named(&self) -> Vec<Call> {
+        let judged = self.capsule.outcome.judged.as_ref();
+        let mut tasks = self.list_tasks();
+        tasks.retain(|call| judged.is_some_and(|judged| judged.operations.contains(&call.seq)));
+        tasks
+    }
 }
 
 pub(super) fn is_slow(capsule: &Capsule) -> bool {

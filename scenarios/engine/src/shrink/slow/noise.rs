@@ -3,7 +3,7 @@
 use super::Evidence;
 use super::stretches::add_slack;
 use crate::capsule::Capsule;
-use crate::shrink::change::{Edit, changed, edits_of, with_decisions};
+use crate::shrink::change::{Edit, edits_of, with_decisions};
 use simulator::delays::find_hold_interval;
 use simulator::{DecisionIndex, DecisionScope, NodeId, Subject, Topic};
 use squall_scenario::scenario::SettingValue;
@@ -23,14 +23,6 @@ pub(in crate::shrink) fn less_noise(evidence: &Evidence<'_>) -> Vec<Edit> {
         add_slack(candidate);
     }
     edits_of(candidates)
-}
-
-/// Gives the disks the speed that they have in the user's scenario, if the seed has made them slower.
-pub(in crate::shrink) fn usual_syncs(evidence: &Evidence<'_>) -> Vec<Edit> {
-    let usual = evidence.limits.original().map(|original| original.disk.sync);
-    let faster = usual.filter(|usual| usual.max_ns < evidence.capsule.scenario.disk.sync.max_ns);
-    let candidate = faster.map(|sync| changed(evidence.capsule, |capsule| capsule.scenario.disk.sync = sync));
-    edits_of(Vec::from_iter(candidate))
 }
 
 /// Keeps only the holds, and the decisions that are made once for a crash, a fault or a process.

@@ -2,23 +2,20 @@
 
 use super::episodes::{list_episodes, measure_wait};
 use super::stretches::add_slack;
-use super::timetable::Call;
 use super::{Evidence, timeline};
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, changed};
-use crate::shrink::cuts::list_chunks;
 use serde_json::Value;
+use squall_run::timetable::Call;
 
 /// How many of the operations before a fault or a failure are tried alone.
 const LAST_COUNTS: [usize; 3] = [1, 4, 16];
-/// The most chunks of one size.
-const CHUNKS_MAX: usize = 32;
 
 /// Keeps only a few operations that may be enough for the failure, the fewest first.
 pub(in crate::shrink) fn likely_operations(evidence: &Evidence<'_>) -> Vec<Edit> {
     let capsule = evidence.capsule;
-    let tasks = evidence.timetable.list_tasks(capsule);
-    let named = evidence.timetable.list_named(capsule);
+    let tasks = evidence.list_tasks();
+    let named = evidence.list_named();
     let mut guesses = vec![Vec::new()];
     if let (Some(first), Some(last)) = (named.first(), named.last()) {
         let keys: Vec<Option<Value>> = named.iter().map(|call| find_key(capsule, call)).collect();
@@ -43,25 +40,13 @@ pub(in crate::shrink) fn likely_operations(evidence: &Evidence<'_>) -> Vec<Edit>
     let mut choices: Vec<Vec<Call>> = Vec::new();
     for guess in guesses {
         let choice = select(&tasks, |call| named.contains(call) || guess.contains(call));
-        // Smaller gains are left to `fewer_operations`.
+        // Smaller gains are left to `cuts::fewer_operations`.
         if choice.len() < tasks.len() && choice.len() <= tasks.len() * 2 / 3 && !choices.contains(&choice) {
             choices.push(choice);
         }
     }
     checker::sort::by_any_key(&mut choices, Vec::len);
     choices.into_iter().map(keep_only).collect()
-}
-
-/// Removes chunks of the operations that the failure does not name, in the order of their times.
-pub(in crate::shrink) fn fewer_operations(evidence: &Evidence<'_>) -> Vec<Edit> {
-    let tasks = evidence.timetable.list_tasks(evidence.capsule);
-    let named = evidence.timetable.list_named(evidence.capsule);
-    let mut others = select(&tasks, |call| !named.contains(call));
-    // The latest go first, since their removal leaves the run before them as it was.
-    others.reverse();
-    let chunks = list_chunks(others.len(), CHUNKS_MAX).into_iter();
-    let choices = chunks.map(|(from, to)| select(&tasks, |call| !others[from..to].contains(call)));
-    choices.map(keep_only).collect()
 }
 
 fn keep_only(kept: Vec<Call>) -> Edit {

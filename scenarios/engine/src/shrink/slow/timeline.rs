@@ -2,11 +2,11 @@
 
 use super::holds;
 use super::stretches::Stretches;
-use super::timetable::Call;
 use crate::capsule::{Capsule, ends_a_fault};
 use crate::shrink::change::{CHAOS_MIN, MILLISECOND, span_of};
 use crate::shrink::periods::{Period, find_end, list_periods};
 use simulator::Duration;
+use squall_run::timetable::Call;
 
 /// Removes the faults that are not `kept`, with the actions that end them.
 pub(super) fn keep_faults(capsule: &mut Capsule, kept: &[Period]) {

@@ -66,3 +66,10 @@ impl Client {
         }
     }
 }
+
+impl Client {
+    /// Returns when the client gave up each operation whose outcome is unknown, in order.
+    pub(crate) fn gave_up_at(&self) -> &[Time] {
+        &self.gave_up_at
+    }
+}
