@@ -227,7 +227,7 @@ retries-binaries:
 bench-retries: retries-binaries ## how often a saved failure catches its bug after an unrelated edit (needs python3 and jq; ARGS=--help for options)
 	tools/retries/score.py $(RETRIES) $(ARGS)
 
-bench-shrink: retries-binaries ## how far 24 failures shrink, and what that costs (needs Go, Python 3.11 and jq; ARGS=--help for options)
+bench-shrink: retries-binaries ## how far 81 failures shrink, and what that costs (needs Go, Python 3.11, jq and Redis; ARGS=--help for options)
 	GOOS=wasip1 GOARCH=wasm go build -C examples/programs/go -buildvcs=false -trimpath -o "$(CURDIR)/$(RETRIES)/node.wasm" .
 	tools/bench/shrinking/score.py $(RETRIES) $(RETRIES)/node.wasm $(ARGS)
 

@@ -69,13 +69,6 @@ pub trait TraceSink: Send {
         false
     }
 
-    /// Returns whether the events of a boot before the run are wanted. Without them, real servers can start from a
-    /// snapshot.
-    #[doc(hidden)]
-    fn wants_boot(&self) -> bool {
-        true
-    }
-
     /// Gives a sink that wants remarks access to the lines that are held back, in case the step never ends.
     #[doc(hidden)]
     fn share_held(&mut self, held: HeldLines) {

@@ -238,10 +238,6 @@ impl TraceSink for Splice {
         lock(&self.shared).sink.wants_remarks()
     }
 
-    fn wants_boot(&self) -> bool {
-        lock(&self.shared).sink.wants_boot()
-    }
-
     fn share_held(&mut self, held: HeldLines) {
         lock(&self.shared).sink.share_held(held);
     }

@@ -195,7 +195,6 @@ impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
         }
         let Node { seed, is_traced, .. } = *first;
         let offsets: Vec<LocalTime> = world.nodes().map(|node| world.local_now(node)).collect();
-        let is_traced = is_traced && world.traces_boot();
         let before = world.last_event();
         let mut record = |event: TraceEvent| record_boot_event(world, event, before);
         let report = cluster.boot(BootRequest {

@@ -66,6 +66,8 @@ mod steady_warnings;
 mod tested;
 mod watch;
 
+#[doc(hidden)]
+pub use crate::timetable::Timetable;
 pub use allowance::SizeLimit;
 pub use branch::Branch;
 #[doc(inline)]
@@ -73,7 +75,6 @@ pub use compat::{
     guarded, guarded_with_deviations, guarded_with_sink, run, run_branched, run_futures, run_steered, run_with_plan,
 };
 pub use deviation::Deviation;
-#[doc(hidden)]
 pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
@@ -375,6 +376,11 @@ impl<S: System> Run<'_, S> {
                 self.phase.recovery().map(|recovery| recovery.faults_applied),
             )
         });
+        let mut timetable = Timetable::default();
+        if is_recorded && failure.is_some() {
+            let mut clients = self.world.clients().filter_map(|id| self.world.client(id).client());
+            timetable = Timetable::new(&self.watcher, &mut clients);
+        }
         let findings = failure.iter().flat_map(|it| it.others.iter().chain([&**it]));
         let known_last: Vec<Failure> = findings.filter(|it| it.is_known(scenario)).cloned().collect();
         let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
@@ -386,6 +392,7 @@ impl<S: System> Run<'_, S> {
         }
         RunReport {
             run_plan: recorded.map(Box::new),
+            timetable,
             ..report
         }
     }

@@ -7,9 +7,11 @@ use crate::run_plan::RunPlan;
 use crate::situations::{Sighting, Situation, Situations};
 use crate::system::System;
 use crate::system::own_workload::{Figures, MeasuredRun, OwnWorkload};
+use crate::timetable::Timetable;
 use crate::verdict::Failure;
 use checker::history::History;
 use simulator::trace::format::{TraceFooter, TraceHeader};
+use simulator::volume::FileRule;
 use simulator::{Digest, Exposure, Time, TraceEvent};
 use squall_scenario::mixing;
 use squall_scenario::parameters::Parameters;
@@ -64,6 +66,10 @@ pub struct RunReport {
     pub trace_left_out: u64,
     /// If a real timer has found a spin loop, the value of `system.loops` with which the run needs no timer.
     pub spin_loops: Option<String>,
+    /// When the operations, crashes and elections happened; empty unless the run has failed and has a `run_plan`.
+    pub timetable: Timetable,
+    /// The rules of the file system that have had an effect; empty unless the run has failed.
+    pub file_rules: Vec<FileRule>,
 }
 
 impl<S: System> Run<'_, S> {
@@ -91,6 +97,8 @@ impl<S: System> Run<'_, S> {
         let mut situations = *self.watcher.situations();
         situations.reached(Situation::OutcomeUnknown, history.unknown_outcomes() as u64);
         RunReport {
+            timetable: Timetable::default(),
+            file_rules: failure.as_ref().map_or_else(Vec::new, |_| self.list_file_rules()),
             seed: self.seed,
             draw: self.draw,
             resolved: None,
@@ -146,6 +154,8 @@ impl RunReport {
             trace: Vec::new(),
             trace_events: 0,
             trace_left_out: 0,
+            timetable: Timetable::default(),
+            file_rules: Vec::new(),
             spin_loops: None,
         }
     }

@@ -367,6 +367,9 @@ impl<S: System> Run<'_, S> {
         }
         cold_path();
         self.statuses[node.index()] = status;
+        if status.is_some_and(|status| status.is_primary == Some(true)) {
+            self.watcher.note_primary(node);
+        }
         let change = || StatusChanged {
             word: status.map(|status| status.word.to_owned()),
             epoch: status.map_or(0, |status| status.epoch),

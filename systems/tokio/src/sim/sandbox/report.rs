@@ -5,7 +5,7 @@ use simulator::{Digest, Exposure, FaultClass, Time, TraceEvent};
 use squall_engine::checker::history::{Clock, History, Op, Output, OwnedValue};
 use squall_engine::panics::{add_backtrace, find_new_backtrace};
 use squall_engine::run::sandbox::Job;
-use squall_engine::run::{Deviation, DigestMark, RunReport};
+use squall_engine::run::{Deviation, DigestMark, RunReport, Timetable};
 use squall_engine::run_plan::RunPlan;
 use squall_engine::situations::{ClusterShape, Landmark, Sighting, Situation, Situations};
 use squall_engine::verdict::Failure;
@@ -30,6 +30,8 @@ pub(super) struct SentReport {
     trace: Vec<TraceEvent>,
     trace_events: u64,
     trace_left_out: u64,
+    timetable: Timetable,
+    file_rules: Vec<simulator::volume::FileRule>,
     deviations: Vec<Deviation>,
 }
 
@@ -61,6 +63,8 @@ impl SentReport {
             trace: report.trace,
             trace_events: report.trace_events,
             trace_left_out: report.trace_left_out,
+            timetable: report.timetable,
+            file_rules: report.file_rules,
             deviations,
         }
     }
@@ -110,6 +114,8 @@ impl SentReport {
             trace: self.trace,
             trace_events: self.trace_events,
             trace_left_out: self.trace_left_out,
+            timetable: self.timetable,
+            file_rules: self.file_rules,
             spin_loops: None,
         };
         (report, self.deviations)
