@@ -63,10 +63,11 @@ mod steady_warnings;
 mod tested;
 mod watch;
 
+#[doc(hidden)]
+pub use crate::timetable::Timetable;
 pub use allowance::SizeLimit;
 pub use branch::Branch;
 pub use deviation::Deviation;
-#[doc(hidden)]
 pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
@@ -365,6 +366,11 @@ impl<S: Runnable> Run<'_, S> {
                 self.phase.recovery().map(|recovery| recovery.faults_applied),
             )
         });
+        let mut timetable = Timetable::default();
+        if is_recorded && failure.is_some() {
+            let mut clients = self.world.clients().filter_map(|id| self.world.client(id).client());
+            timetable = Timetable::new(&self.watcher, &mut clients);
+        }
         let findings = failure.iter().flat_map(|it| it.others.iter().chain([&**it]));
         let known_last: Vec<Failure> = findings.filter(|it| it.is_known(scenario)).cloned().collect();
         let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
@@ -376,6 +382,7 @@ impl<S: Runnable> Run<'_, S> {
         }
         RunReport {
             run_plan: recorded.map(Box::new),
+            timetable,
             ..report
         }
     }

@@ -7,7 +7,7 @@ use squall_engine::panics::{add_backtrace, find_new_backtrace};
 use squall_engine::run::activity::Activity;
 use squall_engine::run::outage::Outage;
 use squall_engine::run::sandbox::Job;
-use squall_engine::run::{Deviation, DigestMark, RunReport};
+use squall_engine::run::{Deviation, DigestMark, RunReport, Timetable};
 use squall_engine::run_plan::RunPlan;
 use squall_engine::situations::{ClusterShape, Landmark, Sighting, Situation, Situations};
 use squall_engine::verdict::Failure;
@@ -33,6 +33,8 @@ pub(super) struct SentReport {
     trace: Vec<TraceEvent>,
     trace_events: u64,
     trace_left_out: u64,
+    timetable: Timetable,
+    file_rules: Vec<simulator::volume::FileRule>,
     deviations: Vec<Deviation>,
 }
 
@@ -66,6 +68,8 @@ impl SentReport {
             trace: report.trace,
             trace_events: report.trace_events,
             trace_left_out: report.trace_left_out,
+            timetable: report.timetable,
+            file_rules: report.file_rules,
             deviations,
         }
     }
@@ -117,6 +121,8 @@ impl SentReport {
             trace: self.trace,
             trace_events: self.trace_events,
             trace_left_out: self.trace_left_out,
+            timetable: self.timetable,
+            file_rules: self.file_rules,
             spin_loops: None,
         };
         (report, self.deviations)
