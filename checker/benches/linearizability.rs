@@ -27,7 +27,7 @@ use std::process::Command;
 
 use checker::history::{History, jsonl};
 use checker::linearizability::{Guide, Options, Verdict, check_history_guided};
-use checker::transactions::{self, IsolationVerdict, Level};
+use checker::transactions::{self, IsolationVerdict};
 use rustix::time::{ClockId, clock_gettime};
 use support::appends;
 use support::long::{self, Long, Shape};
@@ -162,7 +162,7 @@ fn main() {
     println!("{:<48} {:>10} {:>9}  verdict", "history", "CPU", "peak");
     let program = std::env::current_exe().expect("a running program has a file");
     let linearizability = rows().into_iter().map(|row| (row.name(), row.shape.operations));
-    let levels = Level::ALL
+    let levels = appends::LEVELS
         .into_iter()
         .flat_map(|level| ISOLATION_SIZES.map(|size| (format!("{ISOLATION}{}-{size}", level.name()), size)));
     for (name, operations) in linearizability.chain(levels) {

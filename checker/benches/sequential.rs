@@ -8,6 +8,7 @@
 #![allow(clippy::float_arithmetic, missing_docs)]
 
 #[path = "../tests/suite/support"]
+#[expect(dead_code, reason = "the tests use the rest")]
 mod support {
     pub mod draws;
     pub mod lagging;

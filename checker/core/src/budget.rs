@@ -15,7 +15,7 @@ const STEPS_PER_LOOK: u64 = 1 << 12;
 pub enum Spent {
     /// `Options::steps_max`.
     Steps,
-    /// `Options::configurations_max`, or the memory given to `check_within`.
+    /// `Options::configurations_max`, or `Guide::memory_max`.
     Configurations,
     /// `Guide::should_stop` returned `true`.
     Stopped,

@@ -33,7 +33,7 @@ impl History {
         let mut import = self.import.clone();
         let reads = std::mem::take(&mut import.read_versions);
         // The operations get other IDs.
-        (import.doubts, import.final_reads) = (Vec::new(), Vec::new());
+        import.final_reads = Vec::new();
         #[cfg(feature = "formats")]
         std::mem::take(&mut import.evidence);
         import.versions -= reads.len();
@@ -87,7 +87,6 @@ impl History {
 
     /// Returns the history that the versions of its puts claim, if they have any.
     #[cfg(feature = "formats")]
-    #[doc(hidden)]
     pub fn with_versions_as_conditions(&self) -> Option<History> {
         let mut history = History::new();
         for operation in &self.import.evidence.versioned {
@@ -119,17 +118,6 @@ impl History {
         let mut history = (!by_time.is_empty()).then(|| self.clone())?;
         history.retime(&|position| by_time[position as usize].into());
         (history.import.by_time, history.import.times) = (Vec::new(), Vec::new());
-        Some(history)
-    }
-
-    /// Returns a copy in which the field of `doubt` is a part of each key, if it behaves as one.
-    pub fn split_by(&self, doubt: &super::Doubt) -> Option<History> {
-        let mut history = (!doubt.parts.is_empty()).then(|| self.clone())?;
-        for &(id, part) in &doubt.parts {
-            let key = [self.value(self.operation(id).op.key()), Value::Integer(part.into())];
-            let key = history.values.intern(Value::from(&key))?;
-            history.records[id.index()].key = history.keys.place(key);
-        }
         Some(history)
     }
 
@@ -192,7 +180,6 @@ impl History {
     }
 
     /// Maps every time of the history through `map`, which must keep each operation's call before its return.
-    #[doc(hidden)]
     pub fn retime(&mut self, map: &dyn Fn(u64) -> u64) {
         for record in &mut self.records {
             record.set_times(map(record.call), map(record.returned().unwrap_or(record.call)));

@@ -298,7 +298,6 @@ impl<V: Copy> Op<V> {
 
 impl OpInfo {
     /// Returns the index of the operation called `name`.
-    #[doc(hidden)]
     pub fn find(name: &str) -> Option<usize> {
         OPERATIONS.iter().position(|info| info.name == name)
     }

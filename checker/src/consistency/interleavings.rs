@@ -32,7 +32,7 @@ pub(super) enum Outcome {
     /// None of the orders is valid.
     Impossible(Furthest),
     /// The budget or the memory ran out.
-    Unknown(Furthest),
+    Unknown,
 }
 
 /// The longest order that a search found.
@@ -221,19 +221,20 @@ impl<'s> Interleaving<'s> {
     fn run(&mut self, orders: Orders, budget: &mut Budget<'_>) -> Outcome {
         let completed = self.clients.iter().map(Vec::len).sum();
         let mut furthest = (0, self.placed.clone());
-        let outcome = match self.explore(orders, completed, &mut furthest, budget) {
-            Some(true) => return Outcome::Order(self.order.iter().map(|(_, op, _)| op.id).collect()),
-            Some(false) => Outcome::Impossible,
+        match self.explore(orders, completed, &mut furthest, budget) {
+            Some(true) => Outcome::Order(self.order.iter().map(|(_, op, _)| op.id).collect()),
+            Some(false) => {
+                let next = self.clients.iter().zip(furthest.1);
+                Outcome::Impossible(Furthest {
+                    explained: furthest.0,
+                    completed,
+                    next: next
+                        .filter_map(|(ops, placed)| Some(ops.get(placed as usize)?.id))
+                        .collect(),
+                })
+            }
             None => Outcome::Unknown,
-        };
-        let next = self.clients.iter().zip(furthest.1);
-        outcome(Furthest {
-            explained: furthest.0,
-            completed,
-            next: next
-                .filter_map(|(ops, placed)| Some(ops.get(placed as usize)?.id))
-                .collect(),
-        })
+        }
     }
 
     /// Returns whether there is an order, or `None` if the budget or the memory runs out.

@@ -23,16 +23,12 @@ mod interleavings;
 pub(crate) mod sequential;
 mod waits;
 
-use std::fmt;
-
 use crate::history::{Atom, History, Op, OperationId};
-use crate::linearizability::{Options, Spent};
-use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
-use crate::transactions::allowance::Allowance;
+use crate::linearizability::{CheckError, Options, Spent};
+use crate::models::{self, Model, ModelMismatch, Visitor};
 
 pub use conflict::Conflict;
-
-use sequential::{Decision, Evidence};
+pub use sequential::decide_sequential;
 
 /// Returns whether `op` is read-only regardless of its response.
 fn is_read(op: Op<Atom>) -> bool {
@@ -54,22 +50,6 @@ pub fn with_stale_reads(history: &History, bound: u64) -> History {
     stale
 }
 
-/// The result of a sequential consistency check.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SequentialVerdict {
-    /// This order explains every response.
-    Consistent(Vec<OperationId>),
-    /// No valid order exists.
-    Inconsistent(DeadEnd),
-    /// The budget was exhausted.
-    Unknown {
-        /// The step limit, from [`Options::steps_max`].
-        steps_max: u64,
-        /// The resource that ran out.
-        spent: Spent,
-    },
-}
-
 /// The result of [`decide_sequential`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -84,117 +64,6 @@ pub enum SequentialOutcome {
     OutOfMemory,
 }
 
-/// The furthest point that any order reaches. If a history is too long to find that, this is about a part of it that
-/// has no order either. [`decide_sequential`] gives a better reason then.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DeadEnd {
-    /// The key that is inconsistent on its own, or `None` if the inconsistency involves several keys.
-    pub key: Option<String>,
-    /// The number of completed operations in the longest order.
-    pub explained: usize,
-    /// The total number of completed operations.
-    pub completed: usize,
-    /// Each client's next operation, none of which can extend that order.
-    pub next: Vec<OperationId>,
-    /// A description of each operation in `next`.
-    pub described: Vec<String>,
-}
-
-impl fmt::Display for DeadEnd {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", conflict::headline(self.key.as_deref()))?;
-        writeln!(
-            f,
-            "the longest order explains {} of {} completed operations, and then none of these can come next:",
-            self.explained, self.completed
-        )?;
-        for (place, line) in self.described.iter().enumerate() {
-            let end = if place + 1 < self.described.len() { "\n" } else { "" };
-            write!(f, "  {line}{end}")?;
-        }
-        Ok(())
-    }
-}
-
-/// Checks `history` against `model` for sequential consistency.
-///
-/// # Errors
-///
-/// Fails if an operation does not fit the model.
-pub fn check_sequential<M: Model>(
-    history: &History,
-    model: &M,
-    options: &Options,
-) -> Result<SequentialVerdict, ModelMismatch> {
-    check_sequential_until(history, model, options, None)
-}
-
-/// Like [`check_sequential`], but polls `should_stop`. Once that returns `true`, the verdict is unknown.
-///
-/// # Errors
-///
-/// See [`check_sequential`].
-pub fn check_sequential_until<M: Model>(
-    history: &History,
-    model: &M,
-    options: &Options,
-    should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<SequentialVerdict, ModelMismatch> {
-    let unknown = |spent| SequentialVerdict::Unknown {
-        steps_max: options.steps_max,
-        spent,
-    };
-    let decision = sequential::decide(
-        history,
-        model,
-        options,
-        Evidence::DeadEnd,
-        Allowance::UNLIMITED,
-        should_stop,
-    )?;
-    Ok(match decision {
-        Decision::Order(order) => SequentialVerdict::Consistent(order),
-        Decision::DeadEnd(dead_end) => SequentialVerdict::Inconsistent(dead_end),
-        Decision::Conflict(_) => unreachable!("a dead end was asked for"),
-        Decision::Spent(spent) => unknown(spent),
-        Decision::OutOfMemory => unknown(Spent::Configurations),
-    })
-}
-
-/// Like [`check_sequential_until`], but uses at most about `memory_max` bytes besides the history, and explains a
-/// refusal by a few operations where it can.
-///
-/// # Errors
-///
-/// See [`check_sequential`].
-pub fn decide_sequential<M: Model>(
-    history: &History,
-    model: &M,
-    options: &Options,
-    memory_max: u64,
-    should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<SequentialOutcome, ModelMismatch> {
-    let decision = sequential::decide(
-        history,
-        model,
-        options,
-        Evidence::Best,
-        Allowance::new(memory_max),
-        should_stop,
-    )?;
-    Ok(match decision {
-        Decision::Order(order) => SequentialOutcome::Consistent(order),
-        Decision::Conflict(conflict) => SequentialOutcome::Inconsistent(conflict),
-        Decision::DeadEnd(dead_end) => SequentialOutcome::Inconsistent(Conflict {
-            reason: dead_end.to_string(),
-            key: dead_end.key,
-            operations: dead_end.next,
-        }),
-        Decision::Spent(spent) => SequentialOutcome::Unknown(spent),
-        Decision::OutOfMemory => SequentialOutcome::OutOfMemory,
-    })
-}
-
 /// Runs [`decide_sequential`] against the model named `model`, with the initial state from `options`.
 ///
 /// # Errors
@@ -206,7 +75,7 @@ pub fn decide_sequential_history(
     options: &Options,
     memory_max: u64,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Result<SequentialOutcome, ModelMismatch>, ModelError> {
+) -> Result<SequentialOutcome, CheckError> {
     struct Check<'a>(&'a History, &'a Options, u64, Option<&'a dyn Fn() -> bool>);
     impl Visitor for Check<'_> {
         type Output = Result<SequentialOutcome, ModelMismatch>;
@@ -215,5 +84,5 @@ pub fn decide_sequential_history(
         }
     }
     let check = Check(history, options, memory_max, should_stop);
-    models::visit(model, options.initial.as_ref(), check)
+    Ok(models::visit(model, options.initial.as_ref(), check)??)
 }

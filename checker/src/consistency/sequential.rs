@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::conflict::{Conflict, Core};
+use super::conflict::{Conflict, Core, headline};
 use super::interleavings::{self, Furthest, Orders, Outcome, Search};
-use super::{DeadEnd, accesses, waits};
+use super::{SequentialOutcome, accesses, waits};
 use crate::history::{History, OperationId};
-use crate::linearizability::{Guide, Options, Spent, Verdict, check_guided, check_within};
+use crate::linearizability::{Guide, Options, Verdict, check_guided};
 use crate::models::{Model, ModelMismatch};
 use crate::sort;
 use crate::transactions::allowance::Allowance;
@@ -17,46 +17,32 @@ use checker_core::internal::DataType;
 const SHORT_STEPS: u64 = 20_000;
 const SHORT_STEPS_PER_OPERATION: u64 = 20;
 
-pub(super) enum Decision {
-    Order(Vec<OperationId>),
-    /// A few operations have no order, whatever the others did.
-    Conflict(Conflict),
-    /// The general search found no order.
-    DeadEnd(DeadEnd),
-    Spent(Spent),
-    OutOfMemory,
-}
-
-/// The form in which a caller wants a refusal.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Evidence {
-    Best,
-    DeadEnd,
-}
-
-pub(super) fn decide<M: Model>(
+/// Checks `history` against `model` for sequential consistency, with at most about `memory_max` bytes besides the
+/// history. Once `should_stop` returns `true`, the verdict is unknown. A refusal names few operations where it can.
+///
+/// # Errors
+///
+/// Fails if an operation does not fit the model.
+pub fn decide_sequential<M: Model>(
     history: &History,
     model: &M,
     options: &Options,
-    evidence: Evidence,
-    memory: Allowance,
+    memory_max: u64,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Decision, ModelMismatch> {
+) -> Result<SequentialOutcome, ModelMismatch> {
     let guide = Guide {
         should_stop,
-        ..Guide::default()
+        memory_max: (memory_max < u64::MAX).then_some(memory_max),
+        order: None,
     };
     // Why a history is not linearizable is of no interest here.
     let unexplained = Options {
         core_steps_max: 0,
         ..options.clone()
     };
-    let report = match memory.bytes() {
-        u64::MAX => check_guided(history, model, &unexplained, guide)?,
-        memory_max => check_within(history, model, &unexplained, guide, memory_max)?.report,
-    };
+    let report = check_guided(history, model, &unexplained, guide)?;
     if let Some(order) = order_of_linearizable(history, report.verdict) {
-        return Ok(Decision::Order(order));
+        return Ok(SequentialOutcome::Consistent(order));
     }
     let check = Check {
         history,
@@ -64,10 +50,9 @@ pub(super) fn decide<M: Model>(
         search: &|ids, orders, budget, memory| interleavings::search(history, model, ids, orders, budget, memory),
         replays: &|order| replays(history, model, order),
         options,
-        evidence,
         should_stop,
     };
-    check.decide(memory)
+    check.decide(Allowance::new(memory_max))
 }
 
 /// Returns the sequential order that a `verdict` on linearizability gives, if any.
@@ -103,14 +88,13 @@ struct Check<'c> {
     search: &'c Search<'c>,
     replays: &'c dyn Fn(&[OperationId]) -> bool,
     options: &'c Options,
-    evidence: Evidence,
     should_stop: Option<&'c dyn Fn() -> bool>,
 }
 
 impl Check<'_> {
-    fn decide(&self, mut memory: Allowance) -> Result<Decision, ModelMismatch> {
+    fn decide(&self, mut memory: Allowance) -> Result<SequentialOutcome, ModelMismatch> {
         if memory.take(self.history.len(), waits::ACCESS_BYTES).is_none() {
-            return Ok(Decision::OutOfMemory);
+            return Ok(SequentialOutcome::OutOfMemory);
         }
         let mut budget = self.make_budget(self.options.steps_max);
         if let Some(accesses) = accesses::lower(self.history, self.model) {
@@ -120,10 +104,14 @@ impl Check<'_> {
                     let order: Vec<OperationId> = order.iter().map(|&index| accesses[index as usize].id).collect();
                     // The order may fail on what the accesses leave out.
                     if (self.replays)(&order) {
-                        return Ok(Decision::Order(order));
+                        return Ok(SequentialOutcome::Consistent(order));
                     }
                 }
-                waits::Outcome::Impossible(deadlocks) => return self.refuse(Core { accesses, deadlocks }, memory),
+                waits::Outcome::Impossible(deadlocks) => {
+                    let mut core = Core { accesses, deadlocks };
+                    core.shrink(&mut self.make_budget(self.options.core_steps_max), memory);
+                    return Ok(SequentialOutcome::Inconsistent(core.explain(self.history)));
+                }
                 waits::Outcome::Unknown => {}
             }
         }
@@ -134,31 +122,11 @@ impl Check<'_> {
         Budget::new(steps, self.options.configurations_max, self.should_stop)
     }
 
-    fn refuse(&self, mut core: Core, memory: Allowance) -> Result<Decision, ModelMismatch> {
-        let history = self.history;
-        core.shrink(&mut self.make_budget(self.options.core_steps_max), memory);
-        let conflict = core.explain(history);
-        if self.evidence == Evidence::Best {
-            return Ok(Decision::Conflict(conflict));
-        }
-        // Look for the dead end among all operations of the key, or of the history, and failing that in the core.
-        let key = history.key_place(core.accesses[0].id);
-        let is_concerned = |&id: &OperationId| conflict.key.is_none() || history.key_place(id) == key;
-        let concerned: Vec<OperationId> = history.ids().filter(is_concerned).collect();
-        let search = |ids| (self.search)(ids, Orders::All, &mut self.make_budget(SHORT_STEPS), memory);
-        let mut ids: Vec<OperationId> = core.accesses.iter().map(|access| access.id).collect();
-        ids.sort_unstable();
-        let furthest = match search(&concerned)? {
-            Outcome::Impossible(furthest) => furthest,
-            _ => match search(&ids)? {
-                Outcome::Impossible(furthest) | Outcome::Unknown(furthest) => furthest,
-                Outcome::Order(_) => unreachable!("a core has no order"),
-            },
-        };
-        Ok(self.describe_dead_end(conflict.key, furthest))
-    }
-
-    fn search_interleavings(&self, budget: &mut Budget<'_>, memory: Allowance) -> Result<Decision, ModelMismatch> {
+    fn search_interleavings(
+        &self,
+        budget: &mut Budget<'_>,
+        memory: Allowance,
+    ) -> Result<SequentialOutcome, ModelMismatch> {
         let history = self.history;
         let mut all: Vec<OperationId> = history.ids().collect();
         sort::by_key(&mut all, |&id| u64::from(history.key_place(id)));
@@ -186,7 +154,9 @@ impl Check<'_> {
             Outcome::Impossible(furthest) => {
                 self.describe_dead_end((keys.len() == 1).then(|| name_key(&all)), furthest)
             }
-            Outcome::Unknown(_) => budget.spent.map_or(Decision::OutOfMemory, Decision::Spent),
+            Outcome::Unknown => budget
+                .spent
+                .map_or(SequentialOutcome::OutOfMemory, SequentialOutcome::Unknown),
         })
     }
 
@@ -200,27 +170,33 @@ impl Check<'_> {
         let likely = |budget: &mut Budget<'_>| (self.search)(ids, Orders::TimelyWrites, budget, memory);
         match budget.part(budget.steps / 4, likely)? {
             Outcome::Order(order) => Ok(Outcome::Order(order)),
-            Outcome::Impossible(_) | Outcome::Unknown(_) => (self.search)(ids, Orders::All, budget, memory),
+            Outcome::Impossible(_) | Outcome::Unknown => (self.search)(ids, Orders::All, budget, memory),
         }
     }
 
-    fn accept(&self, order: Vec<OperationId>) -> Decision {
+    fn accept(&self, order: Vec<OperationId>) -> SequentialOutcome {
         assert!(
             (self.replays)(&order),
             "the search found an order that the model refuses"
         );
-        Decision::Order(order)
+        SequentialOutcome::Consistent(order)
     }
 
-    fn describe_dead_end(&self, key: Option<String>, furthest: Furthest) -> Decision {
+    /// Describes the furthest point that any order of `key`, or of all keys, reaches.
+    fn describe_dead_end(&self, key: Option<String>, furthest: Furthest) -> SequentialOutcome {
         let history = self.history;
-        let describe = |&id: &OperationId| format!("client {}  {}", history.operation(id).client, history.describe(id));
-        Decision::DeadEnd(DeadEnd {
+        let mut reason = format!(
+            "{}\nthe longest order explains {} of {} completed operations, and then none of these can come next:\n",
+            headline(key.as_deref()),
+            furthest.explained,
+            furthest.completed
+        );
+        let describe = |&id| format!("  client {}  {}", history.operation(id).client, history.describe(id));
+        reason += &furthest.next.iter().map(describe).collect::<Vec<String>>().join("\n");
+        SequentialOutcome::Inconsistent(Conflict {
             key,
-            explained: furthest.explained,
-            completed: furthest.completed,
-            described: furthest.next.iter().map(describe).collect(),
-            next: furthest.next,
+            operations: furthest.next,
+            reason,
         })
     }
 }

@@ -86,7 +86,6 @@ pub fn check(
 }
 
 /// Returns the report of a check that does not start because it would need more than `memory_max` bytes, if it would.
-#[doc(hidden)]
 pub fn exceeds(history: &History, memory_max: u64) -> Option<Report> {
     let model = infer_model(history, &OwnedValue::Null);
     // One key is judged at a time. Its elements were added, or are at least those of its longest read.

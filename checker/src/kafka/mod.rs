@@ -82,7 +82,6 @@ pub fn is_kafka(history: &History) -> bool {
 }
 
 /// Returns whether a poll of `history` completed without a recorded result.
-#[doc(hidden)]
 pub fn lacks_results(history: &History) -> bool {
     let mut answers = history
         .operations()
@@ -91,7 +90,6 @@ pub fn lacks_results(history: &History) -> bool {
 }
 
 /// Returns the report of a check that does not start because it would need more than `memory_max` bytes, if it would.
-#[doc(hidden)]
 pub fn exceeds(history: &History, memory_max: u64) -> Option<Report> {
     // A message has an entry in four tables, which may be half empty.
     const MESSAGE_BYTES: usize = 480;

@@ -2,7 +2,7 @@
 //!
 //! These functions compile the check for every built-in model, whichever of them a program uses.
 
-use super::{Guide, Metered, Options, Report, Witness, WitnessError, check_guided, check_within};
+use super::{Guide, Options, Report, Witness, WitnessError, check_guided};
 use crate::history::{History, OwnedValue};
 use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
 
@@ -50,29 +50,6 @@ pub fn check_history_guided(
         options.initial.as_ref(),
         Check(history, options, guide),
     )??)
-}
-
-/// Like [`check_history_guided`], using at most about `memory_max` bytes besides the history. See [`check_within`].
-///
-/// # Errors
-///
-/// See [`check_history`].
-pub fn check_history_within(
-    history: &History,
-    model: &str,
-    options: &Options,
-    guide: Guide<'_>,
-    memory_max: u64,
-) -> Result<Metered, CheckError> {
-    struct Check<'a>(&'a History, &'a Options, Guide<'a>, u64);
-    impl Visitor for Check<'_> {
-        type Output = Result<Metered, ModelMismatch>;
-        fn visit<M: Model>(self, model: &M) -> Self::Output {
-            check_within(self.0, model, self.1, self.2, self.3)
-        }
-    }
-    let check = Check(history, options, guide, memory_max);
-    Ok(models::visit(model, options.initial.as_ref(), check)??)
 }
 
 /// Verifies `witness` against `history` and the model named `model`, starting from `initial`. Performs no search.

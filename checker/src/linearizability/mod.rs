@@ -10,7 +10,7 @@
 //! | `refutation` | the contradictions that counting finds, before any long search |
 //! | `core` | the few operations that make a history impossible |
 //! | `report` | the verdict and its evidence, as data, prose, picture and page |
-//! | `metered` | checks within a limit of memory |
+//! | `metered` | the memory that a key needs before any search |
 //! | `one_key` | checks of a single key, from which `recorded::start` solves for its initial value |
 //! | `by_name` | checks against a built-in model that is given by its name |
 //!
@@ -42,12 +42,11 @@ use checker_core::budget::{Budget, SharedBudget};
 use checker_core::memory::Memory;
 
 #[cfg(feature = "by-name")]
-pub use by_name::{CheckError, check_history, check_history_guided, check_history_within, verify_history};
+pub use by_name::{CheckError, check_history, check_history_guided, verify_history};
 pub use checker_core::budget::Spent;
 pub use checker_core::linearizability::online::in_order::{InOrder, OutOfOrder};
 pub use checker_core::linearizability::online::{CallId, OnlineCheck, OnlineVerdict, Steps};
 pub use checker_core::linearizability::witness::{Witness, WitnessError};
-pub use metered::{Metered, check_within};
 pub use methods::portfolio::Method;
 #[cfg(feature = "pictures")]
 pub use report::page::{PAGE_OPERATIONS_MAX, page};
@@ -112,6 +111,10 @@ pub struct Guide<'a> {
     /// Polled every few thousand steps; once it returns `true`, the verdict is unknown. Use it to enforce a wall-clock
     /// deadline.
     pub should_stop: Option<&'a dyn Fn() -> bool>,
+    /// About the most bytes to use besides the history. They are counted, not measured, so the verdict is the same on
+    /// every run. The count includes the [heap behind states](crate::models::Sequential::heap_bytes), and tables while
+    /// they double. A verdict that is unknown for lack of memory says [`Spent::Configurations`].
+    pub memory_max: Option<u64>,
 }
 
 /// Checks `history` against `model`.
@@ -136,7 +139,7 @@ pub fn check_guided<M: Model>(
     options: &Options,
     guide: Guide<'_>,
 ) -> Result<Report, ModelMismatch> {
-    check_any(history, model, options, guide, None)
+    check_any(history, model, options, guide)
 }
 
 fn check_any(
@@ -144,13 +147,12 @@ fn check_any(
     model: &dyn AnyModel,
     options: &Options,
     guide: Guide<'_>,
-    memory: Option<&Memory>,
 ) -> Result<Report, ModelMismatch> {
     let partitions = Partitions::new(history);
     let mut report = Report::new(history, model.name(), partitions.len());
     if let Some(order) = guide.order {
         let witness = Witness::split(order, partitions.len(), |id| partitions.of(history, id));
-        let verified = witness.verify_any(history, model);
+        let verified = witness.verify(history, model);
         let explains = verified.is_ok();
         report.order = Some(verified);
         if explains {
@@ -159,6 +161,8 @@ fn check_any(
             return Ok(report);
         }
     }
+    let memory = guide.memory_max.map(Memory::new);
+    let memory = memory.as_ref();
     let mut check = Check {
         should_stop: guide.should_stop,
         history,
@@ -191,6 +195,7 @@ fn check_any(
             Verdict::Linearizable(check.witness)
         }
     };
+    report.is_out_of_memory = memory.is_some_and(Memory::has_run_out) && report.verdict.is_cut_short();
     Ok(report)
 }
 

@@ -155,7 +155,6 @@ fn reads_empty_unwritten(history: &History) -> bool {
 }
 
 /// Returns whether the model `name` takes every operation of `history`.
-#[doc(hidden)]
 pub fn fits(history: &History, name: &str) -> bool {
     struct Fits<'h>(&'h History);
     impl Visitor for Fits<'_> {

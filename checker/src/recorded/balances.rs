@@ -2,7 +2,7 @@
 //! have seen.
 
 use crate::history::{History, Op, Operation, Output, OwnedValue, Value};
-use crate::linearizability::{Guide, Options, check_history_within};
+use crate::linearizability::{Guide, Options, check_history_guided};
 use crate::models::other_name;
 use crate::sort;
 use std::collections::BTreeMap;
@@ -76,10 +76,11 @@ pub fn at_start(history: &History, model: &str, memory_max: u64, should_stop: &d
         };
         let guide = Guide {
             should_stop: Some(should_stop),
-            ..Guide::default()
+            memory_max: Some(memory_max),
+            order: None,
         };
-        let checked = check_history_within(history, model, &options, guide, memory_max);
-        checked.ok().map(|checked| checked.report.refusal().is_some())
+        let checked = check_history_guided(history, model, &options, guide);
+        checked.ok().map(|report| report.refusal().is_some())
     };
     // The candidates that explain the beginning, and the first that does not.
     let (mut tried, mut otherwise) = (Vec::new(), None);

@@ -3,14 +3,14 @@
 //! Each transaction of unknown outcome can double the search. Most of them never happened, which shows in that nobody
 //! read what they wrote. An order of the others is an order of the whole history. If there is none, nothing follows.
 
-use crate::history::{Atom, History, Op, OperationId, Output, Value};
-use crate::linearizability::{Guide, Options, Verdict, check_history_within};
+use crate::history::{History, Op, OperationId, Output, Value};
+use crate::linearizability::{Guide, Options, Verdict, check_history_guided};
 use crate::sort;
 
 /// Returns an order of `history` in which no transaction of unknown outcome takes effect unless it may have been seen.
-pub fn find_order(history: &History, options: &Options, guide: Guide<'_>, memory_max: u64) -> Option<Vec<OperationId>> {
+pub fn find_order(history: &History, options: &Options, mut guide: Guide<'_>) -> Option<Vec<OperationId>> {
     let results = history.operations().flat_map(|operation| match operation.output {
-        Some(Output::Value(results)) => list_items(history, results),
+        Some(Output::Value(results)) => history.items(results),
         _ => &[],
     });
     let seen = sort::distinct(results.copied());
@@ -19,37 +19,28 @@ pub fn find_order(history: &History, options: &Options, guide: Guide<'_>, memory
         let Op::Txn { value, .. } = operation.op else {
             return None;
         };
-        let may_be_seen = list_items(history, value)
-            .iter()
-            .any(|&access| match *list_items(history, access) {
-                [kind, _, written, ..] => {
-                    history.value(kind) != Value::Text("w") || seen.binary_search(&written).is_ok()
-                }
-                _ => false,
-            });
+        let may_be_seen = history.items(value).iter().any(|&access| match *history.items(access) {
+            [kind, _, written, ..] => history.value(kind) != Value::Text("w") || seen.binary_search(&written).is_ok(),
+            _ => false,
+        });
         keep.push(operation.returned.is_some() || may_be_seen);
     }
     if !keep.contains(&false) {
         return None;
     }
-    let memory_max = memory_max.checked_sub(history.bytes())?;
+    if let Some(memory_max) = &mut guide.memory_max {
+        *memory_max = memory_max.checked_sub(history.bytes())?;
+    }
     let mut reduced = history.clone();
     reduced.retain_operations(&keep);
     let options = Options {
         core_steps_max: 0,
         ..options.clone()
     };
-    let checked = check_history_within(&reduced, "transactions", &options, guide, memory_max).ok()?;
-    let Verdict::Linearizable(witness) = checked.report.verdict else {
+    let report = check_history_guided(&reduced, "transactions", &options, guide).ok()?;
+    let Verdict::Linearizable(witness) = report.verdict else {
         return None;
     };
     let kept: Vec<OperationId> = history.ids().filter(|id| keep[id.index()]).collect();
     Some(witness.orders().flatten().map(|id| kept[id.index()]).collect())
-}
-
-fn list_items(history: &History, atom: Atom) -> &[Atom] {
-    match atom {
-        Atom::List(list) => history.list(list),
-        _ => &[],
-    }
 }

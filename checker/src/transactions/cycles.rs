@@ -6,8 +6,8 @@
 
 use std::collections::VecDeque;
 
+use super::dependencies::Nodes;
 use super::graph::{Edge, SortedGraph};
-use super::level::Nodes;
 use super::report::Cycle;
 
 /// The maximum number of edges followed in one search.

@@ -5,10 +5,10 @@ use rustc_hash::FxBuildHasher;
 
 use super::allowance::Allowance;
 use super::database::{Database, START, Unanalyzable};
+use super::dependencies::{self, Nodes};
 use super::graph::{Edge, Edges, Graph, UnlabeledGraph};
 use super::infer::{self, Inferred};
-use super::isolation::Isolation;
-use super::level::{self, Nodes};
+use super::level::Level;
 use super::polygraph::{self, OrderOutcome};
 use super::tally::{FoundCycle, Tally};
 use super::{cycles, report};
@@ -39,7 +39,7 @@ pub(super) enum Resolution {
 
 pub(super) fn decide(
     database: &Database<'_>,
-    level: Isolation,
+    level: Level,
     scope: Scope,
     budget: &mut Budget<'_>,
     memory: Allowance,
@@ -74,7 +74,7 @@ pub(super) fn decide(
 struct Check<'c> {
     database: &'c Database<'c>,
     inferred: &'c Inferred,
-    level: Isolation,
+    level: Level,
     nodes: Nodes,
     memory: Allowance,
 }
@@ -90,7 +90,7 @@ impl Check<'_> {
         } = *self;
         let has_registers = level.has_anti_dependencies() && inferred.has_registers();
         if !has_registers {
-            let Some(mut graph) = level::graph::<UnlabeledGraph>(database, inferred, level, memory) else {
+            let Some(mut graph) = dependencies::graph::<UnlabeledGraph>(database, inferred, level, memory) else {
                 return self.report_size();
             };
             if nodes.is_snapshot {
@@ -103,7 +103,7 @@ impl Check<'_> {
                 return self.list_transactions(order);
             }
         }
-        let Some(mut graph) = level::graph::<Graph>(database, inferred, level, memory) else {
+        let Some(mut graph) = dependencies::graph::<Graph>(database, inferred, level, memory) else {
             return self.report_size();
         };
         let has_unordered_appends = nodes.is_snapshot && inferred.unread.iter().any(|unread| unread.len() > 1);
@@ -126,7 +126,7 @@ impl Check<'_> {
 
     /// Says why the graph could not be built.
     fn report_size(&self) -> Resolution {
-        if self.level == Isolation::Causal && super::visibility::outgrows_clocks(self.memory) {
+        if self.level == Level::Causal && super::visibility::outgrows_clocks(self.memory) {
             let why = "there are too many clients for the clocks of causal consistency; check a part of the history";
             return Resolution::Unknown(why.to_owned());
         }

@@ -10,7 +10,7 @@ use rustc_hash::FxBuildHasher;
 use super::database::{Database, START, Unanalyzable, WriteHint, Writer};
 use super::graph::Edge;
 use super::infer::{Dependency, Inferred, View, order_readers, several};
-use super::isolation::Isolation;
+use super::level::Level;
 use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
 use crate::sort;
@@ -29,7 +29,7 @@ fn normalize(mut successions: Successions) -> Successions {
 }
 
 /// Adds the dependencies that hints imply. The views must already be complete.
-pub(super) fn add(database: &Database<'_>, level: Isolation, inferred: &mut Inferred) -> Result<(), Unanalyzable> {
+pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred) -> Result<(), Unanalyzable> {
     if database.hints.is_empty() {
         return Ok(());
     }

@@ -11,7 +11,7 @@ use rustc_hash::FxBuildHasher;
 use super::database::{Database, MicroOp, START, Unanalyzable, Writer};
 use super::graph::Edge;
 use super::hints;
-use super::isolation::Isolation;
+use super::level::Level;
 use super::lists::{self, LongestRead, Version};
 use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
@@ -91,7 +91,7 @@ struct Local<'d> {
     items: Option<&'d [Atom]>,
 }
 
-pub(super) fn infer(database: &Database<'_>, level: Isolation) -> Result<Inferred, Unanalyzable> {
+pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, Unanalyzable> {
     let mut inferred = Inferred {
         is_committed: database.txns.iter().map(|txn| txn.is_certain).collect(),
         writers: vec![Vec::new(); database.keys.len()],
@@ -210,14 +210,14 @@ fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), 
 /// Processes the reads of one transaction. `locals` has an entry for each key.
 fn read<'d>(
     database: &'d Database<'_>,
-    level: Isolation,
+    level: Level,
     txn: u32,
     inferred: &mut Inferred,
     longest: &mut [LongestRead<'d>],
     locals: &mut [Local<'d>],
 ) -> Result<(), Unanalyzable> {
     // At this level, a read that repeats an earlier one must also agree with what was seen in between.
-    let counts_repeats = level == Isolation::MonotonicReadCommitted;
+    let counts_repeats = level == Level::MonotonicReadCommitted;
     for (step, micro_op) in database.range(txn).zip(database.steps(txn)) {
         let (MicroOp::Read(key, _) | MicroOp::Write(key, _) | MicroOp::Append(key)) = micro_op;
         let local = &mut locals[key as usize];
@@ -256,7 +256,7 @@ fn read<'d>(
                     });
                 } else if let Some(outside) = read_list(txn, local, items, &own, inferred) {
                     let outside = match level {
-                        Isolation::ReadUncommitted => Cow::Owned(lists::keep_committed(database, key, outside)),
+                        Level::ReadUncommitted => Cow::Owned(lists::keep_committed(database, key, outside)),
                         _ => Cow::Borrowed(outside),
                     };
                     longest[key as usize].read(txn, key, outside, inferred);

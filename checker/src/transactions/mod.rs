@@ -1,12 +1,12 @@
 //! Checks transactions at every isolation level, from read uncommitted to strict serializability.
 //!
-//! A history becomes an [`IsolationFindings`] in stages. `database` indexes the transactions, and `infer` derives what
-//! their responses show, with version orders from `lists` and `hints`. `level` builds the dependency graph.
+//! A history becomes an [`IsolationReport`] in stages. `database` indexes the transactions, and `infer` derives what
+//! their responses show, with version orders from `lists` and `hints`. `dependencies` builds their graph.
 //! `visibility` adds the edges for levels below snapshot isolation, and `polygraph` and `repair` add those for
 //! registers, whose version order is unknown. `graph` and `cycles` find the cycles, which `tally` counts, `report`
 //! describes and `picture` draws. `allowance` keeps all of it within a limit.
 //!
-//! [`Isolation`] defines each level. The verdict is exact if no value is written to a key twice. Lists take linear
+//! [`Level`] defines each level. The verdict is exact if no value is written to a key twice. Lists take linear
 //! time at all levels, with a factor of the number of clients at *causal*. So do registers below snapshot isolation.
 //! From that level up the problem is NP-complete, and the verdict is *unknown* if the budget runs out.
 //!
@@ -36,10 +36,10 @@ pub(crate) mod allowance;
 mod cycles;
 mod database;
 mod decide;
+mod dependencies;
 mod graph;
 mod hints;
 mod infer;
-mod isolation;
 mod level;
 mod lists;
 #[cfg(feature = "pictures")]
@@ -54,7 +54,6 @@ use crate::history::{Atom, History, Op, Operation, OperationId, OwnedValue};
 use crate::models::{ModelMismatch, Sequential, Transactions};
 use checker_core::budget::Budget;
 
-pub use isolation::Isolation;
 pub use level::{Level, UnknownLevel};
 #[cfg(feature = "pictures")]
 pub use picture::picture;
@@ -84,27 +83,10 @@ pub enum IsolationVerdict {
 
 /// The result of [`check`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct IsolationReport {
     /// The level that was checked.
     pub level: Level,
-    /// The number of transactions in the history.
-    pub transactions: usize,
-    /// The number of transactions with an unknown outcome.
-    pub unknown_outcomes: usize,
-    /// The number of transactions that took effect and returned.
-    pub succeeded: usize,
-    /// The number of distinct keys.
-    pub keys: usize,
-    /// Whether the level holds.
-    pub verdict: IsolationVerdict,
-}
-
-/// The result of [`check_isolation`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct IsolationFindings {
-    /// The level that was checked.
-    pub level: Isolation,
     /// The number of transactions in the history.
     pub transactions: usize,
     /// The number of transactions with an unknown outcome.
@@ -133,34 +115,11 @@ pub fn check(
     level: Level,
     steps: u64,
 ) -> Result<IsolationReport, ModelMismatch> {
-    check_until(history, initial, level, steps, None)
+    check_isolation(history, initial, level, steps, u64::MAX, None)
 }
 
-/// Like [`check`], but polls `should_stop` every few thousand steps. If it returns `true`, the verdict is unknown.
-///
-/// # Errors
-///
-/// See [`check`].
-pub fn check_until(
-    history: &History,
-    initial: &[(OwnedValue, OwnedValue)],
-    level: Level,
-    steps: u64,
-    should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<IsolationReport, ModelMismatch> {
-    let result = check_isolation(history, initial, level.into(), steps, u64::MAX, should_stop)?;
-    Ok(IsolationReport {
-        level,
-        transactions: result.transactions,
-        unknown_outcomes: result.unknown_outcomes,
-        succeeded: result.succeeded,
-        keys: result.keys,
-        verdict: result.verdict,
-    })
-}
-
-/// Like [`check_until`], but takes any level, counts the anomalies, and uses at most about `memory_max` bytes besides
-/// the history.
+/// Like [`check`], but uses at most about `memory_max` bytes besides the history, and polls `should_stop` every few
+/// thousand steps. If that returns `true`, the verdict is unknown.
 ///
 /// # Errors
 ///
@@ -168,13 +127,13 @@ pub fn check_until(
 pub fn check_isolation(
     history: &History,
     initial: &[(OwnedValue, OwnedValue)],
-    level: Isolation,
+    level: Level,
     steps: u64,
     memory_max: u64,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<IsolationFindings, ModelMismatch> {
+) -> Result<IsolationReport, ModelMismatch> {
     let (unknown_outcomes, succeeded) = history.outcomes();
-    let mut result = IsolationFindings {
+    let mut result = IsolationReport {
         level,
         transactions: history.len(),
         unknown_outcomes,
@@ -244,7 +203,7 @@ pub(crate) fn strict_order(
     let mut database = Database::new(history, initial, known);
     // Linearizability concerns only what clients saw, so the model ignores hints.
     database.hints.clear();
-    let level = Isolation::StrictSerializable;
+    let level = Level::StrictSerializable;
     match decide(&database, level, Scope::OneAnomaly, budget, Allowance::UNLIMITED) {
         Resolution::Order(order) => {
             let ids = order.into_iter().filter_map(|txn| database.txns[txn as usize].id);

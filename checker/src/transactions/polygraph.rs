@@ -6,9 +6,9 @@
 
 use super::allowance::Allowance;
 use super::database::{Database, START};
+use super::dependencies::Nodes;
 use super::graph::{EDGE_BYTES, Edge, Edges, Graph};
 use super::infer::{INITIAL_READERS_MAX, Inferred};
-use super::level::Nodes;
 use super::repair::OrderRepair;
 use checker_core::budget::Budget;
 

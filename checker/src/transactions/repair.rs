@@ -16,9 +16,9 @@ use std::collections::BinaryHeap;
 
 use super::allowance::Allowance;
 use super::database::{Database, START};
+use super::dependencies::{Nodes, committed};
 use super::graph::{Edge, Graph, SortedGraph};
 use super::infer::Inferred;
-use super::level::{Nodes, committed};
 use checker_core::budget::Budget;
 
 const NONE: u32 = u32::MAX;

@@ -2,7 +2,7 @@
 
 use super::database::{Database, MicroOp, OperationSource, START, Writer};
 use super::graph::Edge;
-use super::isolation::Isolation;
+use super::level::Level;
 use crate::history::{Atom, OperationId};
 
 /// An anomaly that a single transaction reveals, without a cycle.
@@ -38,16 +38,16 @@ pub(super) enum DirectKind {
 
 impl DirectKind {
     /// Returns whether `level` forbids this anomaly.
-    pub(super) fn is_forbidden(self, level: Isolation) -> bool {
-        let is_dirty_forbidden = level.is_at_least(Isolation::ReadCommitted);
-        let is_internal_forbidden = level.is_at_least(Isolation::MonotonicReadCommitted);
+    pub(super) fn is_forbidden(self, level: Level) -> bool {
+        let is_dirty_forbidden = level >= Level::ReadCommitted;
+        let is_internal_forbidden = level >= Level::MonotonicReadCommitted;
         match self {
             DirectKind::Aborted(_)
             | DirectKind::Intermediate
             | DirectKind::Future
             | DirectKind::ReplacedUncommitted => is_dirty_forbidden,
             DirectKind::Internal => is_internal_forbidden,
-            DirectKind::Changed => level.is_at_least(Isolation::ReadAtomic),
+            DirectKind::Changed => level >= Level::ReadAtomic,
             // Stronger levels report it as `Internal`.
             DirectKind::OwnOverwritten => is_dirty_forbidden && !is_internal_forbidden,
             DirectKind::Unwritten
@@ -237,7 +237,7 @@ fn has_adjacent_reads(cycle: &Cycle) -> bool {
 }
 
 /// Returns the name of a cycle in the literature, and a descriptive one.
-pub(super) fn name_of(database: &Database<'_>, level: Isolation, cycle: &Cycle) -> (&'static str, &'static str) {
+pub(super) fn name_of(database: &Database<'_>, level: Level, cycle: &Cycle) -> (&'static str, &'static str) {
     let count = |is: fn(&Edge) -> bool| cycle.iter().filter(|(_, edge)| is(edge)).count();
     let rw = count(|edge| matches!(edge, Edge::ReadWrite(_)));
     let wr = count(|edge| matches!(edge, Edge::WriteRead(_)));
@@ -257,11 +257,11 @@ pub(super) fn name_of(database: &Database<'_>, level: Isolation, cycle: &Cycle) 
             Edge::Seen(_, reader) => has_read_from(database, reader, txn),
             _ => true,
         };
-        return if level == Isolation::MonotonicReadCommitted {
+        return if level == Level::MonotonicReadCommitted {
             ("non-monotonic-read", "a read older than what its transaction had seen")
-        } else if level == Isolation::StrongSessionReadAtomic && !cycle.iter().all(is_part) {
+        } else if level == Level::StrongSessionReadAtomic && !cycle.iter().all(is_part) {
             ("missed-own-write", "a client did not see its own earlier write")
-        } else if level == Isolation::Causal && (is_session || !cycle.iter().all(is_part)) {
+        } else if level == Level::Causal && (is_session || !cycle.iter().all(is_part)) {
             ("causal", "a causal dependency that was not seen")
         } else {
             ("fractured-read", "part of a transaction was seen, and part not")
@@ -319,7 +319,7 @@ pub(super) fn name_of(database: &Database<'_>, level: Isolation, cycle: &Cycle) 
 }
 
 /// Classifies and explains a cycle.
-pub(super) fn anomaly_of(database: &Database<'_>, level: Isolation, cycle: &Cycle, is_shortest: bool) -> Anomaly {
+pub(super) fn anomaly_of(database: &Database<'_>, level: Level, cycle: &Cycle, is_shortest: bool) -> Anomaly {
     let (name, about) = name_of(database, level, cycle);
     let label = |place: usize| format!("T{}", place + 1);
     let mut sentence = String::new();

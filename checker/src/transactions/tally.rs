@@ -1,7 +1,7 @@
 //! Counts the anomalies of each kind, ranks the kinds, and picks the examples to report.
 
 use super::database::Database;
-use super::isolation::Isolation;
+use super::level::Level;
 use super::report::{self, Anomaly, Cycle, DirectAnomaly, DirectKind};
 use crate::history::OperationId;
 use crate::sort;
@@ -95,7 +95,7 @@ enum Finding<'t> {
 
 impl Tally {
     /// Returns the transactions of one anomaly, preferring one that needs no cycle.
-    pub(super) fn pick_transactions(&self, database: &Database<'_>, level: Isolation) -> Vec<OperationId> {
+    pub(super) fn pick_transactions(&self, database: &Database<'_>, level: Level) -> Vec<OperationId> {
         let by_name = |found: &&FoundCycle| (report::name_of(database, level, &found.cycle).0, found.cycle.len());
         let txns: Vec<u32> = match (self.direct.first(), self.cycles.iter().min_by_key(by_name)) {
             (Some(direct), _) => std::iter::once(direct.txn).chain(direct.other).collect(),
@@ -106,7 +106,7 @@ impl Tally {
     }
 
     /// Returns the count of each kind, and the examples. Both lists have the worst kind first.
-    pub(super) fn report(&self, database: &Database<'_>, level: Isolation) -> (Vec<AnomalyCount>, Vec<Anomaly>) {
+    pub(super) fn report(&self, database: &Database<'_>, level: Level) -> (Vec<AnomalyCount>, Vec<Anomaly>) {
         let mut cycles: Vec<&FoundCycle> = self.cycles.iter().collect();
         sort::by_key(&mut cycles, |found| found.cycle.len() as u64);
         let mut kinds: Vec<Vec<Finding<'_>>> = vec![Vec::new(); RANKS.len()];

@@ -11,9 +11,9 @@ use rustc_hash::FxBuildHasher;
 
 use super::allowance::Allowance;
 use super::database::{Database, START};
+use super::dependencies::sessions;
 use super::graph::{Edge, Edges, UnlabeledGraph};
 use super::infer::{Inferred, View};
-use super::level::sessions;
 use crate::sort;
 
 /// The most entries of the vector clocks, whatever the memory.

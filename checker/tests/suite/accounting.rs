@@ -235,7 +235,7 @@ fn times_keep_their_order_and_say_their_unit() {
         [1_000_000_000, 2_000_000_000, 2_000_000_001, 2_500_000_000]
     );
     assert_eq!(
-        (fractions.clock(), fractions.import().known_clock()),
+        (fractions.clock(), fractions.import().known_clock),
         (Clock::Nanoseconds, None)
     );
     let millis = read(&lines(["1", "2", "2.5", "3"]), |options| {
@@ -243,7 +243,7 @@ fn times_keep_their_order_and_say_their_unit() {
     })
     .unwrap();
     assert_eq!(
-        (times(&millis)[2], millis.import().ticks_per_unit()),
+        (times(&millis)[2], millis.import().ticks_per_unit),
         (2_500_000, Some(1_000_000))
     );
     let dates = [

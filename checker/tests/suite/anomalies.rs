@@ -3,9 +3,7 @@
 
 use crate::support::appends;
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::transactions::{
-    Anomaly, Isolation, IsolationFindings, IsolationVerdict, Level, check, check_isolation, picture,
-};
+use checker::transactions::{Anomaly, IsolationReport, IsolationVerdict, Level, check, check_isolation, picture};
 
 /// A transaction: its client, its accesses and its answers, as JSON with single quotes. The answer `null` aborts it.
 type Txn = (u32, String, String);
@@ -81,7 +79,7 @@ fn every_ring_of_up_to_five_dependencies_is_named_at_every_level() {
             .collect();
         let mut history = appends::history(5, 100, code as u64);
         plant(&mut history, &ring(&edges));
-        for level in Level::ALL {
+        for level in appends::LEVELS {
             let anomalies = found(&history, level);
             let names: Vec<&str> = anomalies.iter().map(|anomaly| anomaly.name).collect();
             assert_eq!(names, name_of(&edges, level).as_slice(), "{edges:?} at {level}");
@@ -98,10 +96,7 @@ fn every_ring_of_up_to_five_dependencies_is_named_at_every_level() {
 /// The names of the anomalies of `txns` among correct transactions.
 fn names(level: Level, txns: &[(u32, &str, &str)]) -> Vec<String> {
     let mut history = appends::history(5, 100, 1);
-    plant(
-        &mut history,
-        &Vec::from_iter(txns.iter().map(|txn| (txn.0, txn.1.to_owned(), txn.2.to_owned()))),
-    );
+    plant(&mut history, &own(txns));
     found(&history, level)
         .iter()
         .map(|anomaly| format!("{} {}", anomaly.name, anomaly.cycle.len()))
@@ -111,7 +106,7 @@ fn names(level: Level, txns: &[(u32, &str, &str)]) -> Vec<String> {
 #[test]
 fn what_needs_no_cycle_is_named_at_every_level() {
     let (one, two, read) = ("['append','x',1]", "['append','x',1],['append','x',2]", "['r','x']");
-    for level in Level::ALL {
+    for level in appends::LEVELS {
         assert_eq!(names(level, &[(0, one, "null"), (1, read, "[1]")]), ["G1a 0"]);
         assert!(names(level, &[(0, one, "null"), (0, one, ""), (0, read, "[1]")]).is_empty());
         assert_eq!(names(level, &[(0, two, ""), (1, read, "[1]")]), ["G1b 0"]);
@@ -253,7 +248,7 @@ fn a_list_that_a_lost_transaction_may_have_overwritten_is_not_refused() {
     ));
 }
 
-fn check_within(txns: &[Txn], level: Isolation, memory_max: u64) -> IsolationFindings {
+fn check_within(txns: &[Txn], level: Level, memory_max: u64) -> IsolationReport {
     let mut history = History::new();
     plant(&mut history, txns);
     check_isolation(&history, &[], level, 10_000_000, memory_max, None).unwrap()
@@ -266,7 +261,7 @@ fn own(txns: &[(u32, &str, &str)]) -> Vec<Txn> {
 }
 
 /// The kinds of anomalies in `txns`, with their counts.
-fn count(level: Isolation, txns: &[Txn]) -> Vec<String> {
+fn count(level: Level, txns: &[Txn]) -> Vec<String> {
     check_within(txns, level, 1 << 30)
         .counts
         .iter()
@@ -285,9 +280,9 @@ fn many_mild_anomalies_hide_no_worse_one() {
         (3, "['append','a',2],['r','b']", "[1]"),
         (4, "['append','b',1],['r','a']", "[1,2]"),
     ]));
-    let findings = check_within(&txns, Isolation::Serializable, 1 << 30);
+    let findings = check_within(&txns, Level::Serializable, 1 << 30);
     assert_eq!(
-        count(Isolation::Serializable, &txns),
+        count(Level::Serializable, &txns),
         ["at least 1 G1a", "at least 1 G1c", "20 internal"]
     );
     assert_eq!(
@@ -331,8 +326,8 @@ fn a_cycle_hides_no_other_kind_in_its_component_or_in_a_later_one() {
         "at least 1 G-single",
         "at least 12 G2-item",
     ];
-    assert_eq!(count(Isolation::Serializable, &txns), expected);
-    assert_eq!(count(Isolation::ReadUncommitted, &txns), expected[..1]);
+    assert_eq!(count(Level::Serializable, &txns), expected);
+    assert_eq!(count(Level::ReadUncommitted, &txns), expected[..1]);
 }
 
 #[test]
@@ -344,11 +339,11 @@ fn an_aborted_item_may_be_read_and_vanish_at_read_uncommitted() {
         (1, "['r','x']", "[7]"),
     ]);
     assert_eq!(
-        check_within(&txns, Isolation::ReadUncommitted, 1 << 30).verdict,
+        check_within(&txns, Level::ReadUncommitted, 1 << 30).verdict,
         IsolationVerdict::Consistent
     );
     assert_eq!(
-        count(Isolation::ReadCommitted, &txns),
+        count(Level::ReadCommitted, &txns),
         ["at least 1 G1a", "at least 1 incompatible-order"]
     );
 }
@@ -360,10 +355,10 @@ fn the_levels_of_awdit_forbid_what_their_namesakes_allow() {
         (0, "['r','x'],['w','x',11]", "10"),
         (0, "['r','x']", "10"),
     ]);
-    assert!(count(Isolation::ReadAtomic, &missed).is_empty());
-    assert!(count(Isolation::MonotonicReadCommitted, &missed).is_empty());
+    assert!(count(Level::ReadAtomic, &missed).is_empty());
+    assert!(count(Level::MonotonicReadCommitted, &missed).is_empty());
     assert_eq!(
-        count(Isolation::StrongSessionReadAtomic, &missed),
+        count(Level::StrongSessionReadAtomic, &missed),
         ["at least 1 missed-own-write"]
     );
     let back = own(&[
@@ -371,15 +366,15 @@ fn the_levels_of_awdit_forbid_what_their_namesakes_allow() {
         (0, "['w','x',2],['w','y',2]", ""),
         (1, "['r','x'],['r','y'],['r','x']", "1,2,1"),
     ]);
-    assert!(count(Isolation::StrongSessionReadCommitted, &back).is_empty());
+    assert!(count(Level::StrongSessionReadCommitted, &back).is_empty());
     assert_eq!(
-        count(Isolation::MonotonicReadCommitted, &back),
+        count(Level::MonotonicReadCommitted, &back),
         ["at least 1 non-monotonic-read"]
     );
     let future = own(&[(0, "['r','x']", "1"), (0, "['w','x',1]", "")]);
-    assert!(count(Isolation::ReadCommitted, &future).is_empty());
+    assert!(count(Level::ReadCommitted, &future).is_empty());
     assert_eq!(
-        count(Isolation::StrongSessionReadCommitted, &future),
+        count(Level::StrongSessionReadCommitted, &future),
         ["at least 1 G1c-process"]
     );
 }
@@ -391,10 +386,10 @@ fn a_check_that_outgrows_its_memory_is_unknown() {
         .map(|client| (client, format!("['w','x',{client}]"), String::new()))
         .collect();
     for (level, memory_max, fits) in [
-        (Isolation::Causal, 1 << 30, true),
-        (Isolation::Causal, 1 << 20, false),
-        (Isolation::Serializable, 1 << 20, true),
-        (Isolation::ReadCommitted, 1 << 10, false),
+        (Level::Causal, 1 << 30, true),
+        (Level::Causal, 1 << 20, false),
+        (Level::Serializable, 1 << 20, true),
+        (Level::ReadCommitted, 1 << 10, false),
     ] {
         let findings = check_within(&txns, level, memory_max);
         assert_eq!(findings.is_out_of_memory, !fits, "{level} in {memory_max} bytes");
@@ -420,7 +415,7 @@ fn thousands_of_readers_and_writers_of_one_register_are_refused_in_little_memory
         (2_000, "['r','y'],['w','y',1]", "[]"),
         (2_001, "['r','y'],['w','y',2]", "[]"),
     ]));
-    let findings = check_within(&txns, Isolation::Serializable, 4 << 20);
+    let findings = check_within(&txns, Level::Serializable, 4 << 20);
     assert!(
         matches!(&findings.verdict, IsolationVerdict::Inconsistent(found) if found[0].about == "lost update"),
         "{findings:?}"
@@ -433,7 +428,7 @@ fn many_readers_of_an_initial_value_come_before_its_writers() {
     let with = |txns| readers.clone().chain(own(txns)).collect::<Vec<Txn>>();
     let (first, second) = ((10, "['r','x'],['w','x',1]", "[]"), (11, "['r','x'],['w','x',2]", "[]"));
     let (fine, lost) = ([first, (11, "['w','x',2]", "")], [first, second]);
-    for level in [Isolation::SnapshotIsolation, Isolation::Serializable] {
+    for level in [Level::SnapshotIsolation, Level::Serializable] {
         assert_eq!(
             check_within(&with(&fine), level, 1 << 30).verdict,
             IsolationVerdict::Consistent
@@ -442,7 +437,7 @@ fn many_readers_of_an_initial_value_come_before_its_writers() {
     }
     let stale = [(10, "['w','x',1]", ""), (10, "['r','x']", "[]")];
     assert_eq!(
-        count(Isolation::StrongSessionSerializable, &with(&stale)),
+        count(Level::StrongSessionSerializable, &with(&stale)),
         ["at least 1 G-single-process"]
     );
 }

@@ -2,6 +2,7 @@
 //!
 //! The suite checks a slice; `make fuzz-checker` checks 200,000 histories of each model.
 
+use crate::support::text::written;
 use crate::support::{oracle, small};
 use checker::brute;
 use checker::history::History;
@@ -49,12 +50,6 @@ impl Visitor for Hold<'_> {
         }
         report
     }
-}
-
-fn written(history: &History) -> String {
-    let mut bytes = Vec::new();
-    checker::history::jsonl::write(history, &mut bytes).expect("memory does not fail");
-    String::from_utf8(bytes).expect("JSON is text")
 }
 
 fn hold(model: &str, seeds: std::ops::Range<u64>) -> Tally {

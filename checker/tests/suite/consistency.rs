@@ -3,9 +3,7 @@
 use crate::support::draws::Draws;
 use crate::support::lagging::{self, Flaw, Lagging};
 use crate::support::{oracle, small};
-use checker::consistency::{
-    SequentialOutcome, SequentialVerdict, check_sequential, check_sequential_until, decide_sequential, with_stale_reads,
-};
+use checker::consistency::{SequentialOutcome, decide_sequential, with_stale_reads};
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 use checker::linearizability::{Options, Spent, check};
 use checker::models::{CasRegister, Model, Visitor, visit};
@@ -92,9 +90,10 @@ impl Visitor for InOrderOfClients<'_> {
             one < other && one_op.client == other_op.client && one_op.returned.is_some()
         };
         let expected = has_order(history, model, &ids, &[], &precedes);
-        let found = check_sequential(history, model, &Options::default()).expect("the operations fit the model");
+        let found = decide_sequential(history, model, &Options::default(), u64::MAX, None)
+            .expect("the operations fit the model");
         match &found {
-            SequentialVerdict::Consistent(order) => {
+            SequentialOutcome::Consistent(order) => {
                 let completed = ids.iter().filter(|&&id| history.operation(id).returned.is_some());
                 assert!(
                     completed.into_iter().all(|id| order.contains(id)),
@@ -118,10 +117,12 @@ impl Visitor for InOrderOfClients<'_> {
                     assert!(model.apply(&mut state.1, history, &operation), "{id} is refused");
                 }
             }
-            SequentialVerdict::Inconsistent(dead) => assert!(!dead.next.is_empty() && !dead.to_string().is_empty()),
-            SequentialVerdict::Unknown { .. } => panic!("a few operations need few steps"),
+            SequentialOutcome::Inconsistent(conflict) => {
+                assert!(!conflict.operations.is_empty() && !conflict.reason.is_empty());
+            }
+            _ => panic!("a few operations need few steps"),
         }
-        let found = matches!(found, SequentialVerdict::Consistent(_));
+        let found = matches!(found, SequentialOutcome::Consistent(_));
         assert_eq!(found, expected, "{}: {history:?}", model.name());
         found
     }
@@ -207,16 +208,12 @@ fn a_search_for_sequential_consistency_stops_when_told_to_or_when_memory_is_full
         history.complete(read, 11 + 2 * turn, Output::value(turn as i64 % 2));
     }
     let model = checker::models::Register::default();
-    let spent = |options: &Options, should_stop: Option<&dyn Fn() -> bool>| match check_sequential_until(
-        &history,
-        &model,
-        options,
-        should_stop,
-    )
-    .expect("the operations fit")
-    {
-        SequentialVerdict::Unknown { spent, .. } => spent,
-        other => panic!("{other:?}"),
+    let spent = |options: &Options, should_stop: Option<&dyn Fn() -> bool>| {
+        let outcome = decide_sequential(&history, &model, options, u64::MAX, should_stop);
+        let Ok(SequentialOutcome::Unknown(spent)) = outcome else {
+            panic!("{outcome:?}")
+        };
+        spent
     };
     let options = Options {
         steps_max: 200_000,
@@ -244,13 +241,10 @@ fn keys_that_are_consistent_alone_need_not_be_together() {
         r#"{"client":2,"op":"read","key":"x","output":null,"call":3,"return":4}"#,
     ];
     let history = History::read(lines.join("\n").as_bytes()).expect("the lines are sound");
-    let model = checker::models::Register::default();
-    let verdict = check_sequential(&history, &model, &Options::default()).expect("the operations fit");
-    let SequentialVerdict::Inconsistent(dead) = verdict else {
-        panic!("{verdict:?}")
+    let SequentialOutcome::Inconsistent(conflict) = decide(&history) else {
+        panic!("one of the writes comes first");
     };
-    assert_eq!(dead.key, None);
-    assert_eq!(dead.completed, 4);
+    assert_eq!((conflict.key, conflict.operations.len()), (None, 4));
 }
 
 /// Runs a few operations with distinct values one at a time, lets some responses be stale or wrong, and gives them
@@ -378,8 +372,6 @@ fn long_histories_of_lagging_replicas_are_decided_both_ways() {
             conflict.operations.len() <= 16 && conflict.reason.contains("none can come first"),
             "{conflict}"
         );
-        let verdict = check_sequential(&history, &CasRegister::default(), &Options::default());
-        assert!(matches!(verdict, Ok(SequentialVerdict::Inconsistent(dead) ) if !dead.next.is_empty()));
     }
 }
 

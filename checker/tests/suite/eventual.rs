@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::support::draws::Draws;
 use checker::eventual::{Error, check};
 use checker::findings::{EXAMPLES_MAX, Report, Verdict};
-use checker::history::{History, Op, OperationId, Output, OwnedValue, Value, jepsen};
+use checker::history::{History, Op, OperationId, Output, OwnedValue, Value};
 
 /// Writes a history in which each operation follows the one before.
 #[derive(Clone, Default)]
@@ -142,7 +142,7 @@ fn each_fate_of_an_element_is_named() {
 fn an_element_whose_add_failed_is_unexpected() {
     let text = "{:process 0 :type :invoke :f :add :value 1}\n{:process 0 :type :fail :f :add :value 1}\n\
         {:process 1 :type :invoke :f :read :value nil}\n{:process 1 :type :ok :f :read :value [1]}\n";
-    let report = check(&jepsen::parse(text.as_bytes()).unwrap(), None, None, None).unwrap();
+    let report = check(&History::read(text.as_bytes()).unwrap(), None, None, None).unwrap();
     assert_eq!(summarize(&report), "inconsistent: unexpected 1");
     let example = &report.findings[0].examples[0];
     assert!(example.contains("failed, such as `add 1` by client 0"), "{example}");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::support::draws::Draws;
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::transactions::{Isolation, IsolationVerdict, Level, check, check_isolation};
+use checker::transactions::{IsolationVerdict, Level, check, check_isolation};
 
 /// A step of a transaction: a key, and the value read, written or appended.
 #[derive(Clone, Debug)]
@@ -177,7 +177,7 @@ fn history(txns: &[Txn], are_lists: bool) -> History {
 /// A brute-force search over all orders of the transactions that may have committed.
 struct Brute<'t> {
     txns: &'t [Txn],
-    level: Isolation,
+    level: Level,
 }
 
 impl Brute<'_> {
@@ -194,12 +194,12 @@ impl Brute<'_> {
             };
             let there: Vec<usize> = (0..self.txns.len()).filter(|&index| !left_out(index)).collect();
             match self.level {
-                Isolation::ReadUncommitted => permutations(&there).any(|order| self.has_no_dirty_write(&order)),
-                Isolation::RepeatableRead
-                | Isolation::Serializable
-                | Isolation::StrongSessionSerializable
-                | Isolation::StrictSerializable => self.one_by_one(&there, &mut Vec::new(), &State::new()),
-                Isolation::SnapshotIsolation | Isolation::StrongSessionSnapshotIsolation => {
+                Level::ReadUncommitted => permutations(&there).any(|order| self.has_no_dirty_write(&order)),
+                Level::RepeatableRead
+                | Level::Serializable
+                | Level::StrongSessionSerializable
+                | Level::StrictSerializable => self.one_by_one(&there, &mut Vec::new(), &State::new()),
+                Level::SnapshotIsolation | Level::StrongSessionSnapshotIsolation => {
                     self.snapshots(&there, &mut Vec::new(), &mut BTreeMap::new(), &State::new())
                 }
                 _ => self.by_commits(&there),
@@ -210,24 +210,24 @@ impl Brute<'_> {
     fn has_sessions(&self) -> bool {
         matches!(
             self.level,
-            Isolation::StrongSessionReadCommitted
-                | Isolation::MonotonicReadCommitted
-                | Isolation::StrongSessionReadAtomic
-                | Isolation::Causal
-                | Isolation::StrongSessionSnapshotIsolation
-                | Isolation::StrongSessionSerializable
+            Level::StrongSessionReadCommitted
+                | Level::MonotonicReadCommitted
+                | Level::StrongSessionReadAtomic
+                | Level::Causal
+                | Level::StrongSessionSnapshotIsolation
+                | Level::StrongSessionSerializable
         )
     }
 
     /// Whether a transaction may see more of others than it did at an earlier read.
     fn allows_changes(&self) -> bool {
-        self.allows_missing_own_writes() || self.level == Isolation::MonotonicReadCommitted
+        self.allows_missing_own_writes() || self.level == Level::MonotonicReadCommitted
     }
 
     fn allows_missing_own_writes(&self) -> bool {
         matches!(
             self.level,
-            Isolation::ReadUncommitted | Isolation::ReadCommitted | Isolation::StrongSessionReadCommitted
+            Level::ReadUncommitted | Level::ReadCommitted | Level::StrongSessionReadCommitted
         )
     }
 
@@ -290,7 +290,7 @@ impl Brute<'_> {
     fn precedes(&self, one: usize, other: usize) -> bool {
         let (one, other) = (&self.txns[one], &self.txns[other]);
         let is_session = self.has_sessions() && one.client == other.client && one.call < other.call;
-        let is_real = self.level == Isolation::StrictSerializable && one.returned < other.call;
+        let is_real = self.level == Level::StrictSerializable && one.returned < other.call;
         !one.is_unknown && (is_session || is_real)
     }
 
@@ -437,7 +437,7 @@ impl Brute<'_> {
                     .any(|&(txn, _, writer, _)| txn == other && writer == Some(one))
                     || self.precedes(one, other)
             };
-            if self.level == Isolation::Causal {
+            if self.level == Level::Causal {
                 let mut reached = vec![one];
                 let mut next = 0;
                 while next < reached.len() {
@@ -463,7 +463,7 @@ impl Brute<'_> {
             for &other in order {
                 let writes = other != txn && Some(other) != writer && self.writes(other).contains(&key);
                 let is_before = writer.is_some_and(|writer| place(other) < place(writer));
-                let is_seen = if self.level == Isolation::MonotonicReadCommitted {
+                let is_seen = if self.level == Level::MonotonicReadCommitted {
                     views[..index]
                         .iter()
                         .any(|&(reader, _, writer, _)| reader == txn && writer == Some(other))
@@ -564,12 +564,12 @@ fn permutations(items: &[usize]) -> impl Iterator<Item = Vec<usize>> {
 /// Compares the checker with brute force at every level, counting the histories that satisfy each.
 fn compare(seeds: std::ops::Range<u64>) {
     for are_lists in [true, false] {
-        let mut held = [0u64; Isolation::ALL.len()];
+        let mut held = [0u64; Level::ALL.len()];
         let mut unknown = 0;
         for seed in seeds.clone() {
             let txns = draw(seed, are_lists);
             let history = history(&txns, are_lists);
-            for (place, level) in Isolation::ALL.iter().copied().enumerate() {
+            for (place, level) in Level::ALL.iter().copied().enumerate() {
                 let report = check_isolation(&history, &[], level, 1_000_000, 1 << 30, None).expect("transactions");
                 let brute = Brute { txns: &txns, level }.holds();
                 held[place] += u64::from(brute);
@@ -591,7 +591,7 @@ fn compare(seeds: std::ops::Range<u64>) {
                 );
             }
         }
-        let named: Vec<(&str, u64)> = Isolation::ALL.iter().map(|level| level.name()).zip(held).collect();
+        let named: Vec<(&str, u64)> = Level::ALL.iter().map(|level| level.name()).zip(held).collect();
         println!(
             "lists {are_lists}: of {} held {named:?}, unknown {unknown}",
             seeds.end - seeds.start
@@ -677,15 +677,12 @@ fn what_is_wrong_with_a_list_is_told_once_and_as_it_is() {
 
 #[test]
 fn a_level_is_known_by_its_name_and_by_those_of_elle() {
-    for &level in Isolation::ALL {
+    for &level in Level::ALL {
         assert_eq!(level.to_string().parse(), Ok(level));
     }
-    for level in Level::ALL {
-        assert_eq!(level.name().parse(), Ok(Isolation::from(level)));
-    }
-    assert_eq!(":PL-2.99".parse(), Ok(Isolation::RepeatableRead));
-    assert_eq!("strong-serializable".parse(), Ok(Isolation::StrictSerializable));
-    assert!("PL-2+".parse::<Isolation>().is_err());
+    assert_eq!(":PL-2.99".parse(), Ok(Level::RepeatableRead));
+    assert_eq!("strong-serializable".parse(), Ok(Level::StrictSerializable));
+    assert!("PL-2+".parse::<Level>().is_err());
 }
 
 #[test]

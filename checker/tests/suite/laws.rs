@@ -11,6 +11,7 @@ use crate::support::laws::{LawReport, Laws};
 use crate::support::long::{self, Shape};
 use crate::support::oracle::{self, Values};
 use crate::support::small;
+use crate::support::text::written;
 use checker::history::History;
 use checker::linearizability::{Options, Verdict, check_history};
 use checker::models::{Model, Visitor, visit};
@@ -86,12 +87,6 @@ impl Visitor for CheckLaws<'_> {
         }
         (seen, LawReport::default())
     }
-}
-
-fn written(history: &History) -> String {
-    let mut bytes = Vec::new();
-    checker::history::jsonl::write(history, &mut bytes).expect("memory does not fail");
-    String::from_utf8(bytes).expect("JSON is text")
 }
 
 impl Tally {

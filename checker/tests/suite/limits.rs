@@ -1,7 +1,7 @@
 //! Tests what a check does when it cannot search to the end: it refutes by counting, and it keeps to a limit of memory.
 
 use checker::history::{History, Op, Output, OwnedValue, Value};
-use checker::linearizability::{Guide, Metered, Options, Spent, Verdict, check_history, check_history_within};
+use checker::linearizability::{Guide, Options, Report, Spent, Verdict, check_history, check_history_guided};
 use checker::models::{Model, Visitor, visit};
 
 use crate::support::laws::Laws;
@@ -88,18 +88,25 @@ fn queue(dequeued: &[i64]) -> History {
     crowd(300, |value| Op::Enqueue { key: KEY, value }, &then)
 }
 
-fn within(history: &History, model: &str, memory_max: u64) -> Metered {
+fn limit(memory_max: u64) -> Guide<'static> {
+    Guide {
+        memory_max: Some(memory_max),
+        ..Guide::default()
+    }
+}
+
+fn within(history: &History, model: &str, memory_max: u64) -> Report {
     let options = Options {
         steps_max: 100_000_000,
         ..Options::default()
     };
-    check_history_within(history, model, &options, Guide::default(), memory_max).expect("the operations fit the model")
+    check_history_guided(history, model, &options, limit(memory_max)).expect("the operations fit the model")
 }
 
 #[test]
 fn a_crowded_queue_is_refuted_by_counting() {
     let nobody = within(&queue(&[999]), "queue", 1 << 25);
-    let refusal = nobody.report.refusal().expect("nobody enqueued 999");
+    let refusal = nobody.refusal().expect("nobody enqueued 999");
     assert!(
         refusal.sentence.contains("took 999, which nobody had put in"),
         "{refusal}"
@@ -109,7 +116,7 @@ fn a_crowded_queue_is_refuted_by_counting() {
         "{refusal}"
     );
     assert!(!nobody.is_out_of_memory);
-    let thrice = within(&queue(&[149, 149, 149]), "queue", 1 << 22).report;
+    let thrice = within(&queue(&[149, 149, 149]), "queue", 1 << 22);
     let refusal = thrice.refusal().expect("149 was enqueued twice");
     assert!(refusal.sentence.contains("had been put in only 2 times"), "{refusal}");
     assert_eq!(refusal.core.len(), 3, "{refusal}");
@@ -123,7 +130,7 @@ fn an_element_that_a_crowded_set_lost_is_refuted_by_counting() {
         |value| Op::Add { key: KEY, value },
         &[(Op::Read { key: KEY }, most)],
     );
-    let report = within(&history, "set", 1 << 20).report;
+    let report = within(&history, "set", 1 << 20);
     let refusal = report.refusal().expect("0 was added");
     assert!(
         refusal.sentence.contains(": 0 is lost") && refusal.core.len() == 2,
@@ -157,17 +164,17 @@ fn a_string_that_appends_cannot_form_is_refuted_by_counting() {
 fn a_search_ends_when_the_memory_does_and_says_so() {
     let history = queue(&[149]);
     let starved = within(&history, "queue", 1 << 22);
-    let Verdict::Unknown(unfinished) = &starved.report.verdict else {
-        panic!("{}", starved.report)
+    let Verdict::Unknown(unfinished) = &starved.verdict else {
+        panic!("{starved}")
     };
     assert!(starved.is_out_of_memory && unfinished.spent == Spent::Configurations);
-    assert!(starved.report.steps < 1_000_000, "{}", starved.report.steps);
+    assert!(starved.steps < 1_000_000, "{}", starved.steps);
     assert_eq!(starved, within(&history, "queue", 1 << 22));
     // Not even the tables for the operations fit.
     let tiny = within(&queue(&[0]), "queue", 1000);
-    assert!(tiny.is_out_of_memory && tiny.report.steps == 0);
+    assert!(tiny.is_out_of_memory && tiny.steps == 0);
     let enough = within(&queue(&[0]), "queue", 1 << 24);
-    assert!(enough.report.is_linearizable() && !enough.is_out_of_memory);
+    assert!(enough.is_linearizable() && !enough.is_out_of_memory);
 }
 
 #[test]
@@ -179,11 +186,8 @@ fn a_limit_that_is_not_reached_changes_nothing() {
         };
         for seed in 0..40 {
             let history = small::history(model, seed, 7);
-            let metered = check_history_within(&history, model, &options, Guide::default(), 1 << 24);
-            assert_eq!(
-                metered.map(|metered| metered.report),
-                check_history(&history, model, &options)
-            );
+            let metered = check_history_guided(&history, model, &options, limit(1 << 24));
+            assert_eq!(metered, check_history(&history, model, &options));
         }
     }
 }

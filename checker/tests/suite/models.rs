@@ -1,7 +1,7 @@
 //! Single-client tests of each model: which responses are valid after a few operations, and which are not.
 
 use checker::history::{History, OwnedValue};
-use checker::linearizability::{CheckError, Options, check_history};
+use checker::linearizability::{CheckError, Options, check_history, has_answers};
 use checker::models::{MODELS, guess, guess_with_initial};
 
 /// Builds a single-client history. Each of `lines` holds the JSON fields between `key` and `call`.
@@ -375,15 +375,13 @@ fn an_account_may_begin_below_zero_where_it_may_fall_there() {
 /// A refused compare-and-set shows that the register held a different value.
 #[test]
 fn a_compare_and_set_that_was_refused_is_an_answer() {
-    let report = |line: &str| check_history(&history(&[line]), "cas-register", &Options::default()).expect("it fits");
-    let refused = report(r#""op":"cas","from":5,"to":6,"ok":false"#);
-    assert!(
-        refused.is_linearizable() && refused.vacuous_reason().is_none(),
-        "{refused}"
-    );
-    let aborted = r#""op":"txn","value":[["w","a",5]],"ok":false"#;
-    let aborted = check_history(&history(&[aborted]), "transactions", &Options::default()).expect("it fits");
-    assert!(aborted.vacuous_reason().is_some(), "{aborted}");
+    let refused = history(&[r#""op":"cas","from":5,"to":6,"ok":false"#]);
+    let aborted = history(&[r#""op":"txn","value":[["w","a",5]],"ok":false"#]);
+    assert!(has_answers(&refused) && !has_answers(&aborted));
+    for (history, model) in [(refused, "cas-register"), (aborted, "transactions")] {
+        let report = check_history(&history, model, &Options::default()).expect("it fits");
+        assert!(report.is_linearizable(), "{report}");
+    }
 }
 
 #[test]

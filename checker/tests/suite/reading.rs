@@ -2,7 +2,8 @@
 
 use proptest::prelude::*;
 
-use checker::history::{History, HistoryError, Op, Operation, Output, OwnedValue, Value, jepsen, jsonl};
+use crate::support::text::{described, refused, written};
+use checker::history::{History, HistoryError, Op, Operation, Output, OwnedValue, Value};
 
 const VALID: &str = r#"{"client":1,"op":"write","key":"r","value":1,"call":4,"return":8}
 {"client":4,"op":"read","key":"r","output":null,"call":2,"return":3}
@@ -32,14 +33,6 @@ fn read(text: &str) -> Result<History, HistoryError> {
     History::read(text.as_bytes())
 }
 
-fn described(history: &History) -> Vec<String> {
-    history.ids().map(|id| history.describe(id)).collect()
-}
-
-fn refused(text: &str) -> String {
-    read(text).expect_err("the text is not a history").to_string()
-}
-
 fn all(history: &History) -> Vec<Operation> {
     history.operations().collect()
 }
@@ -57,9 +50,7 @@ fn json_lines_are_read_and_written_back() {
     ];
     assert_eq!(described(&history), expected);
     assert_eq!((all(&history)[2].call, all(&history)[2].returned), (5, Some(10)));
-    let mut written = Vec::new();
-    jsonl::write(&history, &mut written).expect("memory does not fail");
-    let written = String::from_utf8(written).expect("JSON is text");
+    let written = written(&history);
     assert_eq!(
         written.lines().take(5).collect::<Vec<_>>(),
         VALID.lines().take(5).collect::<Vec<_>>()
@@ -303,16 +294,16 @@ proptest! {
     #[test]
     fn no_bytes_make_a_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         let _ = History::read(&bytes[..]);
-        let _ = jepsen::parse(&bytes);
-        let _ = jsonl::read(&mut &bytes[..]);
+        // Few random bytes begin as a history does.
+        for start in ["[{:process 0, ", "{\"client\":1,"] {
+            let _ = History::read(&[start.as_bytes(), &bytes].concat()[..]);
+        }
     }
 
     #[test]
     fn no_broken_json_lines_make_the_reader_panic(bytes in mutated(VALID)) {
         if let Ok(history) = History::read(&bytes[..]) {
-            let mut written = Vec::new();
-            jsonl::write(&history, &mut written).expect("memory does not fail");
-            let again = History::read(&written[..]).expect("what was written can be read");
+            let again = read(&written(&history)).expect("what was written can be read");
             prop_assert_eq!(all(&again), all(&history));
         }
     }
@@ -351,9 +342,7 @@ fn every_operation_and_lists_are_written_and_read_back() {
         r#"acquire "l" (outcome unknown)"#,
     ];
     assert_eq!(described(&history), expected);
-    let mut written = Vec::new();
-    jsonl::write(&history, &mut written).expect("memory does not fail");
-    assert_eq!(String::from_utf8(written).expect("text"), text);
+    assert_eq!(written(&history), text);
     let nested = format!("{}1{}", "[".repeat(9), "]".repeat(9));
     let said = refused(&text.replace("[[1]]", &nested));
     assert!(
@@ -372,10 +361,7 @@ fn any_json_is_a_value() {
     let history = read(text).expect("valid");
     let expected = ["write true [false, -2.5, 9223372036854775808]", r#"write "true" 7"#];
     assert_eq!(described(&history), expected);
-    let mut written = Vec::new();
-    jsonl::write(&history, &mut written).expect("memory does not fail");
-    let written = String::from_utf8(written).expect("text");
-    assert_eq!(written, text.replace("7.0", "7"));
+    assert_eq!(written(&history), text.replace("7.0", "7"));
 }
 
 #[test]

@@ -1,23 +1,13 @@
 //! Tests histories written by other tools: which are accepted, how they are interpreted, and the errors for the rest.
 
+use crate::support::text::{described, refused};
 use checker::consistency::with_stale_reads;
-use checker::history::{Clock, Format, History, Keys, Op, OwnedValue, Value};
+use checker::history::{Clock, Format, History, Op, OwnedValue, ReadOptions, Value};
 use checker::linearizability::{Options, check_history};
 use checker::models::{guess, nearest_mismatch};
 
 fn read(text: &str) -> (History, Format) {
-    History::read_with(text.as_bytes(), Keys::Auto).unwrap_or_else(|error| panic!("{error}\n{text}"))
-}
-
-fn refused(text: &str) -> String {
-    History::read(text.as_bytes())
-        .map(|history| described(&history).join("; "))
-        .expect_err("it is refused")
-        .to_string()
-}
-
-fn described(history: &History) -> Vec<String> {
-    history.ids().map(|id| history.describe(id)).collect()
+    History::read_as(text.as_bytes(), &ReadOptions::default()).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
 fn is_linearizable(text: &str, model: &str) -> bool {

@@ -2,21 +2,18 @@
 
 use checker::consistency::SequentialOutcome;
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
-use checker::linearizability::{self, Guide, Metered, Options, Refusal, Spent, Verdict, Witness};
+use checker::linearizability::{self, Guide, Options, Refusal, Report, Spent, Verdict, Witness};
 use checker::models::{self, Model};
 use checker::recorded::start::{self, Guarantee, Solved};
-use checker::transactions::{self, Isolation, IsolationVerdict};
+use checker::transactions::{self, IsolationVerdict, Level};
 
 use crate::support::draws::Draws;
+use crate::support::text::written;
 
 const SEEDS: u64 = 200;
 
 /// A request, and the responses that it may get.
 type Call = (Op<OwnedValue>, Vec<Output<OwnedValue>>);
-
-fn pick<T: Clone>(draws: &mut Draws, all: &[T]) -> T {
-    all[draws.below(all.len() as u64) as usize].clone()
-}
 
 /// Parses JSON values that spaces separate.
 fn values(texts: &str) -> Vec<OwnedValue> {
@@ -49,8 +46,8 @@ fn vocabulary(model: &str) -> (Vec<OwnedValue>, Vec<OwnedValue>) {
 
 fn draw_call(draws: &mut Draws, model: &str, key: OwnedValue) -> Call {
     let (arguments, answers) = vocabulary(model);
-    let value = pick(draws, &arguments);
-    let to = pick(draws, &arguments);
+    let value = draws.pick(&arguments);
+    let to = draws.pick(&arguments);
     let answers = answers.into_iter().map(Output::Value).collect();
     let done = vec![Output::Done(true), Output::Done(false)];
     match (model, draws.below(8)) {
@@ -123,7 +120,7 @@ fn list_databases() -> Vec<Vec<(OwnedValue, OwnedValue)>> {
 /// Draws a history whose responses mostly fit the order of its calls, from one of `starts`.
 fn draw_history<M: Model>(draws: &mut Draws, model: &M, starts: &[M::State], base: &History, keys: u64) -> History {
     let mut history = base.clone();
-    let mut states: Vec<M::State> = (0..keys).map(|_| pick(draws, starts)).collect();
+    let mut states: Vec<M::State> = (0..keys).map(|_| draws.pick(starts)).collect();
     let mut free_at = [0; 3];
     let mut clients = [0, 1, 2];
     for step in 0..2 + draws.below(6) {
@@ -132,7 +129,7 @@ fn draw_history<M: Model>(draws: &mut Draws, model: &M, starts: &[M::State], bas
         let slot = draws.below(3) as usize;
         let call = free_at[slot].max(2 * step);
         let id = history.invoke(clients[slot], call, op.borrowed());
-        let mut output = pick(draws, &outputs);
+        let mut output = draws.pick(&outputs);
         for right in &outputs {
             let operation = Operation {
                 output: history.intern_output(right.borrowed()),
@@ -207,22 +204,8 @@ fn free_others(history: &History, refusal: &Refusal) -> Vec<Operation> {
     operations
 }
 
-fn solve(history: &History, model: &str) -> Solved<Metered> {
-    start::check_history_within(history, model, &Options::default(), Guide::default(), u64::MAX).unwrap()
-}
-
-fn show(history: &History) -> String {
-    let lines = history.ids().zip(history.operations());
-    let lines = lines.map(|(id, one)| {
-        format!(
-            "{} {} {} {:?}",
-            one.client,
-            history.describe(id),
-            one.call,
-            one.returned
-        )
-    });
-    lines.collect::<Vec<String>>().join("\n")
+fn solve(history: &History, model: &str) -> Solved<Report> {
+    start::check_history_guided(history, model, &Options::default(), Guide::default()).unwrap()
 }
 
 /// `starts` holds every state that the drawn histories can tell apart, with atoms from `base`.
@@ -236,13 +219,13 @@ fn compare<M: Model>(model: &M, starts: &[M::State], base: &History) {
         let history = draw_history(&mut Draws::new(seed), model, starts, base, keys);
         let all: Vec<Operation> = history.operations().collect();
         let Solved { answer, start, .. } = solve(&history, name);
-        let case = format!("seed {seed}\n{}\n{}", show(&history), answer.report);
+        let case = format!("seed {seed}\n{}\n{answer}", written(&history));
         assert_eq!(
-            answer.report.is_linearizable(),
+            answer.is_linearizable(),
             has_order(&history, model, &all, &states, REAL_TIME),
             "{case}"
         );
-        match &answer.report.verdict {
+        match &answer.verdict {
             Verdict::Linearizable(witness) => {
                 assert_eq!(start::verify_history(&history, name, witness).answer, Ok(()), "{case}");
                 assert_eq!(
@@ -293,7 +276,7 @@ fn compare<M: Model>(model: &M, starts: &[M::State], base: &History) {
             }
         }
         if name == "transactions" {
-            let level = Isolation::ALL[seed as usize % Isolation::ALL.len()];
+            let level = Level::ALL[seed as usize % Level::ALL.len()];
             compare_isolation(&history, level, has_order(&history, model, &all, &states, |_, _| false));
         }
     }
@@ -313,11 +296,11 @@ fn compare_witness<M: Model>(history: &History, model: &M, starts: &[M::State]) 
             .all(|&id| model.apply(state, history, &history.operation(id)))
     });
     let verified = start::verify_history(history, model.name(), &Witness::from_orders([order]));
-    assert_eq!(verified.answer.is_err(), states.is_empty(), "{}", show(history));
+    assert_eq!(verified.answer.is_err(), states.is_empty(), "{}", written(history));
 }
 
 /// Runs the ordinary check, which `isolation.rs` compares with all orders, from every start.
-fn compare_isolation(history: &History, level: Isolation, is_serializable: bool) {
+fn compare_isolation(history: &History, level: Level, is_serializable: bool) {
     let mut verdicts = list_databases().into_iter().map(|initial| {
         transactions::check_isolation(history, &initial, level, 100_000, u64::MAX, None)
             .unwrap()
@@ -335,7 +318,7 @@ fn compare_isolation(history: &History, level: Isolation, is_serializable: bool)
         }
         IsolationVerdict::Unknown(_) => verdicts.any(|other| matches!(other, IsolationVerdict::Unknown(_))),
     };
-    assert!(is_right, "{level}: {verdict:?}\n{}", show(history));
+    assert!(is_right, "{level}: {verdict:?}\n{}", written(history));
 }
 
 fn list_collections<C: FromIterator<Atom>>(model: &str) -> Vec<C> {
@@ -419,7 +402,7 @@ fn a_stale_read_gets_the_refusal_of_the_right_start() {
         initial: Some(OwnedValue::Integer(0)),
         ..Options::default()
     };
-    let report = solve(&history, "register").answer.report;
+    let report = solve(&history, "register").answer;
     assert_eq!(report.refusal().unwrap().stuck.id, stale);
     assert_eq!(
         report,
@@ -440,7 +423,7 @@ fn a_long_key_gets_its_second_candidate_unless_a_limit_is_reached() {
 
     // Now 70 fails, and 65 has to be tried too.
     push(&mut history, Op::read("x"), Output::value(70));
-    assert!(solve(&history, "counter").answer.report.refusal().is_some());
+    assert!(solve(&history, "counter").answer.refusal().is_some());
     for (steps_max, memory_max, spent) in [
         (50, u64::MAX, Spent::Steps),
         (1 << 30, 1000, Spent::Configurations),
@@ -452,11 +435,12 @@ fn a_long_key_gets_its_second_candidate_unless_a_limit_is_reached() {
         };
         let guide = Guide {
             should_stop: Some(&|| spent == Spent::Stopped),
+            memory_max: Some(memory_max),
             order: None,
         };
-        let solved = start::check_history_within(&history, "counter", &options, guide, memory_max).unwrap();
+        let solved = start::check_history_guided(&history, "counter", &options, guide).unwrap();
         assert!(
-            matches!(solved.answer.report.verdict, Verdict::Unknown(why) if why.spent == spent),
+            matches!(solved.answer.verdict, Verdict::Unknown(why) if why.spent == spent),
             "{spent}"
         );
     }

@@ -13,8 +13,8 @@ fn import(text: &str, options: &ReadOptions) -> String {
     let mut parts: Vec<String> = history.ids().map(|id| history.describe(id)).collect();
     let import = history.import();
     parts.extend(import.leaves_out().then(|| format!("left out: {import}")));
-    parts.extend(import.notes().iter().map(ToString::to_string));
-    parts.extend((!import.final_reads().is_empty()).then(|| "final".to_owned()));
+    parts.extend(import.notes.iter().map(ToString::to_string));
+    parts.extend((!import.final_reads.is_empty()).then(|| "final".to_owned()));
     parts.join("; ")
 }
 

@@ -48,7 +48,6 @@ pub enum WitnessError {
 
 impl Witness {
     /// Adds the order of one key.
-    #[doc(hidden)]
     pub fn push_order(&mut self, order: Vec<OperationId>) {
         if self.operations.is_empty() {
             self.operations = order;
@@ -59,7 +58,6 @@ impl Witness {
     }
 
     /// Splits `order`, which may mix keys, into `keys` per-key orders. `key` maps an operation to its key's index.
-    #[doc(hidden)]
     pub fn split(order: &[OperationId], keys: usize, key: impl Fn(OperationId) -> usize) -> Self {
         let mut ends = vec![0; keys];
         order.iter().for_each(|&id| ends[key(id)] += 1);
@@ -92,17 +90,12 @@ impl Witness {
         starts.zip(&self.ends).map(|(start, &end)| &self.operations[start..end])
     }
 
-    /// Replays every order against the model and checks it against real time, in linear time.
+    /// Replays every order against `model`, which is any [`Model`], and against real time, in linear time.
     ///
     /// # Errors
     ///
     /// Fails at the first operation that is out of place.
-    pub fn verify<M: Model>(&self, history: &History, model: &M) -> Result<(), WitnessError> {
-        self.verify_any(history, model)
-    }
-
-    #[doc(hidden)]
-    pub fn verify_any(&self, history: &History, model: &dyn AnyModel) -> Result<(), WitnessError> {
+    pub fn verify(&self, history: &History, model: &dyn AnyModel) -> Result<(), WitnessError> {
         let mut replay = Replay::new(history, model);
         self.orders().try_for_each(|order| replay.order(order))?;
         replay.finish()

@@ -198,8 +198,7 @@ pub trait Specification {
     }
 
     /// Returns the heap memory, in bytes, that the specification has gathered while it was searched, such as a table of
-    /// states. It counts against the limit of `check_within`, and is asked for
-    /// at every step.
+    /// states. It counts against `Guide::memory_max`, and is asked for at every step.
     fn heap_bytes(&self) -> usize {
         0
     }

@@ -119,8 +119,8 @@ pub trait Sequential {
         None
     }
 
-    /// Returns the heap memory behind `state`, in bytes. It counts against the limit of
-    /// `check_within`. The default is twice the bytes that the state hashes.
+    /// Returns the heap memory behind `state`, in bytes. It counts against `Guide::memory_max`.
+    /// The default is twice the bytes that the state hashes.
     fn heap_bytes(&self, state: &Self::State) -> usize {
         estimate_heap_bytes(state)
     }

@@ -146,22 +146,15 @@ fn list_parts<'f>(entries: &[(Form<'f>, Form<'f>)]) -> Option<Vec<Form<'f>>> {
     parts.into_iter().collect()
 }
 
-/// Returns the items of `atom` if it is a list.
-pub(super) fn items(history: &History, atom: Atom) -> &[Atom] {
-    match atom {
-        Atom::List(list) => history.list(list),
-        _ => &[],
-    }
-}
-
 /// Returns whether two accesses are the same, apart from hints and from a value that only one of them knows.
 pub(super) fn is_same_access(history: &History, one: Atom, other: Atom) -> bool {
-    let mut parts = items(history, one).iter().zip(items(history, other)).take(3);
+    let mut parts = history.items(one).iter().zip(history.items(other)).take(3);
     parts.all(|(one, other)| one == other || *one == Atom::Null || *other == Atom::Null)
 }
 
 pub(super) fn is_read(history: &History, access: Atom) -> bool {
-    items(history, access)
+    history
+        .items(access)
         .first()
         .is_some_and(|&name| history.value(name) == Value::Text("r"))
 }
@@ -169,8 +162,8 @@ pub(super) fn is_read(history: &History, access: Atom) -> bool {
 /// Replaces each null in `known` with the corresponding part of `other`.
 pub(super) fn fill_in(builder: &mut Builder<'_>, known: Atom, other: Atom) -> Result<Atom, Problem> {
     let (mut parts, others) = (
-        items(&builder.history, known).to_vec(),
-        items(&builder.history, other).to_vec(),
+        builder.history.items(known).to_vec(),
+        builder.history.items(other).to_vec(),
     );
     match known {
         Atom::Null => Ok(other),

@@ -7,41 +7,35 @@ use crate::operation::{Operation, OperationId};
 use crate::record::Record;
 use crate::value::{Atom, Value};
 
+#[doc(hidden)]
 impl History {
     /// Returns the line of the file in which the operation `id` begins.
-    #[doc(hidden)]
     pub fn line(&self, id: OperationId) -> Option<u64> {
         self.import.evidence.lines.get(id.index()).map(|&line| line.into())
     }
 
-    #[doc(hidden)]
     #[inline]
     pub fn packed(&self) -> &[Record] {
         &self.records
     }
 
-    #[doc(hidden)]
     pub fn packed_mut(&mut self) -> &mut [Record] {
         &mut self.records
     }
 
-    #[doc(hidden)]
     pub fn import_mut(&mut self) -> &mut Import {
         &mut self.import
     }
 
-    #[doc(hidden)]
     pub fn intern_value(&mut self, value: Value<'_>) -> Option<Atom> {
         self.values.intern(value)
     }
 
-    #[doc(hidden)]
     pub fn intern_list(&mut self, items: &[Atom]) -> Option<Atom> {
         self.values.intern_list(items)
     }
 
     /// Gives `id` the request and the answer of `operation`. Without an answer, its outcome is unknown.
-    #[doc(hidden)]
     pub fn replace_operation(&mut self, id: OperationId, operation: &Operation) {
         self.replace_op(id, operation.op);
         if let Some((returned, output)) = operation.returned.zip(operation.output) {
@@ -49,13 +43,11 @@ impl History {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_key(&mut self, id: OperationId, key: Atom) {
         self.records[id.index()].key = self.keys.place(key);
     }
 
     /// Adds an operation of unknown outcome for each of `calls`, each with a client of its own.
-    #[doc(hidden)]
     pub fn add_pending(&mut self, calls: &[(u64, Op<Atom>)]) {
         let mut client = self.records.iter().map(|record| record.client).max().unwrap_or(0);
         for &(call, op) in calls {
@@ -65,7 +57,6 @@ impl History {
     }
 
     /// Keeps the operations for which `keep` is true, and renumbers whatever refers to them.
-    #[doc(hidden)]
     pub fn retain_operations(&mut self, keep: &[bool]) {
         // The number of operations that are kept before each one, and in all.
         let mut places = vec![0];

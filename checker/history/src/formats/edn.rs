@@ -40,7 +40,6 @@ pub enum Form<'t> {
 
 impl Form<'_> {
     /// Returns a form that outlives its text. A keyword becomes a string.
-    #[doc(hidden)]
     pub fn into_owned(self) -> Form<'static> {
         match self {
             Form::Nil => Form::Nil,

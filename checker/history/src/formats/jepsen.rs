@@ -8,7 +8,7 @@
 //! The events may be in a vector, in a list, or at the top level. An event may also be a vector,
 //! `[0 :invoke :read nil]`. A completion without `:process` belongs to the one matching invocation in flight. A process
 //! is a number or a name. The nemesis is not a client, nor is a keyword process that invokes no known operation: their
-//! events become [disturbances](History::disturbances), lasting from `:start…` to `:stop…`.
+//! events become [disturbances], lasting from `:start…` to `:stop…`.
 //!
 //! `:fail` means that the operation did not happen, so it is dropped, even if it is a `:cas`. The outcome is unknown
 //! for `:info` and for invocations that never complete. A completed read of `nil` is uninformative and is dropped,
@@ -17,36 +17,17 @@
 //!
 //! There is a single key, null, unless events have a `:key` or the values are `[key value]` ([`Keys`]). Times are event
 //! positions, in the order that the file, `:index` and `:time` agree on ([`EventOrder`](super::EventOrder)).
-
-use std::io::BufRead;
+//!
+//! [disturbances]: crate::History::disturbances
+//! [`History::import`]: crate::History::import
+//! [`Keys`]: super::Keys
 
 use super::builder::Builder;
 use super::edn::{Form, Reader};
-use super::error::{HistoryError, Place};
-use super::options::{Keys, ReadOptions};
-use super::read::read_known_events;
+use super::error::Place;
+use super::options::ReadOptions;
 use super::records::role::Dialect;
-use super::syntax::Syntax;
-use crate::History;
 use crate::value::OwnedValue;
-
-/// Parses a history from the bytes of a file, detecting where its keys are.
-///
-/// # Errors
-///
-/// Returns the first [`HistoryError`] encountered.
-pub fn parse(mut bytes: &[u8]) -> Result<History, HistoryError> {
-    read_known_events(&mut bytes, Syntax::Edn, Keys::Auto)
-}
-
-/// Reads a history without keys, one form in memory at a time.
-///
-/// # Errors
-///
-/// Returns the first [`HistoryError`] encountered.
-pub fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
-    read_known_events(source, Syntax::Edn, Keys::None)
-}
 
 /// Looks up the keyword `name` in the EDN map `text`, such as Jepsen's `results.edn` or `test.edn`. Nested maps become
 /// lists of pairs.

@@ -22,32 +22,9 @@
 //! The objects may also be in an array, or span several lines each. [`History::read`] also takes them as the rows of a
 //! table, and reads objects with `type` and `process` as Jepsen's events:
 //! `{"type":"invoke","process":"c1","f":"read","value":null}`.
-
-use std::io::BufRead;
-
-use super::error::HistoryError;
-use super::read::read_known_operations;
-use super::syntax::Syntax;
-use crate::History;
-
-pub use super::write::write;
+//!
+//! [`History::import`]: crate::History::import
+//! [`History::read`]: crate::History::read
 
 pub use super::syntax::lines::LINE_BYTES_MAX;
-
-/// Reads a history, one line in memory at a time.
-///
-/// # Errors
-///
-/// Returns the first [`HistoryError`] encountered.
-pub fn read(reader: &mut impl BufRead) -> Result<History, HistoryError> {
-    read_known_operations(reader, Syntax::JsonLines)
-}
-
-/// Like [`read`], but the objects may be in an array or span several lines each.
-///
-/// # Errors
-///
-/// Returns the first [`HistoryError`] encountered.
-pub fn read_objects(source: &mut impl BufRead) -> Result<History, HistoryError> {
-    read_known_operations(source, Syntax::JsonObjects)
-}
+pub use super::write::write;

@@ -141,21 +141,13 @@ impl ReadOptions {
         "index", "final",
     ];
 
-    pub(super) fn with_keys(keys: Keys) -> Self {
-        ReadOptions {
-            keys,
-            ..ReadOptions::default()
-        }
-    }
-
     /// Returns the file's name for our field `ours`, if the caller has given one.
-    #[doc(hidden)]
     pub fn find_field(&self, ours: &str) -> Option<&str> {
         let (_, theirs) = self.fields.iter().find(|(own, _)| own == ours)?;
         Some(theirs)
     }
 
-    #[doc(hidden)]
+    /// Returns whether the caller has given `subject` this `meaning`.
     pub fn assumes(&self, subject: &str, meaning: &str) -> bool {
         self.assumed.iter().any(|own| own.0 == subject && own.1 == meaning)
     }
@@ -165,7 +157,7 @@ impl ReadOptions {
         self.rules.iter().any(|rule| rule.meaning == meaning)
     }
 
-    #[doc(hidden)]
+    /// Returns whether the field `name` is among the ignored ones.
     pub fn ignores_field(&self, name: &str) -> bool {
         self.ignored_fields.iter().any(|ignored| self.hits(ignored, name))
     }

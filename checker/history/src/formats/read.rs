@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use super::detect::Format;
 use super::error::HistoryError;
 use super::files::Files;
-use super::options::{Keys, ReadOptions};
+use super::options::ReadOptions;
 use super::records::mapper::Adapter;
 use super::records::naming::Naming;
 use super::syntax::Syntax;
@@ -20,21 +20,11 @@ impl History {
     ///
     /// Returns the first [`HistoryError`] encountered.
     pub fn read(reader: impl BufRead) -> Result<History, HistoryError> {
-        History::read_with(reader, Keys::Auto).map(|(history, _)| history)
+        History::read_as(reader, &ReadOptions::default()).map(|(history, _)| history)
     }
 
-    /// Like [`read`](Self::read), but also returns the format. `keys` says where a Jepsen file stores its keys; JSON
-    /// Lines has a field for them.
-    ///
-    /// # Errors
-    ///
-    /// Returns the first [`HistoryError`] encountered.
-    pub fn read_with(reader: impl BufRead, keys: Keys) -> Result<(History, Format), HistoryError> {
-        History::read_as(reader, &ReadOptions::with_keys(keys))
-    }
-
-    /// Like [`read_with`](Self::read_with), with all options. [`Import::notes`](crate::Import::notes) says how
-    /// the file was understood.
+    /// Like [`read`](Self::read), with options, and also returns the format. [`Import::notes`](crate::Import::notes)
+    /// says how the file was understood.
     ///
     /// # Errors
     ///
@@ -46,7 +36,7 @@ impl History {
 }
 
 fn read_any(source: &mut dyn BufRead, options: &ReadOptions) -> Result<(History, Format), HistoryError> {
-    let mut files = Files::single(source, None);
+    let mut files = Files::single(source);
     let format = find_format(&mut files, options, None)?.format;
     Ok((import_files(&mut files, format, options, None)?, format))
 }
@@ -108,20 +98,4 @@ pub fn import_files(
         Format::JsonLines | Format::JsonArray => operations::read(files, options, adapter),
         _ => events::read(files, options, adapter),
     }
-}
-
-/// Reads a file that is known to hold events in `syntax`.
-pub(super) fn read_known_events(source: &mut dyn BufRead, syntax: Syntax, keys: Keys) -> Result<History, HistoryError> {
-    events::read(
-        &mut Files::single(source, Some(syntax)),
-        &ReadOptions::with_keys(keys),
-        None,
-    )
-    .map_err(HistoryError::without_remedies)
-}
-
-/// Reads a file that is known to hold operations in `syntax`.
-pub(super) fn read_known_operations(source: &mut dyn BufRead, syntax: Syntax) -> Result<History, HistoryError> {
-    operations::read(&mut Files::single(source, Some(syntax)), &ReadOptions::default(), None)
-        .map_err(HistoryError::without_remedies)
 }

@@ -10,14 +10,14 @@ use crate::op::Output;
 use crate::operation::Operation;
 use crate::value::Value;
 
-/// Writes `history` in order, one operation per line. The output round-trips through [`read`](super::jsonl::read).
+/// Writes `history` in order, one operation per line. The output round-trips through [`read`](History::read).
 ///
 /// # Errors
 ///
 /// When `writer` fails.
 pub fn write(history: &History, writer: &mut impl Write) -> io::Result<()> {
     for (id, operation) in history.ids().zip(history.operations()) {
-        let is_final = history.import().final_reads().binary_search(&id).is_ok();
+        let is_final = history.import().final_reads.binary_search(&id).is_ok();
         serde_json::to_writer(
             &mut *writer,
             &OutputLine {

@@ -3,9 +3,6 @@
 use checker_core::history::{Atom, History, Op, Operation, OperationId, Output, Value};
 
 pub(super) trait Edits {
-    /// Returns the items of `atom` if it is a list.
-    fn items(&self, atom: Atom) -> &[Atom];
-
     /// Changes the request or the answer of `id`. Without an answer, its outcome is unknown.
     fn edit(&mut self, id: OperationId, change: impl FnOnce(&mut Operation));
 
@@ -57,13 +54,6 @@ impl Edits for History {
             keep[id.index()] = false;
         }
         self.retain_operations(&keep);
-    }
-
-    fn items(&self, atom: Atom) -> &[Atom] {
-        match atom {
-            Atom::List(list) => self.list(list),
-            _ => &[],
-        }
     }
 
     fn edit(&mut self, id: OperationId, change: impl FnOnce(&mut Operation)) {

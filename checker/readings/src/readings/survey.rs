@@ -6,7 +6,6 @@ use checker_core::internal::formats::Tone;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::edits::Edits;
 use super::{Context, Outcome};
 use checker_core::history::{Atom, History, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, TextId, Value};
 

@@ -32,6 +32,17 @@ pub enum Verdict {
     Unknown(Unfinished),
 }
 
+impl Verdict {
+    /// Returns whether more memory might have given a better answer, had it run out.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        match self {
+            Verdict::Linearizable(_) => false,
+            Verdict::NotLinearizable(refusal) => !refusal.is_core_minimal || !refusal.is_first,
+            Verdict::Unknown(unfinished) => unfinished.spent == Spent::Configurations,
+        }
+    }
+}
+
 /// The progress of a search that gave up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unfinished {
@@ -119,8 +130,6 @@ pub struct Report {
     pub unknown_outcomes: usize,
     /// Operations that took effect as requested or returned a value.
     pub succeeded: usize,
-    /// Whether [anything was answered](has_answers).
-    pub has_answers: bool,
     /// The number of keys, each of which is checked separately. A database of transactions is one; see [`count_keys`].
     pub keys: usize,
     /// A summary of what was omitted when the history was imported.
@@ -135,6 +144,10 @@ pub struct Report {
     pub order: Option<Result<(), WitnessError>>,
     /// Whether the history is linearizable.
     pub verdict: Verdict,
+    /// Whether more [memory](super::Guide::memory_max) might give a better answer: the verdict is unknown for lack of
+    /// it, or it ran out while a refusal was explained whose core may not be minimal or whose return may not be the
+    /// first.
+    pub is_out_of_memory: bool,
 }
 
 impl Report {
@@ -146,24 +159,13 @@ impl Report {
             operations: history.operations().len(),
             unknown_outcomes,
             succeeded,
-            has_answers: has_answers(history),
             import: history.import().clone(),
             keys,
             steps: 0,
             methods: Vec::new(),
             order: None,
             verdict: Verdict::Linearizable(Witness::default()),
-        }
-    }
-
-    /// Returns the reason if a *linearizable* verdict is vacuous: no operation got a response, or none was left.
-    pub fn vacuous_reason(&self) -> Option<&'static str> {
-        if self.has_answers || !self.is_linearizable() {
-            None
-        } else if self.operations == 0 {
-            Some("nothing was left to check")
-        } else {
-            Some("nothing succeeded, so nothing was checked")
+            is_out_of_memory: false,
         }
     }
 

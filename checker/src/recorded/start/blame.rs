@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::candidates::{Candidate, EMPTY, Unknown};
-use super::touches::{Effect, Leaves, Object, Sees, Survey, Touch, items};
+use super::touches::{Effect, Leaves, Object, Sees, Survey, Touch};
 use crate::history::{Atom, History, OperationId};
 use crate::linearizability::Refusal;
 
@@ -120,7 +120,7 @@ fn loses_addition(survey: &Survey<'_>, touches: &[Touch], bound: &[Touch], stuck
             (Object::String, Leaves::More(piece), Sees::Value(read)) => {
                 !text(survey.history, read).contains(text(survey.history, piece))
             }
-            (_, Leaves::More(item), Sees::Value(read)) => !items(survey.history, read).contains(&item),
+            (_, Leaves::More(item), Sees::Value(read)) => !survey.history.items(read).contains(&item),
             _ => false,
         })
     });

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::touches::{Effect, Leaves, Object, Precedence, Sees, Survey, Touch, VERSION, items};
+use super::touches::{Effect, Leaves, Object, Precedence, Sees, Survey, Touch, VERSION};
 use crate::history::{Atom, History, OperationId, OwnedValue};
 
 /// The most sums or prefixes that are worked out for one cell.
@@ -44,7 +44,7 @@ impl Candidate {
             Candidate::Value(value) => history.value(value).into(),
             Candidate::Prefix(Atom::Text(text), length) => OwnedValue::Text(history.text(text)[..length].to_owned()),
             Candidate::Prefix(list, length) => {
-                let prefix = items(history, list)[..length].iter();
+                let prefix = history.items(list)[..length].iter();
                 OwnedValue::List(prefix.map(|&item| history.value(item).into()).collect())
             }
             Candidate::Arbitrary(length) => OwnedValue::Text("?".repeat(length)),
@@ -293,7 +293,7 @@ impl<'h> Sources<'h> {
                         .text(text)
                         .get(start..end)
                         .and_then(|piece| self.history.atom(piece.into())),
-                    _ => items(self.history, value).get(start).copied(),
+                    _ => self.history.items(value).get(start).copied(),
                 };
                 if start < end && piece.is_some_and(|piece| self.appended.contains(&piece)) {
                     ends.insert(start);
@@ -312,7 +312,7 @@ fn note_earliest(calls: &mut BTreeMap<Atom, u64>, value: Atom, call: u64) {
 fn length(history: &History, value: Atom) -> usize {
     match value {
         Atom::Text(text) => history.text(text).len(),
-        _ => items(history, value).len(),
+        _ => history.items(value).len(),
     }
 }
 

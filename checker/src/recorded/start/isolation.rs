@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use super::Solved;
 use super::candidates::{Unknown, list_unknowns, list_values};
 use super::search::{Meter, Search};
-use super::touches::{Object, Precedence, Survey, items};
+use super::touches::{Object, Precedence, Survey};
 use crate::history::{Atom, History, Op, OperationId, Output};
 use crate::models::ModelMismatch;
-use crate::transactions::{self, Anomaly, Isolation, IsolationFindings, IsolationVerdict};
+use crate::transactions::{self, Anomaly, IsolationReport, IsolationVerdict, Level};
 
 /// Like [`transactions::check_isolation`], from any start.
 ///
@@ -24,11 +24,11 @@ use crate::transactions::{self, Anomaly, Isolation, IsolationFindings, Isolation
 /// When an operation is not a valid transaction.
 pub fn check_isolation(
     history: &History,
-    level: Isolation,
+    level: Level,
     steps: u64,
     memory_max: u64,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Solved<IsolationFindings>, ModelMismatch> {
+) -> Result<Solved<IsolationReport>, ModelMismatch> {
     let precedence = if level.uses_real_time() {
         Precedence::RealTime
     } else {
@@ -56,14 +56,14 @@ pub fn check_isolation(
 
 struct Solver<'a> {
     survey: Survey<'a>,
-    level: Isolation,
+    level: Level,
     meter: Meter<'a>,
     /// Sorted by register.
     unknowns: Vec<Unknown>,
 }
 
 impl Solver<'_> {
-    fn solve(&mut self) -> Result<IsolationFindings, ModelMismatch> {
+    fn solve(&mut self) -> Result<IsolationReport, ModelMismatch> {
         let history = self.survey.history;
         // The ordinary check gives registers of one name the same initial value in all databases.
         if history.key_places().min() != history.key_places().max() {
@@ -112,7 +112,7 @@ impl Solver<'_> {
         let original = self.survey.history;
         let mut history = Cow::Borrowed(original);
         // At this level a read may see a failed transaction, even one that the importer has dropped.
-        if self.level == Isolation::ReadUncommitted {
+        if self.level == Level::ReadUncommitted {
             let refused = original
                 .operations()
                 .filter(|operation| operation.output == Some(Output::Done(false)));
@@ -131,7 +131,7 @@ impl Solver<'_> {
         )
     }
 
-    fn check(&self, history: &History, memory_max: u64) -> Result<IsolationFindings, ModelMismatch> {
+    fn check(&self, history: &History, memory_max: u64) -> Result<IsolationReport, ModelMismatch> {
         let values = list_values(&self.survey, &self.unknowns).into_iter();
         let initial: Vec<_> = values.map(|start| (start.key, start.value)).collect();
         transactions::check_isolation(
@@ -183,8 +183,8 @@ impl Solver<'_> {
             .iter()
             .flat_map(|&id| history.operation(id).op.arguments())
         {
-            for &step in items(history, steps) {
-                let register = items(history, step)[1];
+            for &step in history.items(steps) {
+                let register = history.items(step)[1];
                 let name = Some(history.value(register).to_string());
                 if anomaly.cycle.is_empty() || anomaly.cycle.iter().any(|link| link.key == name) {
                     named.extend(self.unknowns.binary_search_by_key(&register, |unknown| unknown.cell));
@@ -225,7 +225,7 @@ impl Solver<'_> {
 }
 
 /// Withdraws a violation that is known for some starts only.
-fn doubt(mut findings: IsolationFindings, why: String) -> IsolationFindings {
+fn doubt(mut findings: IsolationReport, why: String) -> IsolationReport {
     if matches!(findings.verdict, IsolationVerdict::Inconsistent(_)) {
         findings.verdict = IsolationVerdict::Unknown(why);
         findings.counts.clear();
@@ -241,9 +241,9 @@ fn without_registers(history: &History, registers: &BTreeSet<Atom>) -> Option<Hi
         let Op::Txn { value, .. } = &mut operation.op else {
             continue;
         };
-        let steps = items(history, *value);
+        let steps = history.items(*value);
         let mut kept = steps.to_vec();
-        kept.retain(|&step| !registers.contains(&items(history, step)[1]));
+        kept.retain(|&step| !registers.contains(&history.items(step)[1]));
         if kept.len() == steps.len() {
             continue;
         }
@@ -251,10 +251,10 @@ fn without_registers(history: &History, registers: &BTreeSet<Atom>) -> Option<Hi
         if let Some(Output::Value(answer)) = &mut operation.output {
             let reads = steps
                 .iter()
-                .map(|&step| items(history, step))
+                .map(|&step| history.items(step))
                 .filter(|step| step.len() == 2);
             let kept = reads
-                .zip(items(history, *answer))
+                .zip(history.items(*answer))
                 .filter(|(read, _)| !registers.contains(&read[1]));
             *answer = part.intern_list(&kept.map(|(_, &value)| value).collect::<Vec<Atom>>())?;
         }

@@ -15,7 +15,7 @@ use super::{Guarantee, Solved, expect_supported};
 use crate::history::{History, OperationId, OwnedValue};
 use crate::linearizability::one_key::{KeyChecks, restate};
 use crate::linearizability::{
-    CheckError, Guide, Metered, Method, Options, Refusal, Report, Spent, Unfinished, Verdict, Witness, WitnessError,
+    CheckError, Guide, Method, Options, Refusal, Report, Spent, Unfinished, Verdict, Witness, WitnessError,
 };
 use crate::models::{
     self, AppendList, CasRegister, Counter, KeyValue, ModelMismatch, Orders, Register, Set, Transactions,
@@ -32,7 +32,7 @@ const PROBED: usize = 256;
 const RETRY_STEPS: u64 = 100;
 const RETRY_STEPS_PER_OPERATION: u64 = 4;
 
-/// Like [`crate::linearizability::check_history_within`], from any start. It ignores `options.initial` and
+/// Like [`crate::linearizability::check_history_guided`], from any start. It ignores `options.initial` and
 /// `guide.order`.
 ///
 /// # Errors
@@ -42,19 +42,18 @@ const RETRY_STEPS_PER_OPERATION: u64 = 4;
 /// # Panics
 ///
 /// When the model is not [supported](super::is_supported).
-pub fn check_history_within(
+pub fn check_history_guided(
     history: &History,
     model: &str,
     options: &Options,
     guide: Guide<'_>,
-    memory_max: u64,
-) -> Result<Solved<Metered>, CheckError> {
+) -> Result<Solved<Report>, CheckError> {
     let object = expect_supported(model, Guarantee::Linearizable);
     let survey = Survey {
         history,
         object,
         precedence: Precedence::RealTime,
-        memory_max,
+        memory_max: guide.memory_max.unwrap_or(u64::MAX),
     };
     let mut solver = Solver {
         survey,
@@ -84,11 +83,12 @@ pub fn check_history_within(
         (None, Some(unfinished)) => Verdict::Unknown(unfinished),
         (None, None) => Verdict::Linearizable(solver.witness),
     };
+    report.is_out_of_memory = solver.checks.has_run_out_of_memory && report.verdict.is_cut_short();
     if !report.is_linearizable() {
         solver.start.clear();
     }
     Ok(Solved {
-        answer: Metered::new(report, solver.checks.has_run_out_of_memory),
+        answer: report,
         start: solver.start,
     })
 }

@@ -28,7 +28,7 @@ mod touches;
 
 pub use candidates::StartValue;
 pub use isolation::check_isolation;
-pub use linearizable::{check_history_within, verify_history};
+pub use linearizable::{check_history_guided, verify_history};
 #[cfg(feature = "consistency")]
 pub use sequential::decide_sequential_history;
 

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::candidates::{EMPTY, Unknown};
-use super::touches::{Object, Survey, VERSION, items};
+use super::touches::{Object, Survey, VERSION};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 use crate::models::ModelMismatch;
 
@@ -118,7 +118,7 @@ impl<'h> Rebased<'h> {
     }
 
     fn rebase_answer(&mut self, base: &Base, answer: Atom) -> Option<Atom> {
-        let read = items(self.survey.history, answer);
+        let read = self.survey.history.items(answer);
         match (self.survey.object, answer) {
             (Object::Register | Object::String, _) => Some(self.swap(base, answer)),
             (Object::Counter, _) => subtract(answer, base.value),
@@ -126,7 +126,7 @@ impl<'h> Rebased<'h> {
                 let pair = [subtract(read[0], base.version)?, self.swap(base, read[1])];
                 self.copy()?.intern_list(&pair)
             }
-            (Object::List, Atom::Null | Atom::List(_)) => match read.strip_prefix(items(&self.history, base.value)) {
+            (Object::List, Atom::Null | Atom::List(_)) => match read.strip_prefix(self.history.items(base.value)) {
                 Some(rest) => self.copy()?.intern_list(rest),
                 None => self.make_impossible_list(),
             },

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use super::candidates::{EMPTY, Unknown, list_unknowns, list_values};
-use super::linearizable::check_history_within;
+use super::linearizable::check_history_guided;
 use super::rebase::Rebased;
 use super::search::{Meter, Search};
 use super::strings::Strings;
@@ -47,10 +47,11 @@ pub fn decide_sequential_history(
     };
     let guide = Guide {
         should_stop,
+        memory_max: Some(memory_max),
         order: None,
     };
-    let Solved { answer, start } = check_history_within(history, model, &unexplained, guide, memory_max)?;
-    if let Some(order) = order_of_linearizable(history, answer.report.verdict) {
+    let Solved { answer, start } = check_history_guided(history, model, &unexplained, guide)?;
+    if let Some(order) = order_of_linearizable(history, answer.verdict) {
         return Ok(Solved {
             answer: SequentialOutcome::Consistent(order),
             start,
@@ -151,12 +152,15 @@ impl Solver<'_> {
         };
         let poll: &dyn Fn() -> bool = &|| self.meter.poll();
         let outcome = if self.strings.is_empty() {
-            consistency::decide_sequential_history(history, self.model, &options, memory_max, Some(poll))?
+            consistency::decide_sequential_history(history, self.model, &options, memory_max, Some(poll))
         } else {
             let model = Strings::ByKey(self.strings.clone());
-            consistency::decide_sequential(history, &model, &options, memory_max, Some(poll))
+            consistency::decide_sequential(history, &model, &options, memory_max, Some(poll)).map_err(CheckError::from)
         };
-        Ok(outcome.map_err(|mismatch| self.rebased.restore(&mismatch))?)
+        match outcome {
+            Err(CheckError::Mismatch(mismatch)) => Err(self.rebased.restore(&mismatch).into()),
+            outcome => outcome,
+        }
     }
 
     /// Returns the unknowns of the keys in `conflict` if these keys have no order on their own, and otherwise all.

@@ -128,13 +128,6 @@ pub(super) struct Survey<'h> {
     pub(super) memory_max: u64,
 }
 
-pub(super) fn items(history: &History, value: Atom) -> &[Atom] {
-    match value {
-        Atom::List(list) => history.list(list),
-        _ => &[],
-    }
-}
-
 impl Survey<'_> {
     /// Returns the touches of the operations `ids` of one key, or `None` if they exceed the memory. Of the reads of a
     /// whole set, each of which touches every cell, it takes only the first ones and those in `wanted`.
@@ -203,7 +196,7 @@ impl Survey<'_> {
 
     fn elements(&self, read: &Touch) -> &[Atom] {
         match read.sees {
-            Sees::Value(list) => items(self.history, list),
+            Sees::Value(list) => self.history.items(list),
             _ => &[],
         }
     }
@@ -266,7 +259,7 @@ impl Survey<'_> {
             }
             (Object::Set, Op::Contains { value, .. }) => (value, self.sees(done.map(membership)), Leaves::Same),
             (Object::Versioned, Op::Read { .. }) => {
-                let Some(&[version, value]) = answer.map(|pair| items(self.history, pair)) else {
+                let Some(&[version, value]) = answer.map(|pair| self.history.items(pair)) else {
                     return;
                 };
                 accesses.push((VERSION, Sees::Value(version), Leaves::Same));
@@ -293,8 +286,8 @@ impl Survey<'_> {
     }
 
     fn list_steps(&self, steps: Atom, answer: Option<Atom>, accesses: &mut Vec<(Atom, Sees, Leaves)>) {
-        let mut answers = items(self.history, answer.unwrap_or(Atom::Null)).iter().copied();
-        for &step in items(self.history, steps) {
+        let mut answers = self.history.items(answer.unwrap_or(Atom::Null)).iter().copied();
+        for &step in self.history.items(steps) {
             let mut replaced = Sees::Nothing;
             let step = access(self.history, step, |hint| {
                 if let Hint::Previous(value) = hint

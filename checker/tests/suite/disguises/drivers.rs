@@ -6,8 +6,8 @@ use checker::history::{OwnedValue, ReadOptions};
 use checker_readings::readings::{self, Context, Outcome, Weighed};
 
 use super::calls::{self, Call};
+use super::is_linearizable;
 use super::spelling::{self, Cell, Dialect, Syntax, Times};
-use super::{is_linearizable, pick};
 use crate::support::draws::Draws;
 
 /// An extra field: its name, and its value for each call, as JSON.
@@ -91,7 +91,7 @@ fn hide(draws: &mut Draws, calls: &mut [Call], model: &str) -> Option<(Extra, Ve
             let writes: Vec<usize> = (0..calls.len())
                 .filter(|&index| calls[index].is_known && is_write(&calls[index]))
                 .collect();
-            let failed = (writes.len() > 2).then(|| pick(draws, &writes))?;
+            let failed = (writes.len() > 2).then(|| draws.pick(&writes))?;
             truth.remove(failed);
             let marks = [
                 ["0", "7"],
@@ -102,7 +102,7 @@ fn hide(draws: &mut Draws, calls: &mut [Call], model: &str) -> Option<(Extra, Ve
                 ["\"kept\"", "\"shed\""],
                 ["200", "500"],
             ];
-            let marks = pick(draws, &marks);
+            let marks = draws.pick(&marks);
             (0..calls.len())
                 .map(|index| marks[usize::from(index == failed)].to_owned())
                 .collect()
@@ -112,7 +112,7 @@ fn hide(draws: &mut Draws, calls: &mut [Call], model: &str) -> Option<(Extra, Ve
 }
 
 fn write(draws: &mut Draws, calls: &[Call], extras: &[Extra]) -> String {
-    let mut records = spelling::make_records(calls, pick(draws, &[Dialect::Operations, Dialect::Events]));
+    let mut records = spelling::make_records(calls, draws.pick(&[Dialect::Operations, Dialect::Events]));
     for record in &mut records {
         let index = calls
             .iter()
@@ -124,7 +124,7 @@ fn write(draws: &mut Draws, calls: &[Call], extras: &[Extra]) -> String {
     }
     spelling::write(
         &records,
-        pick(draws, &[Syntax::JsonLines, Syntax::Edn, Syntax::Table(',')]),
+        draws.pick(&[Syntax::JsonLines, Syntax::Edn, Syntax::Table(',')]),
         Times::Integers,
         "\n",
     )
@@ -168,7 +168,7 @@ fn try_seeds(count: u64) {
     let mut refusals = 0;
     for seed in 0..count {
         let mut draws = Draws::new(seed);
-        let model = pick(&mut draws, &calls::MODELS);
+        let model = draws.pick(&calls::MODELS);
         let mut calls = calls::generate(&mut draws, model, false);
         // Where every answer is null and nothing is written, any field may hold the true answers.
         if calls.iter().all(|call| call.arguments.is_empty()) {

@@ -178,14 +178,10 @@ fn a_lock_may_know_its_holder() {
 }
 
 #[test]
-fn a_caller_without_readings_gets_doubts() {
+fn a_caller_without_readings_is_told_of_a_field_that_was_not_read() {
     let history = History::read(table("set,a,,0 set,b,,7 set,c,,0 get,,c,0").as_bytes()).unwrap();
-    let [doubt] = history.import().doubts() else {
-        panic!("one field has one doubt")
-    };
-    assert_eq!((&*doubt.field, doubt.line), ("extra", 3));
-    assert_eq!(doubt.operations, [history.id(1).unwrap()]);
-    assert!(history.split_by(doubt).is_some());
+    let notes = &history.import().notes;
+    assert!(notes.iter().any(|note| note.text == "`extra`; not read"), "{notes:?}");
 }
 
 #[test]

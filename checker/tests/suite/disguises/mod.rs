@@ -43,10 +43,6 @@ const DAMAGES: [Damage; 10] = [
     Damage::Comments,
 ];
 
-fn pick<T: Copy>(draws: &mut Draws, choices: &[T]) -> T {
-    choices[draws.below(choices.len() as u64) as usize]
-}
-
 fn list_formats(model: &str) -> Vec<(Dialect, Syntax)> {
     let mut formats = Vec::new();
     let tables = [',', '\t', ';'].map(Syntax::Table);
@@ -104,7 +100,7 @@ impl File {
                 self.times = if !is_edn && draws.below(6) == 0 {
                     Times::LongFractions
                 } else {
-                    pick(draws, &all)
+                    draws.pick(&all)
                 };
             }
             Damage::AddIndex if has_events => {
@@ -123,7 +119,7 @@ impl File {
                 }
             }
             Damage::NameClients => {
-                let (is_huge, prefix) = (draws.below(2) == 0, pick(draws, &["worker-", "eu/"]));
+                let (is_huge, prefix) = (draws.below(2) == 0, draws.pick(&["worker-", "eu/"]));
                 for record in &mut self.records {
                     record.fields[0].1 = match is_huge {
                         true => Cell::Raw((u64::MAX - record.client).to_string()),
@@ -135,10 +131,7 @@ impl File {
                 }
             }
             Damage::Comments => {
-                self.between = pick(
-                    draws,
-                    &["\r\n", "\n\n \n", "\n# a comment, with \"a quote\n", "\n\u{feff}"],
-                );
+                self.between = draws.pick(&["\r\n", "\n\n \n", "\n# a comment, with \"a quote\n", "\n\u{feff}"]);
                 self.between = if is_table && draws.below(4) == 0 {
                     "\r"
                 } else {
@@ -162,7 +155,7 @@ impl File {
             "return" => "end",
             _ => "zzz",
         };
-        let theirs = pick(draws, &[usual, "zzz"]);
+        let theirs = draws.pick(&[usual, "zzz"]);
         if !ReadOptions::FIELDS.contains(&ours) || self.causes.contains(&theirs) {
             return;
         }
@@ -214,7 +207,7 @@ struct Counts {
 
 fn try_seed(seed: u64, counts: &mut Counts) {
     let mut draws = Draws::new(seed);
-    let model = pick(&mut draws, &calls::MODELS);
+    let model = draws.pick(&calls::MODELS);
     let reads_late = draws.below(4) == 0;
     let calls = calls::generate(&mut draws, model, reads_late);
     let expected = is_linearizable(&calls::build(&calls), model).expect("the calls fit their model");
@@ -235,7 +228,7 @@ fn try_seed(seed: u64, counts: &mut Counts) {
             causes: Vec::new(),
             remedy: options.clone(),
         };
-        let mut damages: Vec<Damage> = (0..draws.below(4)).map(|_| pick(&mut draws, &DAMAGES)).collect();
+        let mut damages: Vec<Damage> = (0..draws.below(4)).map(|_| draws.pick(&DAMAGES)).collect();
         damages.sort_by_key(|damage| *damage as u8);
         damages.dedup();
         damages.iter().for_each(|damage| file.damage(*damage, &mut draws));

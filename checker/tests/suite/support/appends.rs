@@ -2,8 +2,21 @@
 //! after a number of appends.
 
 use checker::history::{History, Op, OperationId, Output, OwnedValue};
+use checker::transactions::Level;
 
 use super::draws::Draws;
+
+/// The main isolation levels, at which these histories are measured and anomalies are planted in them.
+pub const LEVELS: [Level; 8] = [
+    Level::ReadCommitted,
+    Level::ReadAtomic,
+    Level::Causal,
+    Level::SnapshotIsolation,
+    Level::StrongSessionSnapshotIsolation,
+    Level::Serializable,
+    Level::StrongSessionSerializable,
+    Level::StrictSerializable,
+];
 
 /// The number of active keys, the appends after which a key is retired, and the maximum accesses per transaction.
 const KEYS: usize = 10;

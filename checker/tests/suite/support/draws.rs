@@ -17,6 +17,11 @@ impl Draws {
         ((u128::from(self.0.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 
+    /// Returns one of `choices`.
+    pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+        choices[self.below(choices.len() as u64) as usize].clone()
+    }
+
     /// Returns `true` with probability `chances` / 1000.
     pub fn per_mille(&mut self, chances: u64) -> bool {
         self.below(1000) < chances

@@ -5,6 +5,7 @@
 //! linearizable by construction or has one stale response, and `appends` a history of list-append transactions. `same`
 //! wraps a model so that only the general search can check it. `laws` checks a refusal against every order (`orders`)
 //! and its sentence word for word (`claims`). `lagging` generates sequentially consistent histories of registers.
+//! `text` reads and writes histories.
 
 pub mod appends;
 pub mod claims;
@@ -16,3 +17,4 @@ pub mod oracle;
 pub mod orders;
 pub mod same;
 pub mod small;
+pub mod text;

@@ -4,7 +4,7 @@
 //! a history that breaks the weaker breaks it, and one that keeps the stronger keeps it. Any other is left undecided.
 
 use super::describe_unknown;
-use checker::transactions::Isolation;
+use checker::transactions::Level as Isolation;
 
 /// A level by its name, with the checker's nearest ones. They are equal if the checker has this level.
 #[derive(Clone, Copy, Debug)]

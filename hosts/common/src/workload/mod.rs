@@ -26,7 +26,7 @@ pub use service::Service;
 pub use settings::{Settings, SettingsError};
 
 use checker::history::History;
-use checker::transactions::Isolation;
+use checker::transactions::Level;
 use protocol::strip_numbers;
 use serde_json::{Value, json};
 use simulator::supervisor::Restart;
@@ -145,7 +145,7 @@ impl OwnWorkload for Workload {
             Service::Kafka => return Some("--model kafka".to_owned()),
             Service::LinKv => return Some("--model kv".to_owned()),
             Service::Broadcast | Service::GSet | Service::GCounter | Service::PnCounter => "eventual",
-            Service::TxnRegister | Service::TxnList => self.settings.isolation.parse::<Isolation>().ok()?.name(),
+            Service::TxnRegister | Service::TxnList => self.settings.isolation.parse::<Level>().ok()?.name(),
         };
         let initial = if self.settings.service == Service::TxnRegister {
             " --initial null"

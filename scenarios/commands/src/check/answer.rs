@@ -6,13 +6,12 @@ use crate::error::CliError;
 use checker::consistency::{SequentialOutcome, decide_sequential_history};
 use checker::history::{History, OwnedValue};
 use checker::linearizability::{
-    CheckError, Guide, Metered, Spent, Verdict, Witness, WitnessError, check_history_within, has_answers,
-    verify_history,
+    CheckError, Guide, Report, Spent, Verdict, Witness, WitnessError, check_history_guided, has_answers, verify_history,
 };
 use checker::models::{Model, ModelError, Transactions};
 use checker::recorded::blanks::has_only_blanks;
 use checker::recorded::unseen;
-use checker::transactions::{Isolation, IsolationFindings, IsolationVerdict, check_isolation};
+use checker::transactions::{IsolationReport, IsolationVerdict, Level, check_isolation};
 use checker::{eventual, findings, kafka};
 use checker_readings::readings::Outcome;
 use squall_report::check::Conclusion;
@@ -21,10 +20,10 @@ const OUT_OF_MEMORY: &str = "the check has reached its limit of memory; raise it
 
 /// What a check returned.
 pub(super) enum Answer {
-    Linearizability(Box<Metered>),
+    Linearizability(Box<Report>),
     Witness(Result<(), WitnessError>),
     Sequential(SequentialOutcome),
-    Isolation(IsolationFindings),
+    Isolation(IsolationReport),
     Findings(findings::Report),
 }
 
@@ -46,8 +45,8 @@ impl Question<'_> {
         Ok(match self.args.consistency {
             Consistency::Sequential => {
                 let outcome =
-                    decide_sequential_history(history, model, &self.options, memory_max, Some(self.should_stop));
-                Answer::Sequential(outcome.map_err(CheckError::from)?.map_err(CheckError::from)?)
+                    decide_sequential_history(history, model, &self.options, memory_max, Some(self.should_stop))?;
+                Answer::Sequential(outcome)
             }
             Consistency::Isolation(level) if model != "transactions" => {
                 let error = CliError::Usage(format!(
@@ -61,21 +60,22 @@ impl Question<'_> {
             Consistency::Linearizable | Consistency::Stale(_) | Consistency::Eventual => {
                 let guide = Guide {
                     should_stop: Some(self.should_stop),
-                    ..Guide::default()
+                    memory_max: Some(memory_max),
+                    order: None,
                 };
-                let mut checked = check_history_within(history, model, &self.options, guide, memory_max)?;
+                let mut report = check_history_guided(history, model, &self.options, guide)?;
                 if model == "transactions"
-                    && matches!(checked.report.verdict, Verdict::Unknown(_))
-                    && let Some(order) = unseen::find_order(history, &self.options, guide, memory_max)
+                    && matches!(report.verdict, Verdict::Unknown(_))
+                    && let Some(order) = unseen::find_order(history, &self.options, guide)
                 {
                     // The order counts only once it has been replayed on the whole history.
                     let guide = Guide {
                         order: Some(&order),
                         ..guide
                     };
-                    checked = check_history_within(history, model, &self.options, guide, memory_max)?;
+                    report = check_history_guided(history, model, &self.options, guide)?;
                 }
-                Answer::Linearizability(Box::new(checked))
+                Answer::Linearizability(Box::new(report))
             }
         })
     }
@@ -88,7 +88,7 @@ impl Question<'_> {
     }
 
     fn decide_eventual(&self, history: &History) -> Result<findings::Report, CliError> {
-        let finals = Some(history.import().final_reads()).filter(|finals| !finals.is_empty());
+        let finals = Some(&history.import().final_reads[..]).filter(|finals| !finals.is_empty());
         eventual::check(history, self.model, self.options.initial.as_ref(), finals).map_err(|error| match error {
             eventual::Error::Mismatch(mismatch) => CheckError::from(mismatch).into(),
             error => CliError::Usage(error.to_string()),
@@ -98,9 +98,9 @@ impl Question<'_> {
     fn decide_isolation(
         &self,
         history: &History,
-        level: Isolation,
+        level: Level,
         memory_max: u64,
-    ) -> Result<IsolationFindings, CheckError> {
+    ) -> Result<IsolationReport, CheckError> {
         let database = Transactions::new(self.options.initial.as_ref().unwrap_or(&OwnedValue::Null));
         let model = "transactions";
         let registers = Model::registers(&database.map_err(|what| ModelError::BadInitial { model, what })?);
@@ -150,10 +150,10 @@ impl Answer {
 
     fn conclude_as_checked(&self) -> Conclusion {
         Conclusion::Unknown(match self {
-            Answer::Linearizability(checked) => match &checked.report.verdict {
+            Answer::Linearizability(report) => match &report.verdict {
                 Verdict::Linearizable(_) => return Conclusion::Holds,
                 Verdict::NotLinearizable(_) => return Conclusion::Fails,
-                Verdict::Unknown(why) if checked.is_out_of_memory => {
+                Verdict::Unknown(why) if report.is_out_of_memory => {
                     let (explained, completed) = (why.explained, why.completed);
                     format!(
                         "{OUT_OF_MEMORY}. The first {explained} of {completed} completed operations can be explained"

@@ -3,7 +3,7 @@
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::linearizability::Options;
 use checker::recorded::test_directory::FoundHistory;
-use checker::transactions::Isolation;
+use checker::transactions::Level;
 use checker_readings::mapping::{self, Condition, Meaning, Rule};
 use checker_readings::names::Unused;
 use checker_readings::readings::Context;
@@ -379,7 +379,7 @@ pub(super) enum Consistency {
     Stale(Bound),
     Eventual,
     /// An isolation level for transactions.
-    Isolation(Isolation),
+    Isolation(Level),
 }
 
 /// By how much reads may be stale.
@@ -399,7 +399,7 @@ pub(super) fn consistency(text: &str) -> Result<Consistency, String> {
         ("eventual", _) => Ok(Consistency::Eventual),
         (_, Some(text)) => bound(text).map(Consistency::Stale),
         (level, None) => level.parse().map(Consistency::Isolation).map_err(|_| {
-            let levels: Vec<&str> = Isolation::ALL.iter().map(|level| level.name()).collect();
+            let levels: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
             let levels = levels.join(", ");
             format!("expected linearizable, sequential, stale:BOUND, eventual, or for transactions {levels}")
         }),

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 pub(super) fn write(args: &CheckArgs, global: &Global, checked: &Checked<'_>, answer: &Answer) {
     match answer {
-        Answer::Linearizability(metered) => write_linearizability(args, global, checked, &metered.report),
+        Answer::Linearizability(report) => write_linearizability(args, global, checked, report),
         Answer::Isolation(findings) => {
             if args.witness.is_some() || args.html.is_some() {
                 output::warn(&"--witness and --html are for linearizability; neither is written");

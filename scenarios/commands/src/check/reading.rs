@@ -85,7 +85,7 @@ fn import(
         }
         // The importer sees only the arguments, so the command that is printed reads the file in the same way.
         let (history, format) = mapping::import(files, &args.read_options())?;
-        notes.extend_from_slice(history.import().notes());
+        notes.extend_from_slice(&history.import().notes);
         Ok(Source {
             history,
             format,

@@ -1,7 +1,7 @@
 //! The result of checking transactions at an isolation level, and the anomalies that were found.
 
 use crate::check::{Checked, LeftOut, NotePart};
-use checker::transactions::{Anomaly, AnomalyCount, IsolationFindings, IsolationVerdict};
+use checker::transactions::{Anomaly, AnomalyCount, IsolationReport, IsolationVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::TOOL;
@@ -116,7 +116,7 @@ impl AnomalyPart {
     }
 }
 
-fn find_anomalies(findings: &IsolationFindings) -> &[Anomaly] {
+fn find_anomalies(findings: &IsolationReport) -> &[Anomaly] {
     match &findings.verdict {
         IsolationVerdict::Inconsistent(anomalies) => anomalies,
         IsolationVerdict::Consistent | IsolationVerdict::Unknown(_) => &[],
@@ -124,12 +124,12 @@ fn find_anomalies(findings: &IsolationFindings) -> &[Anomaly] {
 }
 
 /// Returns the examples of anomalies.
-pub fn list_anomalies(findings: &IsolationFindings) -> Vec<AnomalyPart> {
+pub fn list_anomalies(findings: &IsolationReport) -> Vec<AnomalyPart> {
     find_anomalies(findings).iter().map(AnomalyPart::from).collect()
 }
 
 /// Returns the count of each kind of anomaly.
-pub fn count_anomalies(findings: &IsolationFindings) -> Vec<CountPart> {
+pub fn count_anomalies(findings: &IsolationReport) -> Vec<CountPart> {
     let part = |count: &AnomalyCount| CountPart {
         name: count.name,
         count: count.count,
@@ -140,7 +140,7 @@ pub fn count_anomalies(findings: &IsolationFindings) -> Vec<CountPart> {
 }
 
 /// Renders the count of each kind of anomaly, and each example with its name and explanation.
-pub fn render_anomalies(findings: &IsolationFindings) -> String {
+pub fn render_anomalies(findings: &IsolationReport) -> String {
     let anomalies = list_anomalies(findings);
     if anomalies.is_empty() {
         return String::new();
@@ -166,7 +166,7 @@ pub fn render_anomalies(findings: &IsolationFindings) -> String {
 
 impl IsolationResult {
     /// Builds the result.
-    pub fn new(checked: &Checked<'_>, findings: &IsolationFindings) -> Self {
+    pub fn new(checked: &Checked<'_>, findings: &IsolationReport) -> Self {
         Self {
             schema: "squall-isolation/1",
             tool: TOOL,

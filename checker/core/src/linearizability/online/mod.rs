@@ -20,7 +20,6 @@ use per_key::PerKey;
 
 /// What the online checks need of a model. Every [`Model`] has it, so implement that.
 // The engine implements it for one type that stands for many models, and so compiles these checks only twice.
-#[doc(hidden)]
 pub trait Steps {
     /// See [`Model::State`].
     type Reached: Clone + Eq;

@@ -32,10 +32,7 @@ pub(super) fn remark(
     let (Op::Read { .. }, Some(Output::Value(read))) = (operation.op, operation.output) else {
         return of_element(history, operation, called);
     };
-    let listed = match read {
-        Atom::List(list) => history.list(list),
-        _ => &[],
-    };
+    let listed = history.items(read);
     let mut sorted = listed.to_vec();
     sorted.sort_unstable();
     let mut read = sorted.clone();

@@ -3,7 +3,7 @@
 use super::event::{Event, Type};
 use super::{Drain, Importer, Pending, kafka};
 use crate::formats::accesses::{
-    Accesses, fill_in, is_read, is_same_access, is_unordered, items, pair, read_transfer, stepped,
+    Accesses, fill_in, is_read, is_same_access, is_unordered, pair, read_transfer, stepped,
 };
 use crate::formats::edn::Form;
 use crate::formats::error::Place;
@@ -319,7 +319,7 @@ impl Importer<'_> {
         }
         let (completed, history) = (self.builder.intern_list(&told.asked)?, &self.builder.history);
         if completed != invoked {
-            let asked = items(history, invoked);
+            let asked = history.items(invoked);
             let reads: Vec<Atom> = asked
                 .iter()
                 .copied()
