@@ -28,7 +28,6 @@ pub struct Note {
     /// Whether the importer chose among several readings.
     pub is_guess: bool,
     /// The options of `squall check` that state the guess, if any do.
-    #[doc(hidden)]
     pub options: String,
 }
 
@@ -44,13 +43,11 @@ impl Note {
     }
 
     /// Creates the note on an option that had no effect.
-    #[doc(hidden)]
     pub fn unused(text: String) -> Self {
         Note::new("not used", text)
     }
 
     /// Marks the note as a guess that `options` would state.
-    #[doc(hidden)]
     #[must_use]
     pub fn stated_by(mut self, options: impl Into<String>) -> Self {
         self.options = options.into();
@@ -69,22 +66,6 @@ impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.subject, self.text)
     }
-}
-
-/// An unknown field that may mean something. It may say that the operations that it singles out did not end as
-/// recorded, or be a part of the key. A refusal rests on it meaning nothing unless it also holds
-/// without those outcomes, and [with that key](super::History::split_by).
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Doubt {
-    /// The name of the field.
-    pub field: String,
-    /// The line of the first operation that it singles out, or else of the first that has it.
-    pub line: u64,
-    /// The operations that it singles out, if any.
-    pub operations: Vec<OperationId>,
-    /// A number for each operation's value, if the field behaves as a key.
-    pub(super) parts: Vec<(OperationId, u32)>,
 }
 
 /// The files of a history, through all of which its lines are numbered.
@@ -132,7 +113,6 @@ pub struct Import {
     /// The operations that failed and therefore did not happen, in file order.
     pub failed: Vec<Operation>,
     /// Maps event positions, which serve as this history's times, to the file's times if all events have one.
-    #[doc(hidden)]
     pub times: Vec<(u64, u64)>,
     /// The number of fields ignored because they do not describe an operation.
     pub passed_fields: usize,
@@ -140,47 +120,23 @@ pub struct Import {
     pub passed_names: BTreeMap<String, usize>,
     /// What to call its lines in a message.
     pub line_names: LineNames,
-    pub(super) notes: Vec<Note>,
-    pub(super) doubts: Vec<Doubt>,
+    /// What the importer assumed, and what it did not read.
+    pub notes: Vec<Note>,
     #[cfg(feature = "formats")]
     #[doc(hidden)]
     pub evidence: super::formats::internal::Evidence,
-    #[doc(hidden)]
+    /// The operations that the file marks as `final?`: reads made after the system had time to converge.
     pub final_reads: Vec<OperationId>,
     /// The place of each event position in the order of the events' times; empty if that is the same.
-    #[doc(hidden)]
     pub by_time: Vec<u32>,
-    pub(super) ticks_per_unit: Option<u64>,
-    pub(super) known_clock: Option<Clock>,
+    /// What a difference of one between two times of the file has become in the history, or in its
+    /// [event times](super::History::has_event_times). It is `None` unless the file has numbers for times.
+    pub ticks_per_unit: Option<u64>,
+    /// The unit of those times, if the file's format or the caller said what it is.
+    pub known_clock: Option<Clock>,
 }
 
 impl Import {
-    /// Returns what the importer assumed, and what it did not read.
-    pub fn notes(&self) -> &[Note] {
-        &self.notes
-    }
-
-    /// Returns the unknown fields that may mean something.
-    pub fn doubts(&self) -> &[Doubt] {
-        &self.doubts
-    }
-
-    /// Returns the operations that the file marks as `final?`: reads made after the system had time to converge.
-    pub fn final_reads(&self) -> &[OperationId] {
-        &self.final_reads
-    }
-
-    /// Returns what a difference of one between two times of the file has become in the history, or in its
-    /// [event times](super::History::has_event_times). Returns `None` unless the file has numbers for times.
-    pub fn ticks_per_unit(&self) -> Option<u64> {
-        self.ticks_per_unit
-    }
-
-    /// Returns the unit of those times, if the file's format or the caller said what it is.
-    pub fn known_clock(&self) -> Option<Clock> {
-        self.known_clock
-    }
-
     #[inline]
     pub(super) fn bytes(&self) -> usize {
         let operations = size_of::<Operation>() * (self.nil.len() + self.failed.len());

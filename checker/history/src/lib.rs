@@ -28,7 +28,7 @@ pub use disturbance::{DISTURBANCES_MAX, Disturbance};
 pub use formats::{
     EventOrder, Format, HistoryError, Keys, NotAValue, Place, ReadOptions, TimeUnit, edn, jepsen, jsonl,
 };
-pub use import::{Doubt, Import, LineNames, Note};
+pub use import::{Import, LineNames, Note};
 pub use interned::{ListId, TextId};
 pub use op::{OPERATIONS, Op, OpInfo, Output};
 pub use operation::{Operation, OperationId};
@@ -94,14 +94,6 @@ impl Default for History {
 }
 
 impl History {
-    /// Makes room for this many more operations, each with a text of its own, and for the bytes of those texts.
-    #[doc(hidden)]
-    #[inline]
-    pub fn reserve(&mut self, operations: usize, text_bytes: usize) {
-        self.records.reserve(operations);
-        self.values.reserve_texts(operations, text_bytes);
-    }
-
     /// Creates an empty history.
     #[inline]
     pub fn new() -> Self {
@@ -126,14 +118,6 @@ impl History {
         self.invoke_inlined(client, time, op)
     }
 
-    /// Like [`invoke`](Self::invoke), but compiled by its caller, which may be optimised where this crate is not.
-    #[doc(hidden)]
-    #[inline]
-    pub fn invoke_inlined(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> OperationId {
-        let id = self.intern_op(op).and_then(|op| self.push(client, time, op));
-        id.expect("a history holds at most 2^32 - 2 operations and 4 GiB of text")
-    }
-
     /// Records the response to `id`.
     ///
     /// # Panics
@@ -142,21 +126,6 @@ impl History {
     /// exceeds 4 GiB of distinct text.
     pub fn complete(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) {
         self.complete_inlined(id, time, output);
-    }
-
-    /// Like [`complete`](Self::complete), but compiled by its caller.
-    #[doc(hidden)]
-    #[inline]
-    pub fn complete_inlined(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) {
-        let output = self.intern_output(output);
-        self.end(id, time, output.expect("a history holds at most 4 GiB of text"));
-    }
-
-    /// Marks the latest operation as one of the [final reads](Import::final_reads).
-    #[doc(hidden)]
-    pub fn mark_last_as_final(&mut self) {
-        let last = self.len().checked_sub(1).and_then(|index| self.id(index));
-        self.import.final_reads.extend(last);
     }
 
     /// Like [`invoke`](Self::invoke) for interned values, but returns `None` if the history is full.
@@ -195,20 +164,6 @@ impl History {
             record.call
         );
         record.complete(time, output, &mut self.elsewhere);
-    }
-
-    /// Interns the values of `op`. Returns `None` if the history is full.
-    #[doc(hidden)]
-    #[inline]
-    pub fn intern_op(&mut self, op: Op<Value<'_>>) -> Option<Op<Atom>> {
-        op.try_map(|value| self.values.intern(value))
-    }
-
-    /// Interns the value of `output`. Returns `None` if the history is full.
-    #[doc(hidden)]
-    #[inline]
-    pub fn intern_output(&mut self, output: Output<Value<'_>>) -> Option<Output<Atom>> {
-        output.try_map(|value| self.values.intern(value))
     }
 
     /// Returns the recorded faults in order of their start. Only Jepsen files have any.
@@ -259,90 +214,15 @@ impl History {
         self.whole(&self.records[id.index()])
     }
 
-    /// Gathers the operations `ids` for sequential access.
-    #[doc(hidden)]
-    #[inline]
-    pub fn run(&self, ids: &[OperationId]) -> Run<'_> {
-        Run::new(self, &self.records, ids)
-    }
-
-    /// Returns the minimum and maximum integer argument of any operation.
-    #[doc(hidden)]
-    pub fn integers(&self) -> Option<(i64, i64)> {
-        self.integers
-    }
-
-    /// Like [`operation`](Self::operation), but always inlined, for the hottest loops.
-    #[inline(always)]
-    #[doc(hidden)]
-    pub fn at_hand(&self, id: OperationId) -> Operation {
-        self.whole(&self.records[id.index()])
-    }
-
     #[inline(always)]
     fn whole(&self, record: &Record) -> Operation {
         record.operation(self.keys.atoms(), &self.elsewhere)
-    }
-
-    /// Returns the invocation time of `id`.
-    #[inline]
-    #[doc(hidden)]
-    pub fn call(&self, id: OperationId) -> u64 {
-        self.records[id.index()].call
-    }
-
-    /// Returns the response time of `id`, if it completed.
-    #[inline]
-    #[doc(hidden)]
-    pub fn returned(&self, id: OperationId) -> Option<u64> {
-        self.records[id.index()].returned()
     }
 
     /// Returns the number of operations.
     #[inline]
     pub fn len(&self) -> usize {
         self.records.len()
-    }
-
-    /// Iterates over the index of each operation's key in [`keys`](Self::keys).
-    #[doc(hidden)]
-    pub fn key_places(&self) -> impl Iterator<Item = u32> + use<'_> {
-        self.records.iter().map(|record| record.key)
-    }
-
-    /// Index of the operation `id` in [`OPERATIONS`].
-    #[doc(hidden)]
-    #[inline]
-    pub fn row(&self, id: OperationId) -> usize {
-        self.records[id.index()].row()
-    }
-
-    /// Returns `false` only if `value` is neither an argument nor the response of `id`.
-    #[doc(hidden)]
-    #[inline]
-    pub fn mentions(&self, id: OperationId, value: Atom) -> bool {
-        self.records[id.index()].mentions(value, &self.elsewhere)
-    }
-
-    /// Iterates over the invocation and response times of each operation in turn.
-    #[doc(hidden)]
-    pub fn events(&self) -> impl Iterator<Item = u64> + use<'_> {
-        let moments = |record: &Record| [Some(record.call), record.returned()].into_iter().flatten();
-        self.records.iter().flat_map(moments)
-    }
-
-    /// Returns the index of the key of `id` in [`keys`](Self::keys).
-    #[doc(hidden)]
-    #[inline]
-    pub fn key_place(&self, id: OperationId) -> u32 {
-        self.records[id.index()].key
-    }
-
-    /// Returns all keys, possibly including those of dropped operations.
-    #[doc(hidden)]
-    #[inline]
-    pub fn keys(&self) -> &[Atom] {
-        self.keys.atoms()
     }
 
     /// Iterates over all operation IDs in order.
@@ -368,23 +248,6 @@ impl History {
         self.records.iter().filter(|record| record.returned().is_none()).count()
     }
 
-    /// Returns the number of operations with an unknown outcome, and the number that succeeded. A `contains` that
-    /// returned `false` counts as a success.
-    #[doc(hidden)]
-    #[inline]
-    pub fn outcomes(&self) -> (usize, usize) {
-        let asks = OpInfo::find("contains");
-        let (mut unknown, mut succeeded) = (0, 0);
-        for record in &self.records {
-            match record.has_succeeded() {
-                None => unknown += 1,
-                Some(true) => succeeded += 1,
-                Some(false) => succeeded += usize::from(asks == Some(record.row())),
-            }
-        }
-        (unknown, succeeded)
-    }
-
     /// Returns the interned string `id`.
     #[inline]
     pub fn text(&self, id: TextId) -> &str {
@@ -397,11 +260,13 @@ impl History {
         self.values.list(id)
     }
 
-    /// Returns the number of distinct strings.
-    #[doc(hidden)]
+    /// Returns the items of `atom`, or none if it is no list.
     #[inline]
-    pub fn texts(&self) -> usize {
-        self.values.texts()
+    pub fn items(&self, atom: Atom) -> &[Atom] {
+        match atom {
+            Atom::List(list) => self.list(list),
+            _ => &[],
+        }
     }
 
     /// Resolves `atom` to its value.
@@ -420,9 +285,137 @@ impl History {
     pub fn describe(&self, id: OperationId) -> String {
         self.describe_as(&self.operation(id))
     }
+}
+
+/// What only the algorithms and the recorders of Squall use.
+#[doc(hidden)]
+impl History {
+    /// Makes room for this many more operations, each with a text of its own, and for the bytes of those texts.
+    #[inline]
+    pub fn reserve(&mut self, operations: usize, text_bytes: usize) {
+        self.records.reserve(operations);
+        self.values.reserve_texts(operations, text_bytes);
+    }
+
+    /// Like [`invoke`](Self::invoke), but compiled by its caller, which may be optimised where this crate is not.
+    #[inline]
+    pub fn invoke_inlined(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> OperationId {
+        let id = self.intern_op(op).and_then(|op| self.push(client, time, op));
+        id.expect("a history holds at most 2^32 - 2 operations and 4 GiB of text")
+    }
+
+    /// Like [`complete`](Self::complete), but compiled by its caller.
+    #[inline]
+    pub fn complete_inlined(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) {
+        let output = self.intern_output(output);
+        self.end(id, time, output.expect("a history holds at most 4 GiB of text"));
+    }
+
+    /// Marks the latest operation as one of the [final reads](Import::final_reads).
+    pub fn mark_last_as_final(&mut self) {
+        let last = self.len().checked_sub(1).and_then(|index| self.id(index));
+        self.import.final_reads.extend(last);
+    }
+
+    /// Interns the values of `op`. Returns `None` if the history is full.
+    #[inline]
+    pub fn intern_op(&mut self, op: Op<Value<'_>>) -> Option<Op<Atom>> {
+        op.try_map(|value| self.values.intern(value))
+    }
+
+    /// Interns the value of `output`. Returns `None` if the history is full.
+    #[inline]
+    pub fn intern_output(&mut self, output: Output<Value<'_>>) -> Option<Output<Atom>> {
+        output.try_map(|value| self.values.intern(value))
+    }
+
+    /// Gathers the operations `ids` for sequential access.
+    #[inline]
+    pub fn run(&self, ids: &[OperationId]) -> Run<'_> {
+        Run::new(self, &self.records, ids)
+    }
+
+    /// Returns the minimum and maximum integer argument of any operation.
+    pub fn integers(&self) -> Option<(i64, i64)> {
+        self.integers
+    }
+
+    /// Like [`operation`](Self::operation), but always inlined, for the hottest loops.
+    #[inline(always)]
+    pub fn at_hand(&self, id: OperationId) -> Operation {
+        self.whole(&self.records[id.index()])
+    }
+
+    /// Returns the invocation time of `id`.
+    #[inline]
+    pub fn call(&self, id: OperationId) -> u64 {
+        self.records[id.index()].call
+    }
+
+    /// Returns the response time of `id`, if it completed.
+    #[inline]
+    pub fn returned(&self, id: OperationId) -> Option<u64> {
+        self.records[id.index()].returned()
+    }
+
+    /// Iterates over the index of each operation's key in [`keys`](Self::keys).
+    pub fn key_places(&self) -> impl Iterator<Item = u32> + use<'_> {
+        self.records.iter().map(|record| record.key)
+    }
+
+    /// Index of the operation `id` in [`OPERATIONS`].
+    #[inline]
+    pub fn row(&self, id: OperationId) -> usize {
+        self.records[id.index()].row()
+    }
+
+    /// Returns `false` only if `value` is neither an argument nor the response of `id`.
+    #[inline]
+    pub fn mentions(&self, id: OperationId, value: Atom) -> bool {
+        self.records[id.index()].mentions(value, &self.elsewhere)
+    }
+
+    /// Iterates over the invocation and response times of each operation in turn.
+    pub fn events(&self) -> impl Iterator<Item = u64> + use<'_> {
+        let moments = |record: &Record| [Some(record.call), record.returned()].into_iter().flatten();
+        self.records.iter().flat_map(moments)
+    }
+
+    /// Returns the index of the key of `id` in [`keys`](Self::keys).
+    #[inline]
+    pub fn key_place(&self, id: OperationId) -> u32 {
+        self.records[id.index()].key
+    }
+
+    /// Returns all keys, possibly including those of dropped operations.
+    #[inline]
+    pub fn keys(&self) -> &[Atom] {
+        self.keys.atoms()
+    }
+
+    /// Returns the number of operations with an unknown outcome, and the number that succeeded. A `contains` that
+    /// returned `false` counts as a success.
+    #[inline]
+    pub fn outcomes(&self) -> (usize, usize) {
+        let asks = OpInfo::find("contains");
+        let (mut unknown, mut succeeded) = (0, 0);
+        for record in &self.records {
+            match record.has_succeeded() {
+                None => unknown += 1,
+                Some(true) => succeeded += 1,
+                Some(false) => succeeded += usize::from(asks == Some(record.row())),
+            }
+        }
+        (unknown, succeeded)
+    }
+
+    /// Returns the number of distinct strings.
+    #[inline]
+    pub fn texts(&self) -> usize {
+        self.values.texts()
+    }
 
     /// Like [`describe`](Self::describe), but for a snapshot of an operation, such as before it completed.
-    #[doc(hidden)]
     pub fn describe_as(&self, operation: &Operation) -> String {
         operation::describe(self, operation)
     }

@@ -5,7 +5,7 @@ use super::levels;
 use super::{Service, Workload, list_items};
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
-use checker::transactions::{Anomaly, Isolation, IsolationVerdict, check_isolation};
+use checker::transactions::{Anomaly, IsolationVerdict, Level, check_isolation};
 use checker::{eventual, kafka};
 use serde_json::Value;
 use simulator::trace::format_value;
@@ -114,14 +114,14 @@ fn judge_kafka(records: &[&OperationRecord], history: &History) -> Vec<Finding> 
 /// Checks that a set or a counter has converged by the final reads.
 /// Returns the element, as JSON, that the failure `unexpected` of a set is about.
 pub(super) fn find_unexpected_element(history: &History) -> Option<String> {
-    let report = eventual::check(history, Some("set"), None, Some(history.import().final_reads())).ok()?;
+    let report = eventual::check(history, Some("set"), None, Some(&history.import().final_reads)).ok()?;
     let element = report.findings.iter().find_map(|finding| finding.element)?;
     Some(history.value(element).to_string())
 }
 
 fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let model = if service.is_set() { "set" } else { "counter" };
-    let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
+    let checked = eventual::check(history, Some(model), None, Some(&history.import().final_reads));
     let mut findings = read_report(checked.map_err(|error| error.to_string()));
     // For a wrong sum, the checker cites only the read. If there are few adds, as in a minimized run, those that ended
     // before the read are cited too.
@@ -191,7 +191,7 @@ fn judge_levels(workload: &Workload, history: &History) -> Vec<Finding> {
 }
 
 /// Lists the anomalies that `level` forbids, worst first. Messages name `demanded`, the level that the user asked for.
-fn list_anomalies(history: &History, level: Isolation, demanded: &str) -> Vec<Finding> {
+fn list_anomalies(history: &History, level: Level, demanded: &str) -> Vec<Finding> {
     // No key has an initial value, and only steps limit the search: neither memory nor a signal to stop.
     let checked = check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None);
     match checked.map(|found| found.verdict) {

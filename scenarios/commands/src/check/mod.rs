@@ -33,8 +33,8 @@ use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout, notice};
 use checker::consistency::SequentialOutcome;
 use checker::history::{History, Note};
-use checker::linearizability::Metered;
-use checker::transactions::Isolation;
+use checker::linearizability::Report;
+use checker::transactions::Level;
 use checker::unwritten::{self, UnwrittenRead};
 use squall_base::clock::Stopwatch;
 use squall_base::plain;
@@ -139,7 +139,7 @@ fn print(global: &Global, question: &Question<'_>, source: &Source, checked: &Ch
     let render =
         |verdict: &str, keys, details: &str| checked.render(&verdict.replace('-', " "), keys, details, layout());
     match answer {
-        Answer::Linearizability(metered) => print_linearizability(global, question, source, checked, metered),
+        Answer::Linearizability(report) => print_linearizability(global, question, source, checked, report),
         Answer::Witness(verified) => {
             let document = VerifyResult::new(checked);
             let details = if verified.is_ok() {
@@ -203,9 +203,9 @@ fn print_linearizability(
     question: &Question<'_>,
     source: &Source,
     checked: &Checked<'_>,
-    metered: &Metered,
+    report: &Report,
 ) {
-    let (args, history, report) = (question.args, checked.history, &metered.report);
+    let (args, history) = (question.args, checked.history);
     let stale = match &args.consistency {
         Consistency::Stale(bound) => Some(&*bound.text),
         _ => None,
@@ -221,7 +221,7 @@ fn print_linearizability(
         .filter(|_| report.model == "transactions" && report.keys == 1)
     {
         let mut strict = args.clone();
-        strict.consistency = Consistency::Isolation(Isolation::StrictSerializable);
+        strict.consistency = Consistency::Isolation(Level::StrictSerializable);
         strict.initial.get_or_insert(Initial::Empty);
         let strict = Question {
             args: &strict,
@@ -249,7 +249,7 @@ fn print_linearizability(
         }
         document.unwritten_read = Some(read.sentence);
     }
-    if report.refusal().is_some() && metered.is_out_of_memory {
+    if report.refusal().is_some() && report.is_out_of_memory {
         details += "the search for a smaller core has reached the limit of memory, which `--memory` raises\n";
     }
     output::verdict(global, &document, &document.verdict, || {

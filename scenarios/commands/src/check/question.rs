@@ -153,7 +153,7 @@ fn guess_unit(args: &CheckArgs, source: &mut Source) {
     let history = &mut source.history;
     // With a duration, `--unit` would change how that is read, so it could not state this guess.
     let may_guess = !args.no_guess && args.field.iter().all(|(ours, _)| ours != "duration");
-    let is_open = may_guess && args.unit == HistoryTimeUnit::Auto && history.import().ticks_per_unit() == Some(1);
+    let is_open = may_guess && args.unit == HistoryTimeUnit::Auto && history.import().ticks_per_unit == Some(1);
     if !is_open || !source.format.has_operations() || history.clock().is_known() {
         return;
     }
@@ -335,18 +335,13 @@ fn has_read(history: &History, value: Value<'_>) -> bool {
 
 /// Returns a database in which each register that the transactions of `history` touch holds `value`.
 fn fill_registers(history: &History, value: &OwnedValue) -> OwnedValue {
-    let items = |atom| {
-        if let Atom::List(list) = atom {
-            history.list(list)
-        } else {
-            &[]
-        }
-    };
     let accesses = history
         .operations()
         .flat_map(|operation| operation.op.arguments())
-        .flat_map(items);
-    let registers: BTreeSet<Atom> = accesses.filter_map(|&access| items(access).get(1).copied()).collect();
+        .flat_map(|accesses| history.items(accesses));
+    let registers: BTreeSet<Atom> = accesses
+        .filter_map(|&access| history.items(access).get(1).copied())
+        .collect();
     let entry = |register| OwnedValue::List(vec![history.value(register).into(), value.clone()]);
     OwnedValue::List(registers.into_iter().map(entry).collect())
 }
@@ -357,7 +352,7 @@ fn measure(args: &CheckArgs, bound: &Bound, subject: &mut Subject<'_>) -> Result
     let refuse = |what: String| CliError::from(FileError::bad(Path::new(&args.name()), what));
     let (import, text) = (subject.history.import(), &bound.text);
     let has_times = subject.format.has_operations() || subject.history.has_event_times();
-    let (ticks, shown) = match (bound.has_unit, import.known_clock(), import.ticks_per_unit()) {
+    let (ticks, shown) = match (bound.has_unit, import.known_clock, import.ticks_per_unit) {
         (true, ..) if !has_times => {
             return Err(refuse(format!(
                 "these events have no `time` to measure {text} on; record it"

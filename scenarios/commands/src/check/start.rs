@@ -8,7 +8,7 @@ use checker::consistency::SequentialOutcome;
 use checker::history::{History, Note};
 use checker::linearizability::{CheckError, Guide};
 use checker::recorded::start::{self, Guarantee, StartValue};
-use checker::transactions::IsolationFindings;
+use checker::transactions::IsolationReport;
 use checker_readings::readings::{LITERAL, Outcome};
 use squall_search::store::history::read_witness;
 
@@ -143,9 +143,10 @@ pub(super) fn solve(
         (None, _) => {
             let guide = Guide {
                 should_stop,
-                ..Guide::default()
+                memory_max: Some(memory_max),
+                order: None,
             };
-            let solved = start::check_history_within(history, model, options, guide, memory_max)?;
+            let solved = start::check_history_guided(history, model, options, guide)?;
             (Answer::Linearizability(Box::new(solved.answer)), solved.start)
         }
     }))
@@ -155,7 +156,7 @@ pub(super) fn solve(
 fn blames_innocent(empty: &Answer, open: &Answer) -> bool {
     match (empty, open) {
         (Answer::Linearizability(empty), Answer::Linearizability(open)) => {
-            empty.report.refusal().map(|it| it.stuck.id) != open.report.refusal().map(|it| it.stuck.id)
+            empty.refusal().map(|it| it.stuck.id) != open.refusal().map(|it| it.stuck.id)
         }
         (
             Answer::Sequential(SequentialOutcome::Inconsistent(empty)),
@@ -168,7 +169,7 @@ fn blames_innocent(empty: &Answer, open: &Answer) -> bool {
 }
 
 /// Counts the anomalies that are reads of a value which nobody wrote.
-fn count_unwritten(findings: &IsolationFindings) -> usize {
+fn count_unwritten(findings: &IsolationReport) -> usize {
     let unwritten = findings
         .counts
         .iter()

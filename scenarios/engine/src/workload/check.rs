@@ -276,8 +276,8 @@ fn search(lines: &[Line], states: States, clock: Clock, predict: &Predict<'_>) -
     // A run that nobody waits for any longer would otherwise keep a processor busy.
     let should_stop = || model.0.borrow().count() > STATES_MAX + 4 * lines.len() || is_abandoned();
     let guide = Guide {
-        order: None,
         should_stop: Some(&should_stop),
+        ..Guide::default()
     };
     let report = check_guided(&history, &model, &options, guide).expect("the model takes every operation");
     if let Some(call) = model.0.borrow().false_read {

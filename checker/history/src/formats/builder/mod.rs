@@ -273,7 +273,7 @@ impl<'o> Builder<'o> {
     /// Returns the history. `place_of` finds the record in a line.
     pub(crate) fn finish(mut self, place_of: &dyn Fn(u64) -> Option<Place>) -> Result<History, HistoryError> {
         if !self.options.weighs_readings {
-            doubts::keep(&mut self.history, self.unknown.has_key_field)
+            doubts::judge(&self.history, self.unknown.has_key_field)
                 .map_err(|(line, what)| place_of(line).unwrap_or(Place::START).refuse(what))?;
         }
         if let Some((line, count)) = self.markers {

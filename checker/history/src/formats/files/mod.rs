@@ -33,8 +33,6 @@ pub struct Files<'s> {
     pub names: Vec<String>,
     /// The files that were opened so far; `None` for one that is empty, or that has been imported.
     opened: Vec<Option<OpenFile<'s>>>,
-    /// The syntax of all files, if the caller knows it.
-    known: Option<Syntax>,
     /// The syntax of the first file that is not empty.
     first: Option<Syntax>,
     /// For each file that the last pass has reached, the number that was added to its lines.
@@ -54,20 +52,15 @@ impl<'s> Files<'s> {
             can_reopen: false,
             names: Vec::new(),
             opened: Vec::new(),
-            known: None,
             first: None,
             starts: Vec::new(),
         }
     }
 
-    pub(super) fn single(source: &'s mut dyn BufRead, known: Option<Syntax>) -> Self {
+    pub(super) fn single(source: &'s mut dyn BufRead) -> Self {
         let mut source = Some(source);
         let open: Opener<'s> = Box::new(move |_| Ok(Box::new(source.take().expect("a file is opened once"))));
-        Files {
-            known,
-            first: known,
-            ..Files::new(1, open)
-        }
+        Files::new(1, open)
     }
 
     pub fn count(&self) -> usize {
@@ -225,7 +218,7 @@ impl<'s> Files<'s> {
         if index == self.opened.len() {
             let held: usize = self.opened.iter().flatten().map(|file| file.text.kept.len()).sum();
             let text = Rewindable::open((self.open)(index)?, options.bytes_max.saturating_sub(held as u64))?;
-            match self.known.map_or_else(|| detect_syntax(&text.kept, options), Ok) {
+            match detect_syntax(&text.kept, options) {
                 Ok(syntax) => {
                     self.first.get_or_insert(syntax);
                     self.opened.push(Some(OpenFile { text, syntax }));
