@@ -30,7 +30,7 @@ use checker::sort;
 use lasting::Lasting;
 use simulator::exposure::Domain;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::{HostedProcess};
+use squall_scenario::harness::HostedProcess;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
 

@@ -15,9 +15,7 @@ use simulator::DiskModel;
 pub(crate) fn blank_scenario(known: &KnownNames) -> Scenario {
     Scenario {
         known: *known,
-        settings: Settings {
-            values: Vec::new(),
-        },
+        settings: Settings { values: Vec::new() },
         name: String::new(),
         about: String::new(),
         cluster: Cluster {

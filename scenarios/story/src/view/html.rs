@@ -8,8 +8,8 @@ use html_escape::encode_quoted_attribute;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use squall_base::plain;
-use squall_base::shell::quote_argument;
 use squall_base::recorded_scenario::RecordedScenario;
+use squall_base::shell::quote_argument;
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");

@@ -4,7 +4,7 @@ use crate::keys::fault::shared::{is_role, parse_nodes};
 use crate::keys::pass::Keys;
 use crate::spec::fault::Signalling;
 use crate::spec::group::is_group;
-use crate::spec::processes::{HostedProcess};
+use crate::spec::processes::HostedProcess;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
