@@ -58,7 +58,6 @@ impl ThreadHandle {
     }
 
     /// Returns a handle that stands for all threads of the process with this ID.
-    #[doc(hidden)]
     pub fn of_process(process: u32) -> Self {
         Self(Some(format!("/proc/{process}").into()))
     }
@@ -85,7 +84,6 @@ pub struct BusyMeter {
 
 impl BusyMeter {
     /// Says that the next sample is of another thread, whose time is added to that of the earlier ones.
-    #[doc(hidden)]
     pub fn change_thread(&mut self) {
         self.last = None;
     }
@@ -174,7 +172,6 @@ thread_local! {
 }
 
 /// Counts CPU time as the calling thread's, because another thread or process has used it while this one waited.
-#[doc(hidden)]
 pub fn add_delegated_time(cpu: Duration) {
     DELEGATED.set(DELEGATED.get() + cpu);
 }
@@ -182,7 +179,6 @@ pub fn add_delegated_time(cpu: Duration) {
 static CHILD_NANOS: AtomicU64 = AtomicU64::new(0);
 
 /// Counts the CPU time of a child that the OS does not add to ours, because it lives on or has another parent.
-#[doc(hidden)]
 pub fn add_child_time(cpu: Duration) {
     CHILD_NANOS.fetch_add(cpu.as_nanos() as u64, Ordering::Relaxed);
     add_delegated_time(cpu);
@@ -210,10 +206,7 @@ fn cpu_time() -> Option<Duration> {
 
 /// Returns the CPU time used by the process with this ID, or `None` if the OS does not report it.
 pub fn cpu_time_of(process: u32) -> Option<Duration> {
-    read_ticks(
-        &std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?,
-        OWN_TIME,
-    )
+    ThreadHandle::of_process(process).cpu()
 }
 
 /// Sums the user time in `field` of `stat` and the system time after it.
@@ -243,6 +236,11 @@ mod tests {
         assert_eq!(read_ticks(stat, CHILDREN_TIME), Some(Duration::from_millis(1200)));
         assert_eq!(read_ticks("7 (a) R 1", OWN_TIME), None);
         assert_eq!(read_ticks("", OWN_TIME), None);
+    }
+
+    #[test]
+    fn fresh_seeds_differ() {
+        assert_ne!(fresh_seed(), fresh_seed());
     }
 
     #[cfg(target_os = "linux")]

@@ -15,19 +15,16 @@ static NAME: OnceLock<String> = OnceLock::new();
 static COMMIT: OnceLock<&'static str> = OnceLock::new();
 
 /// Sets the commit of Squall. Only Squall's own binary knows it: another program has it in its `Cargo.lock`.
-#[doc(hidden)]
 pub fn built_from(commit: &'static str) {
     let _ = COMMIT.set(commit);
 }
 
 /// Returns the commit of Squall, if it is known.
-#[doc(hidden)]
 pub fn commit() -> Option<&'static str> {
     COMMIT.get().copied()
 }
 
 /// Sets the name from the path used to start the program. The first name set wins.
-#[doc(hidden)]
 pub fn started_as(path: Option<&OsStr>) {
     if let Some(name) = path.and_then(name_in) {
         let _ = NAME.set(name);
@@ -48,13 +45,11 @@ pub fn name() -> &'static str {
 }
 
 /// Returns the name to record in output files, or `None` if it is the default.
-#[doc(hidden)]
 pub fn told() -> Option<String> {
     (name() != OURS).then(|| name().to_owned())
 }
 
 /// Substitutes the program's name into the commands mentioned in `text`.
-#[doc(hidden)]
 pub fn named(text: &str) -> Cow<'_, str> {
     renamed(text, name())
 }

@@ -50,7 +50,6 @@ const FRACTION_DIGITS_MAX: usize = 18;
 
 /// Why a text is not a quantity.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Flaw<'a> {
     /// There are no digits where the number should be.
     NoNumber,

@@ -103,7 +103,7 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     Findings::at(out, global).import_earlier();
     let mut failures = Vec::new();
     let mut next_line = progress::HEARTBEAT;
-    let ended = squall_search::explore::explore_in_full(&exploration, &interrupted, |progress, found| {
+    let report = squall_search::explore::explore(&exploration, &interrupted, |progress, found| {
         // Save each failure right away, so that the file in its replay command cannot be lost.
         for found in &found[failures.len()..] {
             let failed = save_failure(found, &subjects, out, global);
@@ -131,12 +131,11 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }
-    if ended.is_crippled {
+    if report.is_crippled {
         output::warn(&"stopped early, because too many runs are stuck: `sweep` can go on after any number of them");
     }
     let name = |left| name_unfinished(left, &subjects);
-    let report = &ended.report;
-    let unfinished: Vec<UnfinishedRow> = ended.unfinished.iter().map(name).collect();
+    let unfinished: Vec<UnfinishedRow> = report.unfinished.iter().map(name).collect();
     if report.runs == 0 && !report.interrupted && unfinished.is_empty() {
         let why = "--time was up before the first run began: nothing was tested";
         return Err(CliError::Nothing(why.to_owned()));
@@ -144,7 +143,7 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     for (failed, found) in failures.iter_mut().zip(&report.found) {
         failed.count = found.count;
     }
-    let mut result = ExploreResult::new(&exploration, &ended, failures, unfinished, signals::exit_code());
+    let mut result = ExploreResult::new(&exploration, &report, failures, unfinished, signals::exit_code());
     result.warnings = subjects.iter().flat_map(|subject| subject.warnings.clone()).collect();
     output::verdict(global, &result, &result.verdict_line(), || result.text());
     if result.judgement == Judgement::Passed {

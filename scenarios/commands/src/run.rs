@@ -45,6 +45,6 @@ pub(crate) fn run(args: &RunArgs, global: &Global) -> Done {
         isolated: args.isolate.limits(),
         ..args.changes.loader(global).load(&args.scenario)?
     };
-    let seed = args.seed.unwrap_or_else(squall_search::host::fresh_seed);
+    let seed = args.seed.unwrap_or_else(squall_base::clock::fresh_seed);
     run_seed(&subject, seed, &args.outputs, global)
 }

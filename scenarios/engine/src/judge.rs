@@ -18,7 +18,6 @@ use squall_scenario::scenario::Scenario;
 
 /// What is known of some runs. The default is that nothing is wrong with them.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Evidence<'a> {
     /// The scenarios that were to be tested.
     pub scenarios: &'a [Scenario],
@@ -57,7 +56,6 @@ impl<'a> Evidence<'a> {
 
 /// What to think of a run that was cut off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CutOff {
     /// It was making progress, like any run that happens to be under way when the time is up.
     Harmless,
@@ -67,7 +65,6 @@ pub enum CutOff {
 
 /// The intended differences between the callers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Policy {
     /// Every scenario must have run, and must have exercised what it sets out to: `sweep`, `merge`, the queue and
     /// `check!`.
@@ -85,7 +82,6 @@ pub enum Policy {
 
 /// What some runs amount to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Judgement {
     /// Nothing failed, and enough was tested.
     Passed,
@@ -101,7 +97,6 @@ pub enum Judgement {
 
 /// The first reason why runs without a failure are no pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Doubt {
     /// A run ended without a verdict, for example at a limit, or at something that cannot be simulated.
     RunWithoutVerdict,
@@ -163,14 +158,12 @@ impl Judgement {
 }
 
 /// Returns the footer for the trace of a run of `scenario`, with the verdict that its story and its page then show.
-#[doc(hidden)]
 pub fn judge_trace(scenario: &Scenario, report: &RunReport) -> TraceFooter {
     let failure = expectation::judged(scenario, report.failure.clone());
     write_footer(report, Judgement::of_failure(failure.as_ref()).exit_code())
 }
 
 /// Like [`judge_trace`], for a run that has been judged already.
-#[doc(hidden)]
 pub fn write_footer(report: &RunReport, exit_code: u8) -> TraceFooter {
     let mut footer = report.trace_footer();
     footer.counts.insert(exit::IN_TRACE.to_owned(), exit_code.into());

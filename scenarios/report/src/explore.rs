@@ -9,7 +9,7 @@ use squall_base::seed::format_seed;
 use squall_base::text::{counted, grouped, span};
 use squall_engine::judge::{Doubt, Evidence, Judgement, Policy, judge};
 use squall_engine::verdict::Failure;
-use squall_search::explore::{EndedExploration, Exploration, Strategy};
+use squall_search::explore::{Exploration, ExplorationReport, Strategy};
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -83,13 +83,12 @@ impl ExploreResult {
     /// Judges a search, and sums it up. `signal_code` is the exit code if it was interrupted.
     pub fn new(
         exploration: &Exploration<'_>,
-        ended: &EndedExploration,
+        report: &ExplorationReport,
         failures: Vec<ExploreFailure>,
         unfinished: Vec<UnfinishedRow>,
         signal_code: u8,
     ) -> Self {
-        let report = &ended.report;
-        let mut evidence = Evidence::of(exploration.scenarios, &ended.plain_tallies);
+        let mut evidence = Evidence::of(exploration.scenarios, &report.plain_tallies);
         for failed in &failures {
             evidence.add_failure(&failed.failure);
         }
@@ -101,11 +100,11 @@ impl ExploreResult {
         Self {
             schema: "squall-explore/2",
             not_exercised: if has_found_nothing {
-                ended.omissions.clone()
+                report.omissions.clone()
             } else {
                 Vec::new()
             },
-            scenarios_not_run: if has_found_nothing { ended.scenarios_not_run } else { 0 },
+            scenarios_not_run: if has_found_nothing { report.scenarios_not_run } else { 0 },
             warnings: Vec::new(),
             unchecked: Unchecked::new(exploration.scenarios),
             tool: TOOL,

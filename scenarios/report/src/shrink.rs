@@ -37,17 +37,10 @@ pub struct ShrinkSummary {
     replay: String,
     /// Lines on the rules of the file system that the failure needs, if its run has met any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    file_rules: Vec<String>,
+    pub file_rules: Vec<String>,
 }
 
 impl ShrinkSummary {
-    /// Adds the lines on the rules of the file system that the failure needs.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn needing(self, file_rules: Vec<String>) -> Self {
-        Self { file_rules, ..self }
-    }
-
     /// Updates the paths after the capsule has been copied to `folder`.
     pub fn moved(self, folder: &Path) -> Self {
         let capsule = folder.join(self.capsule.file_name().unwrap_or_default());
@@ -59,7 +52,6 @@ impl ShrinkSummary {
     }
 
     /// Returns whether the capsule is smaller than the seed's run.
-    #[doc(hidden)]
     pub fn has_shrunk(&self) -> bool {
         has_shrunk(&self.before, &self.after)
     }
@@ -103,9 +95,7 @@ impl ShrinkSummary {
             self.replay,
         )
     }
-}
 
-impl ShrinkSummary {
     /// Writes a shrunk capsule to `folder`, unless a smaller one with the same signature is already there.
     ///
     /// # Errors
@@ -230,7 +220,6 @@ impl<'a> ShrinkResult<'a> {
     }
 
     /// Returns the words that begin the result.
-    #[doc(hidden)]
     pub fn verdict(&self) -> &'static str {
         if has_shrunk(&self.before, &self.after) {
             "shrunk"

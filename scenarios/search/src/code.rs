@@ -17,7 +17,6 @@ pub(crate) const PROGRAM_HASH: &str = "sha256";
 
 /// The code that made some runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Code {
     /// Git's commit in the directory in which the runs began, with `+` if tracked files were modified; null outside a
     /// repository.

@@ -1,6 +1,6 @@
-//! The host that runs a search: its name, its date, and the arbitrary seeds that it starts from.
+//! The host that runs a search: its name and its date.
 //!
-//! No decision in a run may depend on these: a fresh seed is printed before it is used, and the rest is only displayed.
+//! No decision in a run may depend on these: they are only displayed.
 
 #![expect(
     clippy::disallowed_types,
@@ -9,7 +9,6 @@
 )]
 
 use chrono::{DateTime, Local, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone, Utc};
-pub use squall_base::clock::fresh_seed;
 use std::time::{Duration, SystemTime};
 
 /// Returns the host name, or `None` if the OS does not report it.
@@ -54,10 +53,5 @@ mod tests {
         let now = DateTime::parse_from_rfc3339("2026-03-01T22:30:00+02:00").unwrap();
         let minutes = |hour| between(&now, NaiveTime::from_hms_opt(hour, 0, 0).unwrap()).as_secs() / 60;
         assert_eq!([23, 7, 22].map(minutes), [30, 510, 1410]);
-    }
-
-    #[test]
-    fn fresh_seeds_differ() {
-        assert_ne!(fresh_seed(), fresh_seed());
     }
 }

@@ -10,7 +10,7 @@
 //! | `explore` | the search for deep bugs |
 //! | `bugs` | how quickly planted bugs are found, also without the properties or a part of the storm (`bugs/ablation`); gated bugs share their runs (`bugs/trial`) |
 //! | `campaign` | the state that is kept between nightly sweeps |
-//! | `host` | the host's name, its time of day, and fresh seeds |
+//! | `host` | the host's name and its time of day |
 //!
 //! What only the stories and the command line need is behind the feature `cli`:
 //!

@@ -4,7 +4,7 @@
 use crate::error::LoadError;
 use crate::store::header::Header;
 use crate::subject::Subject;
-use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, sweep};
+use crate::sweep::{Seeds, Sweep, sweep};
 use squall_engine::scenario::Scenario;
 use std::fmt;
 use std::sync::atomic::AtomicBool;
@@ -185,14 +185,6 @@ impl fmt::Display for Shard {
 /// The duration of the sample used to size the shards.
 const SAMPLE: Duration = Duration::from_secs(3);
 
-/// An observer of a sweep that shows nothing.
-struct Silent;
-
-impl SweepObserver for Silent {
-    fn progress(&mut self, _: &SweepProgress) {}
-    fn found(&mut self, _: &Group) {}
-}
-
 /// Returns how many shards the sweep that `header` defines needs, for each to take `time` on one thread. It times the
 /// first seeds on this machine, and extrapolates.
 ///
@@ -212,7 +204,7 @@ pub fn count_shards(subjects: &[Subject], header: &Header, time: Duration) -> Re
         verify_every: 0,
         isolation: isolation.as_ref(),
     };
-    let report = sweep(&plan, &AtomicBool::new(false), &mut Silent);
+    let report = sweep(&plan, &AtomicBool::new(false), &mut ());
     let sample_runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
     let sample_ms = report.cpu.unwrap_or(report.wall).as_millis();
     let total_runs = u128::from(header.seeds.count()) * scenarios.len() as u128;

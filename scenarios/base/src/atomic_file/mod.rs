@@ -214,7 +214,6 @@ pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Makes the processes that change one folder take turns, until it is dropped.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct FolderLock(Option<File>);
 
 impl FolderLock {

@@ -14,7 +14,7 @@ use squall_base::text::counted;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_report::bugs::chart;
 use squall_report::bugs::measurement::{BugsResult, describe_trial};
-use squall_search::bugs::{Finding, FinishedTrial, Plan, TrialProgress, resume_in_full};
+use squall_search::bugs::{Finding, FinishedTrial, Plan, TrialProgress, resume};
 use squall_search::explore::Strategy;
 use squall_search::store::draft::Draft;
 use squall_search::store::trials::Trials;
@@ -133,7 +133,7 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
         measuring::show_progress(bar.as_ref(), progress);
     };
     let warn = |finding: &Finding| progress::suspend(bar.as_ref(), || tell_unrelated(&subjects, finding));
-    let reports = resume_in_full(&plan, &known, &interrupted, observe, warn);
+    let reports = resume(&plan, &known, &interrupted, observe, warn);
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }

@@ -3,7 +3,6 @@
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
-use squall_base::program;
 use squall_engine::judge::judge_trace;
 use squall_engine::run::RunOptions;
 use squall_search::error::LoadError;
@@ -73,16 +72,7 @@ impl Bounded {
         if self.fits() {
             return Ok(self.builder);
         }
-        Err(FileError::BadFile {
-            path: path.to_owned(),
-            what: format!(
-                "the trace exceeds the in-memory limit of {} lines and {} bytes; \
-                 `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
-                Length::HELD.events,
-                Length::HELD.bytes,
-                program = program::name(),
-            ),
-        })
+        Err(Length::HELD.refuse(path))
     }
 }
 

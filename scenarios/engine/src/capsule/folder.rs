@@ -13,7 +13,6 @@ impl Capsule {
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    #[doc(hidden)]
     pub fn save_new(&self, folder: &Path, stem: &str, ending: &str) -> io::Result<PathBuf> {
         atomic_file::create_folder(folder)?;
         atomic_file::write_numbered(folder, stem, ending, self.to_json().as_bytes())

@@ -2,9 +2,8 @@
 
 use squall_run::run::{RunOptions, RunReport};
 use squall_scenario::scenario::Scenario;
-use std::ops::Deref;
 
-/// A run that starts from a seed and may leave it later, such as `squall::explore::Candidate`.
+/// A run that starts from a seed and may leave it later, such as a `Candidate` of `explore`.
 pub trait ProposedRun {
     /// Returns the seed that the run starts from.
     fn seed(&self) -> u64;
@@ -17,23 +16,4 @@ pub trait ProposedRun {
 
     /// Carries out the run. The result is the same every time.
     fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport;
-}
-
-// A generic argument is not coerced, so without this `of_candidate` would refuse a `&Box<Candidate>`.
-impl<P: Deref<Target: ProposedRun>> ProposedRun for P {
-    fn seed(&self) -> u64 {
-        (**self).seed()
-    }
-
-    fn is_plain(&self) -> bool {
-        (**self).is_plain()
-    }
-
-    fn resolve(&self, scenario: &Scenario) -> Scenario {
-        (**self).resolve(scenario)
-    }
-
-    fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport {
-        (**self).run(scenario, options)
-    }
 }

@@ -32,7 +32,6 @@ pub(super) enum Input {
 
 /// What an [`Attempt`] has come to.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct EndedAttempt {
     /// Why it did not pass.
     pub failure: Option<Failure>,

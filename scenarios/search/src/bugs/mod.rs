@@ -153,24 +153,7 @@ impl FinishedTrial {
 /// Runs the plan's trials. Once `interrupted` is set, no new run starts and unfinished trials are omitted. A run that
 /// makes no progress is its trial's finding, `process/timeout`; after too many of those the rest is omitted too.
 pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnMut(TrialProgress)) -> Vec<BugReport> {
-    resume(plan, &[], interrupted, |progress, _| observer(progress))
-}
-
-/// Runs those of the plan's trials that are not `known` from earlier, and returns a report of all trials for each bug.
-/// The observer receives each new trial as it finishes.
-pub fn resume(
-    plan: &Plan<'_>,
-    known: &[FinishedTrial],
-    interrupted: &AtomicBool,
-    mut observer: impl FnMut(TrialProgress, Option<&FinishedTrial>),
-) -> Vec<BugReport> {
-    resume_in_full(
-        plan,
-        known,
-        interrupted,
-        |progress, ended, _| observer(progress, ended),
-        |_| {},
-    )
+    resume(plan, &[], interrupted, |progress, _, _| observer(progress), |_| {})
 }
 
 /// Runs those of the plan's trials that are not `known` from earlier, and returns a report of all trials for each bug.
@@ -178,7 +161,7 @@ pub fn resume(
 /// `observer` receives the progress, the trial that has just ended if there is one, and that trial's failure if its
 /// run was stuck. `on_unrelated` receives the failures that happen without any bug too, and so are no trial's finding.
 /// It is called once for each signature, the name that failures of one kind share.
-pub fn resume_in_full(
+pub fn resume(
     plan: &Plan<'_>,
     known: &[FinishedTrial],
     interrupted: &AtomicBool,

@@ -171,7 +171,7 @@ fn a_run_that_fails_without_the_bug_too_is_told_and_does_not_find_it() {
     };
     let mut told = Vec::new();
     let tell = |finding: &Finding| told.push(finding.seed);
-    let reports = resume_in_full(&plan, &[], &AtomicBool::new(false), |_, _, _| {}, tell);
+    let reports = resume(&plan, &[], &AtomicBool::new(false), |_, _, _| {}, tell);
     assert_eq!((reports[0].times_found(), reports[0].trials[0].runs), (0, 3));
     assert_eq!(told, [0]);
 }

@@ -102,7 +102,7 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], worker: &Worker<IfStuck, T
     let watch = ThreadStopwatch::start();
     let strategy = plan.strategy.unwrap_or(Strategy::Random);
     let mut group = TrialGroup::new(plan, keys, strategy, worker);
-    let mut search = Search::new(plan.scenarios, strategy, group.range * RANGE);
+    let mut search = Search::new(plan.scenarios, strategy, group.range * RANGE, None);
     // The CPU time spent in `judge`. It repeats runs only for the sake of the measurement, so no trial pays for it.
     let mut uncharged = Duration::ZERO;
     let budget = if group.blind { plan.blind_budget } else { plan.budget };

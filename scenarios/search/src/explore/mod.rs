@@ -96,6 +96,16 @@ pub struct ExplorationReport {
     pub wall: Duration,
     /// CPU time, or `None` if the OS does not report it.
     pub cpu: Option<Duration>,
+    /// The first candidate of each batch that a time limit or an interrupt cut off. They are not counted.
+    pub unfinished: Vec<Unfinished<Candidate>>,
+    /// Whether it ended because too many of its runs were stuck.
+    pub is_crippled: bool,
+    /// What its plain seeds never exercised, such as a kind of operation. Each is inconclusive, as in a sweep.
+    pub omissions: Vec<Failure>,
+    /// The number of scenarios that had no run.
+    pub scenarios_not_run: usize,
+    /// The totals of each scenario's plain seeds. Steered runs share their past, so they are no sample of it.
+    pub plain_tallies: Vec<Tally>,
 }
 
 /// The first failure found with a given signature.
@@ -124,25 +134,6 @@ pub struct ExplorationProgress {
     pub elapsed: Duration,
 }
 
-/// An exploration that has ended.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct EndedExploration {
-    /// What its runs have shown.
-    pub report: ExplorationReport,
-    /// The first candidate of each batch that a time limit or an interrupt cut off. They are not counted.
-    pub unfinished: Vec<Unfinished<Candidate>>,
-    /// Whether it ended because too many of its runs were stuck.
-    pub is_crippled: bool,
-    /// What its plain seeds never exercised, such as a kind of operation. Each is inconclusive, as in a sweep.
-    pub omissions: Vec<Failure>,
-    /// The number of scenarios that had no run.
-    pub scenarios_not_run: usize,
-    /// The totals of each scenario's plain seeds. Steered runs share their past, so they are no sample of it.
-    #[doc(hidden)]
-    pub plain_tallies: Vec<Tally>,
-}
-
 /// Runs an exploration, reporting its progress and all failures so far to `observer` after each batch, and several
 /// times a second while none ends. When `interrupted` is set, the batches that have begun have 0.3 s to finish.
 ///
@@ -150,22 +141,16 @@ pub struct EndedExploration {
 pub fn explore(
     exploration: &Exploration<'_>,
     interrupted: &AtomicBool,
-    observer: impl FnMut(ExplorationProgress, &[ExplorationFailure]),
-) -> ExplorationReport {
-    explore_in_full(exploration, interrupted, observer).report
-}
-
-/// Runs generation after generation until a limit is reached, `interrupted` is set or too many runs are stuck. Returns
-/// the report, and the runs that were cut off. `observer` gets the progress and all failures so far after each batch.
-pub fn explore_in_full(
-    exploration: &Exploration<'_>,
-    interrupted: &AtomicBool,
     mut observer: impl FnMut(ExplorationProgress, &[ExplorationFailure]),
-) -> EndedExploration {
+) -> ExplorationReport {
     let watch = Stopwatch::start();
     let scenarios: Arc<[Scenario]> = exploration.scenarios.into();
-    let mut search =
-        Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
+    let mut search = Search::new(
+        exploration.scenarios,
+        exploration.strategy,
+        exploration.seed,
+        exploration.plain,
+    );
     let mut report = ExplorationReport::default();
     let mut remainder = Remainder::default();
     let mut plain_tallies = vec![Tally::default(); scenarios.len()];
@@ -209,17 +194,18 @@ pub fn explore_in_full(
             !exploration.is_done(&report)
         });
     }
-    report.interrupted = interrupted.load(Ordering::Relaxed);
-    report.wall = watch.elapsed();
-    report.cpu = watch.cpu();
+    let (wall, cpu) = (watch.elapsed(), watch.cpu());
     let omissions = judge::list_omissions(&Evidence::of(&scenarios, &plain_tallies), Policy::Search);
-    EndedExploration {
-        report,
+    ExplorationReport {
+        interrupted: interrupted.load(Ordering::Relaxed),
+        wall,
+        cpu,
         omissions: omissions.into_iter().map(|omission| omission.failure).collect(),
         scenarios_not_run: scenarios.len() - scenarios_run.len(),
         unfinished: remainder.unfinished,
         plain_tallies,
         is_crippled: remainder.has_too_many_stuck,
+        ..report
     }
 }
 
@@ -246,7 +232,7 @@ struct Generation {
     next: AtomicUsize,
 }
 
-/// What a generation did not get done. See [`EndedExploration`].
+/// What a generation did not get done. See [`ExplorationReport`].
 #[derive(Default)]
 struct Remainder {
     unfinished: Vec<Unfinished<Candidate>>,

@@ -82,14 +82,15 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search. Panics if `scenarios` is empty.
-    pub fn new(scenarios: &'a [Scenario], strategy: Strategy, first_seed: u64) -> Self {
+    /// Creates a search. It begins to steer after `plain` runs, or with `None` once plain seeds reach no new states.
+    /// Panics if `scenarios` is empty.
+    pub fn new(scenarios: &'a [Scenario], strategy: Strategy, first_seed: u64, plain: Option<u64>) -> Self {
         assert!(!scenarios.is_empty(), "a search has a scenario");
         Self {
             scenarios,
             strategy,
             stream: Stream::new(first_seed, "explore", 0),
-            warm_up: WarmUp::default(),
+            warm_up: WarmUp::of(plain),
             schedule: Schedule::new(scenarios.len(), &look_up_shares(scenarios)),
             first_seed,
             plain: 0,
@@ -97,13 +98,6 @@ impl<'a> Search<'a> {
             learned_faults: LearnedFaults::default(),
             needs: BTreeMap::new(),
         }
-    }
-
-    /// Begins to steer after this many runs, even if plain seeds still reach new states.
-    #[must_use]
-    pub fn steering_after(mut self, runs: Option<u64>) -> Self {
-        self.warm_up = WarmUp::of(runs);
-        self
     }
 
     /// Returns the number of distinct situations, orders of two situations, and shapes of the cluster seen so far.

@@ -21,7 +21,7 @@ fn sighted() -> RunOptions {
 /// Returns the first futures that have two branches, and every run before them.
 fn twice_branched(swarm: &Scenario) -> (Vec<CandidateOutcome>, Vec<CandidateOutcome>) {
     let (mut search, mut before) = (
-        Search::new(std::slice::from_ref(swarm), Strategy::Branch, 0).steering_after(Some(8)),
+        Search::new(std::slice::from_ref(swarm), Strategy::Branch, 0, Some(8)),
         Vec::new(),
     );
     loop {

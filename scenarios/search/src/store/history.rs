@@ -13,10 +13,7 @@ use std::path::{Path, PathBuf};
 
 /// Reads a witness that `squall check --witness` has written.
 pub fn read_witness(path: &Path, history: &History) -> Result<Witness, FileError> {
-    let bad = |what: String| FileError::BadFile {
-        path: path.to_owned(),
-        what,
-    };
+    let bad = |what: String| FileError::bad(path, what);
     // This exceeds the size of any witness for this history, even with one number per line.
     let bytes_max = WITNESS_BYTES + WITNESS_BYTES_PER_OPERATION * history.len() as u64;
     let mut limited = Input::open(path)?

@@ -17,12 +17,7 @@ const TRACE_BYTES_MAX: usize = 1 << 30;
 
 /// Reads a trace into memory, abbreviating long messages. A truncated trace is read as far as it goes.
 pub fn read_trace(path: &Path) -> Result<Trace, LoadError> {
-    parse_trace(Input::open(path)?)
-}
-
-/// Reads the trace in an open file into memory. Fails if it is invalid or too long, but not if it is truncated.
-pub(super) fn parse_trace(input: Input) -> Result<Trace, LoadError> {
-    let mut trace = TraceReader::new(input)?.allow_truncated().abbreviating();
+    let mut trace = TraceReader::open(path)?.allow_truncated().abbreviating();
     let mut buffer = TraceBuffer::default();
     while let Some(event) = trace.next_event()? {
         buffer.take(event);
@@ -54,6 +49,17 @@ impl Length {
     /// Returns whether neither count exceeds `limit`.
     pub fn is_within(self, limit: Self) -> bool {
         self.events <= limit.events && self.bytes <= limit.bytes
+    }
+
+    /// Returns the error for the trace at `path`, which exceeds this limit.
+    pub fn refuse(self, path: &Path) -> FileError {
+        let Self { events, bytes } = self;
+        let program = program::name();
+        let what = format!(
+            "the trace exceeds the in-memory limit of {events} lines and {bytes} bytes; \
+             `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length"
+        );
+        FileError::bad(path, what)
     }
 }
 
@@ -101,18 +107,7 @@ impl TraceBuffer {
         if !self.is_too_long {
             return Ok(self.events);
         }
-        let what = format!(
-            "the trace exceeds the in-memory limit of {} lines and {} bytes; \
-             `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
-            self.limit.events,
-            self.limit.bytes,
-            program = program::name(),
-        );
-        Err(FileError::BadFile {
-            path: path.to_owned(),
-            what,
-        }
-        .into())
+        Err(self.limit.refuse(path).into())
     }
 }
 

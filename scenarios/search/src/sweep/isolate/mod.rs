@@ -54,7 +54,6 @@ impl Limits {
     };
 
     /// Returns how many threads of one process can allocate side by side under the cap on memory.
-    #[doc(hidden)]
     pub fn count_threads(self) -> usize {
         // glibc reserves 64 MiB of address space for the arena of each. That may take an eighth of the cap.
         const BYTES_PER_THREAD: u64 = 512 << 20;
@@ -63,7 +62,6 @@ impl Limits {
 
     /// Returns the variable, with its value, that keeps the arenas of idle threads from using up the cap on memory.
     /// Returns `None` if there is no cap, or if a process inherits that variable anyway.
-    #[doc(hidden)]
     pub fn bound_arenas(self) -> Option<(&'static str, String)> {
         const ARENAS: &str = "MALLOC_ARENA_MAX";
         let is_needed = self != Self::NONE && std::env::var_os(ARENAS).is_none();
@@ -72,7 +70,6 @@ impl Limits {
 }
 
 /// The limits that a command line gives.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GivenLimits {
     /// `--isolate`.
@@ -118,7 +115,6 @@ impl Isolation {
     /// Starts one worker and ends it once it is ready, so that later ones find its compiled module in the cache.
     ///
     /// A module is compiled anew for a process with a memory limit, and that must not use up a sweep's time limit.
-    #[doc(hidden)]
     pub fn warm_up(&self, interrupted: &AtomicBool) {
         if self.limits != Limits::NONE {
             // If it cannot start, the first run will report that.
@@ -140,21 +136,12 @@ enum WorkerReply {
     Panicked,
 }
 
-/// Runs the worker's side of the pipe: reads one job number per line and replies to each, until the input ends.
-///
-/// # Errors
-/// Returns an error if the other end has closed the pipe.
-pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, answers: impl Write + Send) -> io::Result<()> {
-    work_from(sweep, &SweepState::new(sweep.scenarios.len()), jobs, answers)
-}
-
 /// Runs the worker's side of the pipe: reads one job number per line from `jobs`, runs that job, and writes its
 /// progress and its outcome to `answers`. `begun` says which scenario and seed each number stands for.
 ///
 /// # Errors
 /// Returns an error if the other end has closed the pipe.
-#[doc(hidden)]
-pub fn work_from(
+pub fn work(
     sweep: &Sweep<'_>,
     begun: &SweepState,
     jobs: impl BufRead + Send,
