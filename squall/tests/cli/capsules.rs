@@ -1,6 +1,6 @@
 //! End-to-end tests of capsules: expected and unexpected replay outcomes, corpora, CI reports and conversions.
 
-use super::{Called, folder, squall};
+use super::{Called, folder, read_json, squall};
 use quick_junit::{Report, TestCaseStatus};
 use serde_json::Value;
 use std::fs;
@@ -31,7 +31,7 @@ impl Files {
 
     /// Copies the stale read's capsule with one outcome field changed.
     fn with(&self, name: &str, key: &str, value: Value) -> String {
-        let mut capsule: Value = serde_json::from_str(&fs::read_to_string(&self.stale).unwrap()).unwrap();
+        let mut capsule = read_json(&self.stale);
         capsule["outcome"][key] = value;
         let path = self.at(name);
         fs::write(&path, capsule.to_string()).unwrap();
@@ -249,8 +249,8 @@ fn a_smaller_capsule_whose_failure_is_gone_displaces_none_that_reproduces() {
     let gone = files.at("corpus/gone.capsule.json");
     let calm = squall(&["run", "calm", "--seed", "1", "--bug", "L2", "--capsule", &gone]);
     assert_eq!(calm.code, Some(0), "{calm:?}");
-    let failing: Value = serde_json::from_slice(&fs::read(&files.stale).unwrap()).unwrap();
-    let mut capsule: Value = serde_json::from_slice(&fs::read(&gone).unwrap()).unwrap();
+    let failing = read_json(&files.stale);
+    let mut capsule = read_json(&gone);
     capsule["outcome"] = failing["outcome"].clone();
     capsule["outcome"]["events"] = 1.into();
     fs::write(&gone, capsule.to_string()).unwrap();
@@ -277,7 +277,7 @@ fn a_replay_names_the_real_files_that_have_changed() {
         squall(&["run", "calm", "--seed", "1", "--capsule", &path]).code,
         Some(0)
     );
-    let mut capsule: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let mut capsule = read_json(&path);
     let names = ["same", "other", "fifo", "gone\n\x1b[31m"];
     let files = names.map(|name| serde_json::json!({ "path": locate(name), "blake3": HASH_OF_ABC }));
     capsule["real_files"] = files.to_vec().into();

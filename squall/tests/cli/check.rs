@@ -1,6 +1,6 @@
 //! Tests of `squall check` on histories of every shape.
 
-use super::{Called, folder, squall};
+use super::{Called, folder, read_json, squall};
 use serde_json::Value;
 use std::path::PathBuf;
 
@@ -476,7 +476,7 @@ fn stale_reads_have_a_verdict_of_their_own() {
     let path = witness.to_str().unwrap();
     let found = check("stale", &lines, &["--consistency", "stale:6", "--witness", path]);
     assert_eq!(verdict(&found), (Some(0), "bounded staleness".to_owned()), "{found:?}");
-    let written: Value = serde_json::from_slice(&std::fs::read(&witness).unwrap()).unwrap();
+    let written = read_json(&witness);
     assert_eq!(written["orders"], serde_json::json!([[0, 2, 1]]), "{written}");
     let found = check("stale-too-much", &lines, &["--consistency", "stale:1"]);
     assert_eq!(

@@ -17,12 +17,8 @@ fn check(call: &str) -> Called {
 
 #[track_caller]
 pub(super) fn assert_ends(called: &Called, code: i32, words: &str) {
-    let said = format!("{}{}", called.out, called.err)
-        .split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ");
     assert!(
-        called.code == Some(code) && said.contains(words),
+        called.code == Some(code) && called.words().contains(words),
         "expected {code} and {words:?}: {called:?}"
     );
 }

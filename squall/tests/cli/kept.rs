@@ -1,7 +1,9 @@
 //! Findings are reported and kept, whatever happens to other files and pipes.
 
 use super::running::{Running, SIGNALS, code_after};
-use super::{BINARY, Called, closed_pipe, command, file, folder, squall, squall_unsaved, start, unsaved_command};
+use super::{
+    BINARY, Called, closed_pipe, command, file, folder, read_json, squall, squall_unsaved, start, unsaved_command,
+};
 use rustix::process::Signal;
 use std::fs;
 use std::path::Path;
@@ -226,7 +228,7 @@ const LONG: [&str; 9] = [
 ];
 
 pub fn report(out: &Path) -> serde_json::Value {
-    let mut report: serde_json::Value = serde_json::from_slice(&fs::read(out.join("results.json")).unwrap()).unwrap();
+    let mut report = read_json(out.join("results.json"));
     report["time"].take();
     // Each report has paths in its own output directory.
     let folder = out.to_str().unwrap();

@@ -84,6 +84,12 @@ impl Called {
     fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}\n{self:?}"))
     }
+
+    /// Returns all that was printed, on one line, so that a test does not depend on where lines were wrapped.
+    fn words(&self) -> String {
+        let words: Vec<&str> = self.out.split_whitespace().chain(self.err.split_whitespace()).collect();
+        words.join(" ")
+    }
 }
 
 impl From<Output> for Called {
@@ -127,6 +133,12 @@ fn squall(args: &[&str]) -> Called {
     command().args(args).output().expect("the binary starts").into()
 }
 
+/// Runs the binary in a folder, with the words of `line`.
+fn squall_in(folder: &Path, line: &str) -> Called {
+    let output = command().current_dir(folder).args(line.split(' ')).output();
+    output.expect("the binary starts").into()
+}
+
 /// Returns a command that writes no trace, story or page of the failures that it finds.
 fn unsaved_command() -> Command {
     let mut command = command();
@@ -163,6 +175,10 @@ fn write_program(path: &Path, script: &str) {
     shell.args(["-c", r#"printf %s "$1" >"$0" && chmod 755 "$0""#]);
     let status = shell.arg(path).arg(script).status().expect("there is a shell");
     assert!(status.success(), "{} cannot be written", path.display());
+}
+
+fn read_json(path: impl AsRef<Path>) -> Value {
+    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 
 /// Creates an empty directory for this test.

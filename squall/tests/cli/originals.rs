@@ -1,6 +1,6 @@
 //! A command whose output replaces its input keeps the original.
 
-use super::{Called, command, file, folder, squall};
+use super::{command, file, folder, squall, squall_in};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -54,12 +54,6 @@ fn a_scenario_is_kept_too() {
         assert!(called.err.contains("mine.toml.orig"), "{called:?}");
         assert_eq!(fs::read_to_string(format!("{scenario}.orig")).unwrap(), text);
     }
-}
-
-/// Runs the binary in a directory.
-fn squall_in(folder: &Path, line: &str) -> Called {
-    let output = command().args(line.split(' ')).current_dir(folder).output();
-    output.unwrap().into()
 }
 
 /// Returns a directory that has the scenario `mine.toml`.

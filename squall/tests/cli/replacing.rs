@@ -1,7 +1,6 @@
 //! No command replaces a file of another failure that the user has not named.
 
-use super::{Called, command, folder};
-use serde_json::Value;
+use super::{Called, command, folder, read_json};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -22,10 +21,6 @@ fn run(folder: &Path, line: &str, code: i32) -> Called {
     let called: Called = prepare(folder, line).output().unwrap().into();
     assert_eq!(called.code, Some(code), "{line}: {called:?}");
     called
-}
-
-fn read_json(path: &Path) -> Value {
-    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
 }
 
 #[test]

@@ -1,4 +1,4 @@
-use super::{Called, command, folder, squall, squall_unsaved, start};
+use super::{Called, command, folder, read_json, squall, squall_in, squall_unsaved, start};
 use serde_json::Value;
 use std::path::Path;
 
@@ -214,15 +214,7 @@ fn the_array_is_named_if_slurm_refuses_the_merge() {
 fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures() {
     let out = folder("fleet-limit");
     let line = "fleet slurm leader-isolation --seeds 0..4 --shards 4 --bug L2 --max-fail 1 --out .";
-    assert!(
-        command()
-            .current_dir(&out)
-            .args(line.split(' '))
-            .output()
-            .unwrap()
-            .status
-            .success()
-    );
+    assert_eq!(squall_in(&out, line).code, Some(0));
     let job = |script: &str, shard: &str, id: &str| -> Called {
         let variables = [("SLURM_ARRAY_TASK_ID", shard), ("SLURM_JOB_ID", id)];
         start("bash")
@@ -276,7 +268,7 @@ fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
             ]
             .concat(),
         );
-        let file: Value = serde_json::from_slice(&std::fs::read(capsule).unwrap()).unwrap();
+        let file = read_json(capsule);
         let text = file["scenario"].as_str().unwrap();
         let has = |pattern: &str| regex::Regex::new(pattern).unwrap().is_match(text);
         (has(r"max_inflight\W+1\b"), has(r"pre_vote\W+false"))

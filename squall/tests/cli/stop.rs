@@ -1,7 +1,7 @@
 //! Runs that never end or take too long: they are named, and no command waits for them. `drills` has all combinations.
 
 use super::running::{Running, listening_command};
-use super::{file, folder, squall, squall_unsaved, start};
+use super::{file, folder, read_json, squall, squall_unsaved, start};
 use rustix::process::Signal;
 use serde_json::Value;
 use squall::clock::Stopwatch;
@@ -28,10 +28,6 @@ think = "0ms..1ms"
 const LOOP: [&str; 4] = ["--bug", "sabotage-loop", "--stuck-after", "200ms"];
 const SEED: &str = "0x0000000000000001";
 const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug sabotage-loop --stuck-after 200ms";
-
-fn read_json(path: &Path) -> Value {
-    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
-}
 
 #[test]
 fn a_stuck_run_fails_at_the_last_event_of_its_trace() {

@@ -1,4 +1,4 @@
-use super::{folder, run_printed, squall, squall_unsaved, unsaved_command};
+use super::{folder, read_json, run_printed, squall, squall_unsaved, unsaved_command};
 use serde_json::Value;
 
 const TWO: [&str; 6] = ["sweep", "calm", "storm", "--seeds", "0..20", "--quiet"];
@@ -115,7 +115,7 @@ fn a_planted_bug_is_found_grouped_kept_and_replayed_by_the_printed_line() {
         ]);
         assert!(matches!(history.code, Some(0 | 100)), "{history:?}");
     }
-    let kept: Value = serde_json::from_str(&std::fs::read_to_string(out.join("results.json")).unwrap()).unwrap();
+    let kept = read_json(out.join("results.json"));
     assert_eq!(kept, json);
     let report = std::fs::read_to_string(out.join("report.html")).unwrap();
     for group in groups {
@@ -255,7 +255,7 @@ fn an_interruption_keeps_what_was_found() {
         (&json["verdict"], &json["interrupted"]),
         (&"interrupted".into(), &true.into())
     );
-    let kept: Value = serde_json::from_str(&std::fs::read_to_string(out.join("results.json")).unwrap()).unwrap();
+    let kept = read_json(out.join("results.json"));
     assert_eq!(kept, json);
 }
 

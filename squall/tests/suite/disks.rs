@@ -1,6 +1,7 @@
 //! Disks that fail, decay and lie. A service designed for them keeps its guarantees, while the same faults break one
 //! that trusts its disk too much. This shows that the faults are real, so a passing scenario is meaningful.
 
+use crate::load_builtin;
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario;
@@ -11,12 +12,7 @@ fn runs(name: &str, settings: &[(&str, &str)], seeds: u64) -> Vec<RunReport> {
 }
 
 fn runs_with(name: &str, settings: &[(&str, &str)], seeds: u64, options: RunOptions) -> Vec<RunReport> {
-    let text = raft_kv::find(name).unwrap_or_else(|error| panic!("{error}")).text;
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    let scenario = scenario::parse(name, text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_builtin(name, settings);
     (0..seeds).map(|seed| run(&scenario, seed, options)).collect()
 }
 

@@ -1,17 +1,15 @@
 //! Lease reads are safe only within the declared bound on clock drift. Beyond it the checkers find a stale read, which
 //! shows that passing within it is meaningful.
 
+use crate::load_text;
 use squall::run::{RunOptions, run};
-use squall::scenario;
 
 const FIXTURE: &str = include_str!("fixtures/lease-beyond-bound.toml");
 
 /// Returns the signatures of the first two failures among the first `seeds` seeds.
 fn failures(lease: &str, properties: &str, seeds: u64) -> Vec<String> {
     let settings = [("cluster.lease", lease), ("expect.properties", properties)];
-    let settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    let scenario = scenario::parse("lease-beyond-bound", FIXTURE, &settings, &raft_kv::known());
-    let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_text("lease-beyond-bound", FIXTURE, &settings);
     let failure = |seed| run(&scenario, seed, RunOptions::default()).failure;
     (0..seeds)
         .filter_map(failure)

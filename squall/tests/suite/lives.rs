@@ -1,36 +1,21 @@
 //! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each occurs
 //! exactly when enabled, and none breaks the service's guarantees.
 
+use crate::{load_builtin, load_text, traced};
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario;
 
 /// The first runs of a built-in scenario with some settings changed.
 fn runs(name: &str, settings: &[(&str, &str)], seeds: u64) -> Vec<RunReport> {
-    let text = raft_kv::find(name).unwrap_or_else(|error| panic!("{error}")).text;
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    let scenario = scenario::parse(name, text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    (0..seeds).map(|seed| run(&scenario, seed, options)).collect()
+    let scenario = load_builtin(name, settings);
+    (0..seeds).map(|seed| traced(&scenario, seed)).collect()
 }
 
 /// Runs the `calm` scenario with `text` appended.
 fn calm_with(text: &str, seeds: u64) -> Vec<RunReport> {
     let text = format!("{}\n{text}\n", raft_kv::find("calm").unwrap().text);
-    let settings = [("time.chaos".to_owned(), "4s".to_owned())];
-    let scenario =
-        scenario::parse("calm", &text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    (0..seeds).map(|seed| run(&scenario, seed, options)).collect()
+    let scenario = load_text("calm", &text, &[("time.chaos", "4s")]);
+    (0..seeds).map(|seed| traced(&scenario, seed)).collect()
 }
 
 fn count(runs: &[RunReport], class: FaultClass) -> u64 {
@@ -105,9 +90,7 @@ fn a_node_that_lost_its_disk_is_replaced_and_the_old_one_stays_away() {
         .replace("[cluster]", "[cluster]\nspares = 1");
     assert!(text.contains("spares"), "the scenario has a section for its cluster");
     let settings = [("time.chaos", "4s"), ("cluster.nodes", "[3, 5]")];
-    let settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    let scenario = scenario::parse("calm", &format!("{text}\n{replaced}\n"), &settings, &raft_kv::known());
-    let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_text("calm", &format!("{text}\n{replaced}\n"), &settings);
     let options = RunOptions {
         trace: true,
         ..RunOptions::default()

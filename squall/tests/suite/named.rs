@@ -1,30 +1,18 @@
 //! Tests explicit scenario features: cuts between named nodes, timed operator commands, forbidden situations, and lists
 //! in place of single values.
 
+use crate::{load_text, traced};
 use raft_kv::find;
 use simulator::FaultClass;
 use squall::capsule::Capsule;
-use squall::run::{RunOptions, RunReport, guarded, run};
+use squall::run::{RunOptions, RunReport, guarded};
 use squall::scenario::{Scenario, parse};
 use squall::situations::Situation;
 use std::path::Path;
 
 fn scenario(more: &str) -> Scenario {
-    let text = format!(
-        "{}\n{more}",
-        find("calm").unwrap_or_else(|error| panic!("{error}")).text
-    );
-    let settings = [("time.chaos", "4s"), ("cluster.nodes", "3")];
-    let settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    parse("calm", &text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
-}
-
-fn traced(scenario: &Scenario, seed: u64) -> RunReport {
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    run(scenario, seed, options)
+    let text = format!("{}\n{more}", find("calm").unwrap().text);
+    load_text("calm", &text, &[("time.chaos", "4s"), ("cluster.nodes", "3")])
 }
 
 /// Returns the operators' commands and their responses, in order.

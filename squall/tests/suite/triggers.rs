@@ -1,20 +1,17 @@
 //! Triggered faults fire when their situation is reached, up to their limit, and appear in the trace like planned ones.
 
+use crate::{load_text, traced};
 use raft_kv::find;
 use simulator::{FaultAction, FaultClass};
 use squall::capsule::Capsule;
-use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, parse};
+use squall::run::{RunOptions, RunReport};
+use squall::scenario::Scenario;
 use squall::situations::Situation;
 
 /// `calm` with one fault and these settings.
 fn with(fault: &str, settings: &[(&str, &str)]) -> Scenario {
     let text = format!("{}\n[[fault]]\n{fault}\n", find("calm").unwrap().text);
-    let settings = settings.iter().chain(&[("time.chaos", "3s")]);
-    let settings: Vec<(String, String)> = settings
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    parse("calm", &text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+    load_text("calm", &text, &[settings, &[("time.chaos", "3s")]].concat())
 }
 
 /// A run of `calm` with one fault.
@@ -23,14 +20,7 @@ fn under(fault: &str, seed: u64) -> RunReport {
 }
 
 fn passes(scenario: &Scenario, seed: u64) -> RunReport {
-    let report = run(
-        scenario,
-        seed,
-        RunOptions {
-            trace: true,
-            ..RunOptions::default()
-        },
-    );
+    let report = traced(scenario, seed);
     assert_eq!(report.failure, None);
     report
 }

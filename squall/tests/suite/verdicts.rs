@@ -1,21 +1,15 @@
 //! Regression tests for wrong verdicts: that a healthy cluster did not recover, that a fault was survived when it never
 //! fired, or that the code under test panicked when the harness did. The longer inputs are in `tests/cases`.
 
+use crate::{load_builtin, parse_text};
 use raft_kv::find;
 use squall::expectation::coverage;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, idle, parse};
-use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, sweep};
+use squall::sweep::{Seeds, Sweep, SweepReport, sweep};
 use squall::verdict::FailureKind;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-
-struct Silent;
-
-impl SweepObserver for Silent {
-    fn progress(&mut self, _: &SweepProgress) {}
-    fn found(&mut self, _: &Group) {}
-}
 
 fn swept(scenario: &Scenario, count: u64) -> SweepReport {
     let plan = Sweep {
@@ -28,7 +22,7 @@ fn swept(scenario: &Scenario, count: u64) -> SweepReport {
         verify_every: 0,
         isolation: None,
     };
-    sweep(&plan, &AtomicBool::new(false), &mut Silent)
+    sweep(&plan, &AtomicBool::new(false), &mut ())
 }
 
 fn signatures(report: &SweepReport) -> Vec<&str> {
@@ -44,15 +38,6 @@ fn case(file: &str) -> Scenario {
     let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases")).join(file);
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     parse(file, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
-}
-
-fn changed(name: &str, settings: &[(&str, &str)]) -> Scenario {
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    let of = find(name).unwrap_or_else(|error| panic!("{error}"));
-    parse(name, of.text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn passes(scenario: &Scenario, seeds: u64) {
@@ -71,7 +56,8 @@ fn a_fault_that_waits_for_what_never_comes_fails_a_sweep() {
     let scenario = case("30-fault-never-fires.toml");
     let report = swept(&scenario, 30);
     assert_eq!(signatures(&report), ["fault-never-fired/fault-0"]);
-    assert_eq!(report.gravest(), Some(FailureKind::Inconclusive));
+    let gravest = report.groups.iter().map(|group| group.failure.kind).max();
+    assert_eq!(gravest, Some(FailureKind::Inconclusive));
     let message = &report.groups[0].failure.message;
     assert!(
         message.contains("joint-leader-crashed") && message.contains("[operator]"),
@@ -96,7 +82,7 @@ fn a_fault_whose_situation_may_come_and_does_not_is_noticed_by_its_rate() {
 
 #[test]
 fn few_runs_of_a_scenario_pass_with_a_note_instead_of_failing_by_chance() {
-    let swarm = changed("swarm", &[("time.chaos", "1s")]);
+    let swarm = load_builtin("swarm", &[("time.chaos", "1s")]);
     let report = swept(&swarm, 8);
     assert_eq!(signatures(&report), [""; 0]);
     assert!(
@@ -107,7 +93,7 @@ fn few_runs_of_a_scenario_pass_with_a_note_instead_of_failing_by_chance() {
 
 #[test]
 fn a_class_of_faults_that_has_died_is_noticed_within_a_hundred_runs() {
-    let crashes = changed("crash-loop", &[]);
+    let crashes = load_builtin("crash-loop", &[]);
     let mut report = swept(&crashes, 3);
     let tally = &mut report.scenarios[0];
     tally.runs = 100;
@@ -132,7 +118,7 @@ fn clients_that_are_quicker_than_their_answers_recover() {
         ("time.chaos", "2s"),
         ("network.client_latency", "5ms..20ms"),
     ];
-    passes(&changed("calm", &hasty), 5);
+    passes(&load_builtin("calm", &hasty), 5);
 }
 
 #[test]
@@ -143,16 +129,19 @@ fn a_client_that_waits_long_for_nodes_that_are_no_members_recovers() {
 
 #[test]
 fn many_keys_high_latency_and_slow_syncs_recover() {
-    passes(&changed("calm", &[("workload.keys", "512"), ("time.chaos", "2s")]), 2);
     passes(
-        &changed("calm", &[("network.latency", "50ms"), ("time.chaos", "2s")]),
+        &load_builtin("calm", &[("workload.keys", "512"), ("time.chaos", "2s")]),
+        2,
+    );
+    passes(
+        &load_builtin("calm", &[("network.latency", "50ms"), ("time.chaos", "2s")]),
         8,
     );
     passes(
-        &changed("calm", &[("disk.sync", "20ms..60ms"), ("time.chaos", "2s")]),
+        &load_builtin("calm", &[("disk.sync", "20ms..60ms"), ("time.chaos", "2s")]),
         4,
     );
-    passes(&changed("orders-transitions", &[("time.chaos", "40s")]), 1);
+    passes(&load_builtin("orders-transitions", &[("time.chaos", "40s")]), 1);
 }
 
 #[test]
@@ -168,24 +157,19 @@ fn clients_that_ask_for_more_than_the_log_can_take_are_served_in_the_end() {
         ("workload.think", "0ms"),
         ("time.chaos", "3s"),
     ];
-    passes(&changed("calm", &narrow), 2);
+    passes(&load_builtin("calm", &narrow), 2);
 }
 
 #[test]
 fn an_override_of_a_swarm_fits_whatever_its_seeds_draw() {
-    let gusts = changed("gusts", &[("cluster.pre_vote", "true")]);
+    let gusts = load_builtin("gusts", &[("cluster.pre_vote", "true")]);
     passes(&gusts, 10);
 }
 
 #[test]
 fn what_no_cluster_could_keep_is_refused_when_it_is_read() {
     let refused = |settings: &[(&str, &str)]| {
-        let settings: Vec<_> = settings
-            .iter()
-            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-            .collect();
-        let calm = find("calm").unwrap();
-        parse("calm", calm.text, &settings, &raft_kv::known()).map_err(|error| error.to_string())
+        parse_text("calm", find("calm").unwrap().text, settings).map_err(|error| error.to_string())
     };
     let says = |settings: &[(&str, &str)], words: &str| {
         let error = refused(settings).expect_err("no cluster could");

@@ -1,6 +1,6 @@
 //! The failure of every planted bug of raft-kv is told in words. The other systems check this where they find theirs.
 
-use squall::scenario::parse;
+use crate::load_builtin;
 use squall::wording::find_flaws_of_run;
 
 #[test]
@@ -14,12 +14,8 @@ fn no_failure_of_a_planted_bug_holds_debug_output_or_an_absurd_number() {
         let rows: Vec<_> = table.iter().filter(|row| row[0] == bug.id).collect();
         assert!(!rows.is_empty(), "add a failing seed of {} to wording.txt", bug.id);
         for row in rows {
-            let builtin = raft_kv::find(row[1]).unwrap();
-            let overrides = row[3..].iter().filter_map(|set| set.split_once('='));
-            let overrides: Vec<_> = overrides
-                .map(|(key, value)| (key.to_owned(), value.to_owned()))
-                .collect();
-            let scenario = parse(builtin.name, builtin.text, &overrides, &raft_kv::known()).unwrap();
+            let overrides: Vec<_> = row[3..].iter().filter_map(|set| set.split_once('=')).collect();
+            let scenario = load_builtin(row[1], &overrides);
             let found = find_flaws_of_run(&scenario, row[2].parse().unwrap(), Some(bug));
             // The remedy for a loss in the page cache names the method to call, on purpose.
             let is_remedy =

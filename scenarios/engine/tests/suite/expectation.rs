@@ -1,6 +1,6 @@
 //! How `[expect]` judges a run and the coverage of a sweep.
 
-use raft_kv::find;
+use crate::load_builtin;
 use squall_engine::expectation::*;
 use squall_engine::scenario::Scenario;
 use squall_engine::scenario::parse;
@@ -9,11 +9,7 @@ use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, FailureKind};
 
 fn scenario(overrides: &[(&str, &str)]) -> Scenario {
-    let overrides: Vec<_> = overrides
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    parse("calm", find("calm").unwrap().text, &overrides, &raft_kv::known()).unwrap()
+    load_builtin("calm", overrides)
 }
 
 fn failure(kind: FailureKind) -> Option<Failure> {

@@ -1,18 +1,18 @@
 //! A paused run continues as the whole run would, or in other ways.
 
+use crate::load_builtin;
 use simulator::Time;
 use squall_engine::run::run;
 use squall_engine::run::*;
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
+use squall_engine::swarm;
 use squall_engine::system::PlantedBug;
-use squall_engine::{scenario, swarm};
 
 const SEED: u64 = 1;
 
 fn stale_reads() -> (Scenario, Option<&'static PlantedBug>) {
-    let builtin = raft_kv::find("leader-isolation").expect("a built-in scenario");
-    let scenario = scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).expect("it is valid");
+    let scenario = load_builtin("leader-isolation", &[]);
     let scenario = swarm::resolve(&scenario, SEED)
         .expect("nothing is overridden")
         .into_owned();

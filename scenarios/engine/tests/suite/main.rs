@@ -15,3 +15,15 @@ mod screening;
 mod shrink;
 mod tags;
 mod watching;
+
+use squall_engine::scenario::{Scenario, parse};
+
+/// Loads a built-in scenario of raft-kv, with some settings changed.
+fn load_builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
+    let text = raft_kv::find(name).unwrap().text;
+    parse(name, text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+}

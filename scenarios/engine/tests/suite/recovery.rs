@@ -1,17 +1,13 @@
 //! Each milestone is missed for its own reason, and the failure says which.
 
+use crate::load_builtin;
 use raft_kv::find;
 use squall_engine::run::{RunOptions, run};
 use squall_engine::scenario::parse;
 
 /// Returns the signature and message of the first failure in a few runs with these settings.
 fn failure(name: &str, settings: &[(&str, &str)]) -> Option<(String, String)> {
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    let scenario = parse(name, find(name).unwrap().text, &settings, &raft_kv::known());
-    let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_builtin(name, settings);
     let mut failures = (0..12).filter_map(|seed| run(&scenario, seed, RunOptions::default()).failure);
     failures.next().map(|failure| (failure.signature, failure.message))
 }

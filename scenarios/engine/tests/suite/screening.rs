@@ -1,17 +1,10 @@
 //! A screened run ends as the full run of its seed does, unless only a skipped conformance check would fail.
 
+use crate::load_builtin;
 use squall_engine::parameters::Parameters;
 use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
-use squall_engine::scenario::{self, Scenario};
+use squall_engine::scenario::Scenario;
 use std::borrow::Cow;
-
-fn builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|&(key, value)| (key.into(), value.into()))
-        .collect();
-    scenario::parse(name, raft_kv::find(name).unwrap().text, &settings, &raft_kv::known()).unwrap()
-}
 
 fn with_bug(id: &str) -> RunOptions {
     RunOptions {
@@ -27,7 +20,7 @@ fn name_property(report: &RunReport) -> Option<&str> {
 #[test]
 fn a_passing_run_has_the_same_report() {
     for (name, seed) in [("storm", 1), ("swarm", 1), ("pairwise", 2), ("queue-crashes", 0)] {
-        let (scenario, options) = (builtin(name, &[]), RunOptions::default());
+        let (scenario, options) = (load_builtin(name, &[]), RunOptions::default());
         let full = guarded(&scenario, seed, options);
         assert_eq!(full.failure, None);
         let checked = screen(&scenario, seed, options, Conformance::Checked);
@@ -40,7 +33,7 @@ fn a_passing_run_has_the_same_report() {
 
 #[test]
 fn a_scenario_is_copied_only_if_a_draw_changes_it() {
-    let mut single = builtin("storm", &[]);
+    let mut single = load_builtin("storm", &[]);
     let draw = Parameters::new(&single, 1);
     draw.fix(&mut single);
     assert!(matches!(draw.to_fixed(&single), Cow::Borrowed(_)));
@@ -65,8 +58,8 @@ fn a_scenario_is_copied_only_if_a_draw_changes_it() {
 #[test]
 fn an_impossible_reply_still_ends_the_run_at_once() {
     let only_clients = ("expect.properties", r#"["linearizable"]"#);
-    let scenario = builtin("leader-isolation", &[only_clients]);
-    let late = builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
+    let scenario = load_builtin("leader-isolation", &[only_clients]);
+    let late = load_builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
     let failing = |seed: &u64| guarded(&scenario, *seed, with_bug("L2")).failure.is_some();
     let seed = (0..20).find(failing).unwrap();
     let full = guarded(&scenario, seed, with_bug("L2"));
@@ -77,12 +70,12 @@ fn an_impossible_reply_still_ends_the_run_at_once() {
 
 #[test]
 fn only_conformance_checks_are_skipped() {
-    let gusts = builtin("gusts", &[("time.chaos", "500ms")]);
+    let gusts = load_builtin("gusts", &[("time.chaos", "500ms")]);
     let changed = |conformance| screen(&gusts, 0, with_bug("F3"), conformance);
     assert_eq!(name_property(&changed(Conformance::Checked)), Some("contract"));
     assert_eq!(changed(Conformance::Skipped).failure, None);
 
-    let decay = builtin(
+    let decay = load_builtin(
         "decaying-disks",
         &[("expect.properties", r#"["contract", "loss-detected"]"#)],
     );
@@ -105,14 +98,14 @@ fn a_situation_that_a_scenario_needs_is_counted_without_the_conformance_checks()
     ] {
         let short = [("time.chaos", "6s"), ("expect.reach", "[]")];
         let skip = |scenario: &Scenario| screen(scenario, 0, RunOptions::default(), Conformance::Skipped).situations;
-        let full = guarded(&builtin(name, &short), 0, RunOptions::default()).situations;
-        let lean = skip(&builtin(name, &short));
+        let full = guarded(&load_builtin(name, &short), 0, RunOptions::default()).situations;
+        let lean = skip(&load_builtin(name, &short));
         for (situation, count) in full
             .iter()
             .filter(|(situation, count)| lean.count(*situation) != *count)
         {
             let reach = format!("[{:?}]", situation.name());
-            let needed = skip(&builtin(name, &[short[0], ("expect.reach", &reach)]));
+            let needed = skip(&load_builtin(name, &[short[0], ("expect.reach", &reach)]));
             assert_eq!(needed.count(situation), count, "{situation:?} in {name}");
             missed += 1;
         }
@@ -123,11 +116,11 @@ fn a_situation_that_a_scenario_needs_is_counted_without_the_conformance_checks()
 #[test]
 fn a_limit_does_not_hide_a_violation_in_the_history_so_far() {
     let only_clients = ("expect.properties", r#"["linearizable"]"#);
-    let online = builtin("leader-isolation", &[only_clients]);
+    let online = load_builtin("leader-isolation", &[only_clients]);
     let mut reports = (0..20).map(|seed| guarded(&online, seed, with_bug("L2")));
     let found = reports.find(|report| report.failure.is_some()).unwrap();
 
-    let mut limited = builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
+    let mut limited = load_builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
     limited.time.max_events = found.events as u32 + 10;
     let broken = guarded(&limited, found.seed, with_bug("L2"));
     assert_eq!(broken.events, found.events + 11);

@@ -85,9 +85,10 @@ fn an_assertion_needs_no_line_of_its_own() {
 #[test]
 fn a_line_that_cannot_be_read_is_reported() {
     let run = write_bytes(b"{\"antithesis_assert\":{\"id\":\"no debt\",\"condi\n").run_calm();
-    let printed = format!("{} {}", run.out, run.err);
-    let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("a line of \"no debt\" that cannot be read"), "{printed}");
+    assert!(
+        run.words().contains("a line of \"no debt\" that cannot be read"),
+        "{run:?}"
+    );
 }
 
 /// Runs a server that writes `line` to the file at `path` with these statements, and never ends.

@@ -64,9 +64,7 @@ fn an_event_has_one_number_with_and_without_a_trace() {
 #[test]
 fn a_run_boots_once() {
     let lab = Lab::new(&with_script("", "echo up; exec sleep 999"));
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    let called = lab.call_with(squall, "run calm --seed 0 --system system.toml");
+    let called = lab.call_printing("run calm --seed 0 --system system.toml");
     assert_ends(&called, 0, &[]);
     assert_eq!(called.err.matches("server: up").count(), 1, "{}", called.err);
 }

@@ -34,12 +34,7 @@ fn compile(lab: &Lab, name: &str, options: &[&str]) {
 fn run(lab: &Lab, rest: &str) -> Called {
     let head = "schema = 'squall-scenario/1'\nname = 'faults'\ntime.chaos = '5s'\n";
     lab.write("faults.toml", &format!("{head}{rest}"));
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    lab.call_with(
-        squall,
-        "run faults.toml --seed 0 --system system.toml --trace trace.jsonl",
-    )
+    lab.call_printing("run faults.toml --seed 0 --system system.toml --trace trace.jsonl")
 }
 
 fn count_entries(lab: &Lab) -> usize {

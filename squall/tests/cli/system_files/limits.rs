@@ -1,8 +1,8 @@
 //! A limit of the real machine is never blamed on a server.
 
+use super::panics::compile;
 use super::{Lab, assert_ends};
 use crate::{BINARY, Called, start};
-use std::process::Command;
 
 /// After a second, it gets memory in the way that its argument names, and aborts if that fails.
 const SERVER: &str = r#"#define _GNU_SOURCE
@@ -26,12 +26,7 @@ int main(int argc, char **argv) {
 
 fn build() -> Lab {
     let lab = Lab::new("");
-    lab.write("app.c", SERVER);
-    let built = Command::new("cc")
-        .args(["-o", "app", "app.c"])
-        .current_dir(&lab.0)
-        .status();
-    assert!(built.unwrap().success());
+    compile(&lab, "cc -o app app.c", SERVER);
     lab
 }
 

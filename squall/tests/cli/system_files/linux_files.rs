@@ -1,10 +1,10 @@
 //! The files of a node: AIO under faults, rot, shared memory, output, and the path of a program.
 
+use super::panics::compile;
 use super::{Lab, assert_ends};
 use crate::{BINARY, Called, command, start};
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::process::Command;
 
 const PROGRAM: &str = r#"#define _GNU_SOURCE
 #include <fcntl.h>
@@ -82,12 +82,7 @@ const PASSES: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n"
 
 fn build() -> Lab {
     let lab = Lab::new("");
-    lab.write("app.c", PROGRAM);
-    let built = Command::new("cc")
-        .args(["-o", "app", "app.c"])
-        .current_dir(&lab.0)
-        .status();
-    assert!(built.unwrap().success());
+    compile(&lab, "cc -o app app.c", PROGRAM);
     lab
 }
 
@@ -99,12 +94,7 @@ fn process(command: &str) -> String {
 fn run_scripted(lab: &Lab, sections: &str, options: &str) -> Called {
     let head = "schema = 'squall-scenario/1'\nname = 'scripted'\n[time]\nchaos = '5s'\n";
     lab.write("scripted.toml", &format!("{head}{sections}"));
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    lab.call_with(
-        squall,
-        &format!("run scripted.toml --seed 0 --system system.toml{options}"),
-    )
+    lab.call_printing(&format!("run scripted.toml --seed 0 --system system.toml{options}"))
 }
 
 fn run_capped(lab: &Lab, options: &str) -> Called {

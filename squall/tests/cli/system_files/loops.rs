@@ -1,7 +1,7 @@
 //! Loops without system calls: those that wait give way at the same round in every run, and endless ones are found.
 
 use super::{Lab, assert_ends};
-use crate::{Called, command};
+use crate::Called;
 
 /// None of these loops ends by itself, so the limit decides only how long the test takes.
 const RUN: &str = "run calm --seed 0 --system system.toml --stuck-after";
@@ -17,9 +17,7 @@ fn lab(mode: &str) -> Lab {
 }
 
 fn run(lab: &Lab, rest: &str) -> Called {
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    lab.call_with(squall, &format!("{RUN} {rest}"))
+    lab.call_printing(&format!("{RUN} {rest}"))
 }
 
 /// With another limit, the timer catches the thread in another round, as it does on a slower machine.

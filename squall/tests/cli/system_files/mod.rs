@@ -113,6 +113,13 @@ impl Lab {
         self.call_with(unsaved_command(), &format!("{line} --system system.toml"))
     }
 
+    /// Like [`Self::call`], and Squall prints the lines of all processes.
+    fn call_printing(&self, line: &str) -> Called {
+        let mut squall = command();
+        squall.env("SQUALL_PRINT", "all");
+        self.call_with(squall, line)
+    }
+
     fn call_with(&self, mut squall: Command, line: &str) -> Called {
         squall.current_dir(&self.0).env("SQUALL_OUT", self.0.join("out"));
         squall.args(line.split(' ')).output().unwrap().into()
@@ -133,7 +140,7 @@ impl Lab {
 fn assert_ends(called: &Called, code: i32, parts: &[&str]) {
     let printed = format!("{}\n{}", called.out, called.err);
     assert_eq!(called.code, Some(code), "{printed}");
-    let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = called.words();
     for part in parts {
         assert!(words.contains(part), "no `{part}` in:\n{printed}");
     }

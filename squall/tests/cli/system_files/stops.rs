@@ -27,12 +27,7 @@ fn stop(keys: &str) -> String {
 fn run(lab: &Lab, faults: &str) -> Called {
     let head = "schema = 'squall-scenario/1'\nname = 'faults'\ntime.chaos = '30s'\n";
     lab.write("faults.toml", &format!("{head}{faults}"));
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    lab.call_with(
-        squall,
-        "run faults.toml --seed 0 --system system.toml --trace trace.jsonl",
-    )
+    lab.call_printing("run faults.toml --seed 0 --system system.toml --trace trace.jsonl")
 }
 
 /// Returns what was printed after the boot, as in `n0 3 app: up`, with the time in whole seconds.
@@ -400,9 +395,7 @@ fn the_first_seeds_have_short_long_and_very_long_outages_of_each_process() {
         process("db", idle)
     ));
     let list_starts = |scenario: &str, seed: u64| {
-        let mut squall = command();
-        squall.env("SQUALL_PRINT", "all");
-        list_lines(&lab.call_with(squall, &format!("run {scenario} --seed {seed} --system system.toml")))
+        list_lines(&lab.call_printing(&format!("run {scenario} --seed {seed} --system system.toml")))
     };
     assert!(list_starts("kills", 0).len() >= 4);
     assert_eq!(list_starts("deploys", 0), ["n0 75 db: up"]);

@@ -1,10 +1,8 @@
 //! What a stop and a pause leave of a machine, compared with the real Linux. `survivor.c` looks at it.
 
 use super::{Lab, assert_ends};
-use crate::command;
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
-use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 const SYSTEM: &str = "\
@@ -24,21 +22,13 @@ fn create_lab(test: &str, fault: &str) -> Lab {
         "fault.toml",
         &format!("schema = 'squall-scenario/1'\nname = 'fault'\ntime.chaos = '5s'\ndisk.lost = '100%'\n{fault}"),
     );
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/system_files/survivor.c");
-    let built = Command::new("cc")
-        .arg("-o")
-        .arg(lab.0.join("survivor"))
-        .arg(source)
-        .status();
-    assert!(built.unwrap().success());
+    lab.compile("survivor", &[]);
     lab
 }
 
 /// Returns the findings of a simulated run.
 fn simulate(lab: &Lab, seed: u64) -> Vec<String> {
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    let called = lab.call_with(squall, &format!("run fault.toml --seed {seed} --system system.toml"));
+    let called = lab.call_printing(&format!("run fault.toml --seed {seed} --system system.toml"));
     assert_ends(&called, 0, &["PASS"]);
     let findings = called.err.lines().filter_map(|line| line.split_once(": sees "));
     findings.map(|(_, finding)| finding.to_owned()).collect()

@@ -1,5 +1,7 @@
 //! The register survives storms, each of its planted bugs is found, and a failure shrinks to a tiny case.
 
+#[path = "../../../../squall/tests/support/systems.rs"]
+mod systems;
 mod told;
 
 use abd_register::{AbdRegister, info};
@@ -18,23 +20,12 @@ squall::check! {
 }
 
 fn storm() -> scenario::Scenario {
-    let text = include_str!("../storm.toml");
-    scenario::parse("storm.toml", text, &[], &info().known).unwrap_or_else(|error| panic!("{error}"))
+    systems::parse(info(), "storm.toml", include_str!("../storm.toml"), &[])
 }
 
 #[test]
 fn every_scenario_for_any_system_is_one_for_the_register() {
-    for builtin in &info().scenarios {
-        let scenario = scenario::parse(builtin.name, builtin.text, &[], &info().known);
-        let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(scenario.name, builtin.name);
-        assert_eq!(
-            run(&scenario, 1, RunOptions::default()).failure,
-            None,
-            "{}",
-            builtin.name
-        );
-    }
+    systems::assert_passes_every_scenario(info());
 }
 
 #[test]
@@ -42,25 +33,10 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
     let mut storm = storm();
     // One check at the end gives the same verdict for less. The other tests check online.
     storm.expect.online = false;
-    let mut told = std::collections::BTreeSet::new();
-    for bug in info().bugs {
-        let options = RunOptions {
-            bug: Some(bug),
-            ..RunOptions::default()
-        };
-        // The rarest bug first shows at seed 254, and the others within a few seeds from anywhere.
-        let mut seeds = (250..300).chain(0..250);
-        let found = seeds.find_map(|seed| Some((seed, run(&storm, seed, options).failure?)));
-        let (seed, failure) = found.unwrap_or_else(|| panic!("`{}` is not found in 300 seeds", bug.id));
+    // The rarest bug first shows at seed 254, and the others within a few seeds from anywhere.
+    for (bug, failure) in systems::find_mutants(info(), &storm, |_| 250) {
         let expected = ["linearizable/register", "tags-grow/older"];
         assert!(expected.contains(&failure.signature.as_str()), "{}: {failure}", bug.id);
-        assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);
-        // A story costs more than the search, so only the first of each signature is read.
-        let flaws = match told.insert(failure.signature) {
-            true => squall::wording::find_flaws_of_run(&storm, seed, Some(bug)),
-            false => squall::wording::find_flaws(&format!("{} {}", failure.message, failure.details)),
-        };
-        assert!(flaws.is_empty(), "{}: {}", bug.id, flaws.join("\n"));
     }
 }
 
@@ -137,14 +113,7 @@ fn a_property_test_skips_only_a_property_that_exists() {
 
 #[test]
 fn it_runs_on_the_largest_cluster() {
-    let text = "schema = 'squall-scenario/1'
-        name = 'large'
-        cluster.nodes = 64
-        time.chaos = '1s'
-        workload = { clients = 2, keys = 1 }
-        fault = [{ kind = 'partition', at = '500ms', for = '200ms' }]";
-    let scenario = scenario::parse("large", text, &[], &info().known).unwrap();
-    assert_eq!(run(&scenario, 1, RunOptions::default()).failure, None);
+    systems::assert_passes_on_the_largest_cluster(info());
 }
 
 #[test]
@@ -162,8 +131,7 @@ fn the_environment_overrides_the_number_of_seeds() {
 #[test]
 fn the_register_holds_no_elections_so_no_network_is_too_slow_for_them() {
     let slow = [("network.latency".to_owned(), "20ms..400ms".to_owned())];
-    let scenario = scenario::parse("storm.toml", include_str!("../storm.toml"), &slow, &info().known);
-    let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+    let scenario = systems::parse(info(), "storm.toml", include_str!("../storm.toml"), &slow);
     for seed in 0..10 {
         assert_eq!(run(&scenario, seed, RunOptions::default()).failure, None);
     }

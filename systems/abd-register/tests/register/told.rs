@@ -1,9 +1,7 @@
 //! Tests the output for a system that is not a replicated log. It must not mention roles, terms or logs, and must use
 //! the system's own vocabulary and program name.
 
-#[path = "../../../../squall/tests/support/environment.rs"]
-mod environment;
-
+use crate::systems::{self, printed};
 use abd_register::AbdRegister;
 use abd_register::protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;
@@ -95,15 +93,6 @@ fn a_stand_is_told_when_it_changes_and_whether_a_trace_is_recorded_changes_nothi
         }
     }
     assert!(told > 20 && again > 0, "{told} {again}");
-}
-
-/// Runs the binary and returns its standard output.
-fn printed(arguments: &[&str]) -> String {
-    let output = environment::command(env!("CARGO_BIN_EXE_abd-register"))
-        .args(arguments)
-        .output()
-        .unwrap();
-    String::from_utf8(output.stdout).unwrap()
 }
 
 /// Asserts that `text` mentions neither a log nor a leader.
@@ -203,10 +192,7 @@ fn remedies_have_the_programs_own_name() {
     for (command, name, text) in files {
         let file = folder.path().join(name);
         std::fs::write(&file, text).unwrap();
-        let output = environment::command(env!("CARGO_BIN_EXE_abd-register"))
-            .arg(command)
-            .arg(file)
-            .output();
+        let output = systems::command().arg(command).arg(file).output();
         let error = String::from_utf8(output.unwrap().stderr).unwrap();
         assert!(error.contains("`abd-register") && !error.contains("`squall"), "{error}");
     }

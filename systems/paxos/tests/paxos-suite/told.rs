@@ -1,16 +1,6 @@
 //! Tests that the output uses Paxos terms, and none from replicated logs with elected leaders.
 
-#[path = "../../../../squall/tests/support/environment.rs"]
-mod environment;
-
-/// Runs the binary and returns its standard output.
-fn printed(arguments: &[&str]) -> String {
-    let output = environment::command(env!("CARGO_BIN_EXE_paxos"))
-        .args(arguments)
-        .output()
-        .unwrap();
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::systems::printed;
 
 /// The words of this text, in lower case.
 fn words(text: &str) -> impl Iterator<Item = String> + '_ {

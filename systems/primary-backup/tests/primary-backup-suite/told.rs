@@ -1,16 +1,6 @@
 //! Tests the output about primaries, backups and witnesses.
 
-#[path = "../../../../squall/tests/support/environment.rs"]
-mod environment;
-
-/// Runs the binary and returns its standard output.
-fn printed(arguments: &[&str]) -> String {
-    let output = environment::command(env!("CARGO_BIN_EXE_primary-backup"))
-        .args(arguments)
-        .output()
-        .unwrap();
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::systems::printed;
 
 #[test]
 fn a_failure_is_told_in_the_words_of_views() {
