@@ -12,11 +12,9 @@ pub const LINEARIZABLE: &str = "linearizable";
 pub const RECOVERS: &str = "recovers";
 
 /// The property that writes succeed while a healthy, connected majority exists.
-#[doc(hidden)]
 pub const PROGRESS: &str = "progress";
 
 /// The property that a follower catches up under load, if its link can carry that load.
-#[doc(hidden)]
 pub const CATCH_UP: &str = "catch-up";
 
 /// The property that no situation of `[expect] never` is reached.
@@ -26,7 +24,6 @@ pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
 pub const LINE_PROTOCOL: &str = "line-protocol";
 
 /// The property that a figure of a whole run, such as its messages for each operation, keeps within a bound.
-#[doc(hidden)]
 pub const THRESHOLD: &str = "threshold";
 
 /// The property that a run neither takes down its process nor has to be given up.
@@ -111,7 +108,6 @@ pub fn is_of_servers(scenario: &str) -> bool {
 }
 
 /// Strips what differs between machines from a path in Cargo's registry or in the standard library.
-#[doc(hidden)]
 pub fn portable_path(file: &str) -> &str {
     let after = |marker: &str| file.split_once(marker)?.1.split_once('/').map(|(_, rest)| rest);
     after("/registry/src/").or_else(|| after("/rustc/")).unwrap_or(file)

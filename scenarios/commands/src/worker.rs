@@ -24,7 +24,7 @@ use squall_search::store::failures;
 use squall_search::store::rerun::capsule_of;
 use squall_search::subject::Subject;
 use squall_search::sweep::Sweep;
-use squall_search::sweep::isolate::work_from;
+use squall_search::sweep::isolate::work;
 use squall_search::workers::WorkerConfig;
 use std::io::{self, BufRead, BufReader, Write as _};
 use std::path::Path;
@@ -87,7 +87,7 @@ fn run(global: &Global) -> Done {
         verify_every: brief.header.verify_every,
         isolation: None,
     };
-    work_from(&plan, &brief.header.begin(), stdin, io::stdout()).map_err(CliError::Stdout)?;
+    work(&plan, &brief.header.begin(), stdin, io::stdout()).map_err(CliError::Stdout)?;
     Ok(exit::PASSED)
 }
 
@@ -169,8 +169,9 @@ fn shrink_seed(
         let capsule = capsule_of(subject, seed)?;
         let shrunk = squall_engine::shrink::shrink(&capsule, options, &interruption(), &mut display)?;
         Findings::at(&order.out, global).attach(&order.record, &shrunk.capsule);
-        let summary = ShrinkSummary::keep(&shrunk, folder)?;
-        Ok(summary.needing(describe_needed_rules(&shrunk.capsule, &interruption())))
+        let mut summary = ShrinkSummary::keep(&shrunk, folder)?;
+        summary.file_rules = describe_needed_rules(&shrunk.capsule, &interruption());
+        Ok(summary)
     };
     let shrunk = shrink();
     display.finish();

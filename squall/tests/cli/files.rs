@@ -1,6 +1,6 @@
 //! Files as people save them, in the commands that read them: what a file holds decides, not its name.
 
-use super::{Called, command, folder};
+use super::{Called, command, folder, squall_in};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -35,7 +35,7 @@ impl Desk {
     /// Runs a command, and checks its exit code and that it says `said`.
     #[track_caller]
     fn expect(&self, line: &str, code: i32, said: &str) {
-        let called = Called::from(command().current_dir(&self.0).args(line.split(' ')).output().unwrap());
+        let called = squall_in(&self.0, line);
         let has_said = called.out.contains(said) || called.err.contains(said);
         assert!(called.code == Some(code) && has_said, "{line}: {called:?}");
     }

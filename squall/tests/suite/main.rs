@@ -36,3 +36,35 @@ mod verdicts;
 #[cfg(feature = "bugs")]
 mod wording;
 mod workloads;
+
+use squall::run::{RunOptions, RunReport, run};
+use squall::scenario::{Scenario, ScenarioError, parse};
+
+/// Parses a scenario of raft-kv, with some settings changed.
+fn parse_text(name: &str, text: &str, settings: &[(&str, &str)]) -> Result<Scenario, ScenarioError> {
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
+    parse(name, text, &settings, &raft_kv::known())
+}
+
+/// Like [`parse_text`], for a scenario that is valid.
+fn load_text(name: &str, text: &str, settings: &[(&str, &str)]) -> Scenario {
+    parse_text(name, text, settings).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Loads a built-in scenario of raft-kv, with some settings changed.
+fn load_builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
+    let builtin = raft_kv::find(name).unwrap_or_else(|error| panic!("{error}"));
+    load_text(name, builtin.text, settings)
+}
+
+/// Runs a seed, and keeps its trace.
+fn traced(scenario: &Scenario, seed: u64) -> RunReport {
+    let options = RunOptions {
+        trace: true,
+        ..RunOptions::default()
+    };
+    run(scenario, seed, options)
+}

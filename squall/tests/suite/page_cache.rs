@@ -1,17 +1,10 @@
 //! The page cache, the directory and aimed damage, from their keys to the bugs that they expose.
 
 use super::assumptions::{list_warned_keys, write};
+use crate::load_builtin;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{FOR_ANY_SYSTEM, Scenario, parse};
+use squall::scenario::{FOR_ANY_SYSTEM, parse};
 use squall::situations::Situation;
-
-fn load(name: &str, set: &[(&str, &str)]) -> Scenario {
-    let set: Vec<_> = set
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    parse(name, raft_kv::find(name).unwrap().text, &set, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
-}
 
 fn count(report: &RunReport, situation: &str) -> u64 {
     report.situations.count(Situation::from_name(situation).unwrap())
@@ -25,7 +18,11 @@ fn every_system_survives_kills_failed_syncs_and_power_cuts() {
         .find(|(name, _)| *name == "kills-and-power-cuts")
         .unwrap();
     let generic = |system| parse(name, text, &[], &squall::system::find(system).unwrap().known).unwrap();
-    for scenario in [generic("paxos"), generic("abd-register"), load("page-cache", &[])] {
+    for scenario in [
+        generic("paxos"),
+        generic("abd-register"),
+        load_builtin("page-cache", &[]),
+    ] {
         assert_eq!(list_warned_keys(&scenario), [""; 0]);
         let reports = [0, 1].map(|seed| run(&scenario, seed, RunOptions::default()));
         for report in &reports {
@@ -53,18 +50,18 @@ fn each_part_of_the_model_exposes_a_bug_that_is_hidden_without_it() {
         ("D14", "page-cache", &[("disk.phantom", "0%")], ""),
         ("D15", "aimed-damage", &[("fault.0.region", "50%..60%")], ""),
     ] {
-        let bug = squall::system::of(&load(name, &[])).bug(id).unwrap();
+        let bug = squall::system::of(&load_builtin(name, &[])).bug(id).unwrap();
         let options = RunOptions {
             bug: Some(bug),
             ..RunOptions::default()
         };
-        let scenario = load(name, &[]);
+        let scenario = load_builtin(name, &[]);
         let found = (0..10).find_map(|seed| Some((seed, run(&scenario, seed, options).failure?)));
         let (seed, failure) = found.unwrap_or_else(|| panic!("{id} is not found"));
         assert!(failure.message.contains(remedy), "{id}: {}", failure.message);
         let capsule = squall::capsule::Capsule::of_seed(name, &scenario, seed, Some(bug)).unwrap();
         assert_eq!(capsule.signature(), Some(failure.signature.as_str()));
-        let plain = load(name, off);
+        let plain = load_builtin(name, off);
         assert!(
             (0..=seed).all(|seed| run(&plain, seed, options).failure.is_none()),
             "{id}"

@@ -1,6 +1,7 @@
 //! `expect.progress` fails a cluster that stalls beside a healthy majority, and no other. `time.heal_majority` brings
 //! such a majority about.
 
+use crate::traced;
 use simulator::{FaultAction, Time};
 use squall::capsule::Capsule;
 use squall::run::activity::Counter;
@@ -207,11 +208,7 @@ fn healing_a_majority_leaves_the_other_faults_on() {
     ];
     let settings = ["time.heal_majority=2500ms", "fault.0.for=1s", "fault.1.for=1s"];
     let scenario = read(&faults, &settings);
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let report = run(&scenario, 1, options);
+    let report = traced(&scenario, 1);
     assert_eq!(report.failure, None);
     assert!(was_tested(&report));
     let times = |kind: &str| {

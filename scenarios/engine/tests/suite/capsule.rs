@@ -1,6 +1,6 @@
 //! A capsule must reproduce its seed's run, survive a round trip through its file, and report how a replay differs.
 
-use raft_kv::find;
+use crate::load_builtin;
 use simulator::DecisionSource;
 use simulator::TraceEvent;
 use squall_engine::capsule::*;
@@ -13,21 +13,12 @@ use squall_engine::verdict::Failure;
 use squall_engine::verdict::FailureKind;
 use std::sync::Arc;
 
-fn scenario(name: &str, settings: &[(&str, &str)]) -> Scenario {
-    let text = find(name).unwrap().text;
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    scenario::parse(name, text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
-}
-
 fn signature(report: &RunReport) -> Option<&str> {
     report.failure.as_ref().map(|failure| failure.signature.as_str())
 }
 
 fn capsule(name: &str, seed: u64, settings: &[(&str, &str)]) -> Capsule {
-    Capsule::of_seed(name, &scenario(name, settings), seed, None).unwrap_or_else(|error| panic!("{name}: {error}"))
+    Capsule::of_seed(name, &load_builtin(name, settings), seed, None).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 /// Returns the trace without fault events, which differ because a capsule names their targets explicitly.
@@ -63,7 +54,7 @@ fn a_capsule_is_the_run_that_its_seed_is() {
         "swarm",
     ];
     for (seed, name) in (0..).zip(names) {
-        let scenario = scenario(name, &short);
+        let scenario = load_builtin(name, &short);
         let trace = RunOptions {
             trace: true,
             ..RunOptions::default()
@@ -160,7 +151,7 @@ fn a_draw_that_is_new_in_the_code_shifts_nothing_in_a_capsule() {
 #[test]
 fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
     for builtin in raft_kv::builtin() {
-        let scenario = scenario(builtin.name, &[]);
+        let scenario = load_builtin(builtin.name, &[]);
         let drawn = |scenario: &Scenario, seed| Parameters {
             damageable: squall_engine::budget::Damageable::default(),
             ..Parameters::new(scenario, seed)
@@ -175,7 +166,7 @@ fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
 
 #[test]
 fn a_failure_among_nodes_of_two_versions_makes_a_capsule() {
-    let scenario = scenario("rolling-upgrade", &[]);
+    let scenario = load_builtin("rolling-upgrade", &[]);
     let bug = raft_kv::bug("D8").unwrap();
     let mut capsules = (0..20).map(|seed| Capsule::of_seed("rolling-upgrade", &scenario, seed, Some(bug)).unwrap());
     let capsule = capsules
@@ -227,7 +218,7 @@ fn a_failure_of_any_scenario_makes_a_capsule_that_fails_in_the_same_way() {
 #[test]
 fn a_run_without_events_matches_its_record_by_either_algorithm() {
     let failure = Failure::new(FailureKind::Panic, "panic", "boot.rs:1", String::new());
-    let report = RunReport::without_events(0, Parameters::new(&scenario("calm", &[]), 0), failure);
+    let report = RunReport::without_events(0, Parameters::new(&load_builtin("calm", &[]), 0), failure);
     let matches = |recorded: String| is_same_digest(&report.digest.to_string(), &recorded);
     assert!(matches("0".repeat(32)) && matches("0".repeat(64)));
     assert!(!matches("01".repeat(32)) && !matches(String::new()));

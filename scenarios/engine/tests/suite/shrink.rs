@@ -1,5 +1,6 @@
 //! Tests that a shrunk capsule fails as before, is smaller, and is the same on every machine.
 
+use crate::load_builtin;
 use raft_kv::find;
 use squall_engine::capsule::Capsule;
 use squall_engine::scenario::parse;
@@ -12,12 +13,7 @@ fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
     if name == "leader-isolation" {
         settings.extend([("workload.think", "2ms..30ms"), ("fault.0.every", "1500ms..3s")]);
     }
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|&(key, value)| (key.into(), value.into()))
-        .collect();
-    let scenario =
-        parse(name, find(name).unwrap().text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_builtin(name, &settings);
     let capsule = Capsule::of_seed(name, &scenario, seed, Some(raft_kv::bug(bug).unwrap()));
     let capsule = capsule.unwrap_or_else(|error| panic!("{error}"));
     assert!(capsule.signature().is_some(), "{name} {seed} passes with {bug}");
@@ -50,13 +46,8 @@ fn a_stale_read_comes_down_to_a_few_operations() {
 
 /// Returns a run that never recovers, with these settings. The contract would end it with another failure.
 fn stalling(name: &str, seed: u64, bug: &str, settings: &[(&str, &str)]) -> Capsule {
-    let settings = settings
-        .iter()
-        .chain(&[("expect.skip", r#"["contract", "no-spinning"]"#)]);
-    let settings: Vec<_> = settings
-        .map(|&(key, value)| (key.to_owned(), value.to_owned()))
-        .collect();
-    let scenario = parse(name, find(name).unwrap().text, &settings, &raft_kv::known()).unwrap();
+    let settings = [settings, &[("expect.skip", r#"["contract", "no-spinning"]"#)]].concat();
+    let scenario = load_builtin(name, &settings);
     let capsule = Capsule::of_seed(name, &scenario, seed, Some(raft_kv::bug(bug).unwrap())).unwrap();
     assert!(capsule.signature().unwrap().starts_with("recovers/"));
     capsule

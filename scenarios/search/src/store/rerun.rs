@@ -9,7 +9,7 @@ use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
 use crate::store::files;
 use crate::store::recording::Recording;
-use crate::store::trace::{self, Length, TraceBuffer, TraceReader};
+use crate::store::trace::{Length, TraceBuffer, TraceReader};
 use crate::subject::{self, Subject};
 use serde::{Deserialize, Serialize};
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
@@ -118,19 +118,6 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
     Some(format!("The capsule {warning}."))
 }
 
-/// Loads a trace file, or runs a capsule to get its trace.
-pub fn trace_of(path: &Path, notices: &dyn Notices) -> Result<Trace, LoadError> {
-    let input = open_run(path)?;
-    if !files::is_capsule(&input) {
-        return trace::parse_trace(input);
-    }
-    let path = input.path().to_owned();
-    let capsule = files::parse_capsule(input)?;
-    let trace = run_capsule(&capsule, &path, Length::HELD)?;
-    warn_if_stale(&path, &capsule, &trace.footer, notices);
-    Ok(trace)
-}
-
 /// Starts streaming what [`open_run`] has opened. A capsule is run first.
 pub fn reader_of(input: Input, notices: &dyn Notices) -> Result<TraceReader, LoadError> {
     if !files::is_capsule(&input) {
@@ -158,18 +145,14 @@ pub(super) fn record_capsule(capsule: &Capsule, path: &Path) -> Result<(TraceRea
 pub fn trace_of_capsule(path: &Path, limit: Length) -> Result<Trace, LoadError> {
     let input = Input::open(path)?;
     let path = input.path().to_owned();
-    run_capsule(&files::parse_capsule(input)?, &path, limit)
-}
-
-/// Runs the capsule that was read from `path`, and collects its trace in memory. Fails if that exceeds `limit`.
-fn run_capsule(capsule: &Capsule, path: &Path, limit: Length) -> Result<Trace, LoadError> {
+    let capsule = files::parse_capsule(input)?;
     let buffer = Arc::new(Mutex::new(TraceBuffer::new(limit)));
     let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&buffer)))));
     let buffer = std::mem::take(&mut *buffer.lock().unwrap_or_else(PoisonError::into_inner));
     Ok(Trace {
-        header: capsule_header(capsule, &path.display().to_string()),
+        header: capsule_header(&capsule, &path.display().to_string()),
         footer: judge_trace(&capsule.scenario, &report),
-        events: buffer.events(path)?,
+        events: buffer.events(&path)?,
     })
 }
 

@@ -27,8 +27,8 @@ use squall_engine::judge::{self, Evidence, Policy};
 use squall_engine::scenario::Scenario;
 use squall_engine::system;
 use squall_engine::system::PlantedBug;
-pub use squall_engine::tally::Tally;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::tally::Tally;
+use squall_engine::verdict::Failure;
 use squall_engine::watchdog::Position;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -218,6 +218,12 @@ pub trait SweepObserver {
     fn leave(&mut self, _runs: &[UnfinishedRun]) {}
 }
 
+/// Shows nothing, and keeps nothing.
+impl SweepObserver for () {
+    fn progress(&mut self, _: &SweepProgress) {}
+    fn found(&mut self, _: &Group) {}
+}
+
 /// The state from which a sweep starts or resumes.
 #[derive(Clone, Debug)]
 pub struct SweepState {
@@ -320,11 +326,6 @@ pub struct SweepProgress {
 }
 
 impl SweepReport {
-    /// Returns the most severe failure kind, or `None` if all runs passed.
-    pub fn gravest(&self) -> Option<FailureKind> {
-        self.groups.iter().map(|group| group.failure.kind).max()
-    }
-
     /// Returns what the runs show, for the [judge](squall_engine::judge). `scenarios` are those of the sweep.
     #[doc(hidden)]
     pub fn to_evidence<'a>(&'a self, scenarios: &'a [Scenario]) -> Evidence<'a> {

@@ -4,13 +4,7 @@ use raft_kv::find;
 use simulator::{TraceEvent, TraceSink};
 use squall_engine::run::{RunOptions, guarded, guarded_with_sink};
 use squall_engine::scenario::parse;
-
-struct Silent;
-
-impl SweepObserver for Silent {
-    fn progress(&mut self, _: &SweepProgress) {}
-    fn found(&mut self, _: &Group) {}
-}
+use squall_engine::verdict::FailureKind;
 
 pub(super) fn calm() -> Scenario {
     let short = [("time.chaos".to_owned(), "200ms".to_owned())];
@@ -62,7 +56,7 @@ fn a_sample_is_run_twice_and_every_run_is_counted() {
             ..plan(&scenarios, seeds)
         },
         &AtomicBool::new(false),
-        &mut Silent,
+        &mut (),
     );
     assert!(report.groups.is_empty(), "{:?}", report.groups);
     let counts = |tally: &Tally| (tally.runs, tally.verified, tally.failed);
@@ -89,13 +83,13 @@ fn a_timed_sweep_does_not_run_its_whole_opening_twice() {
 fn an_interrupted_sweep_and_one_without_time_start_nothing() {
     let scenarios = [calm()];
     let seeds = Seeds::Range { first: 0, count: 1000 };
-    let report = sweep(&plan(&scenarios, seeds.clone()), &AtomicBool::new(true), &mut Silent);
+    let report = sweep(&plan(&scenarios, seeds.clone()), &AtomicBool::new(true), &mut ());
     assert!(report.interrupted && report.scenarios[0].runs == 0);
     let no_time = Sweep {
         time: Some(Duration::ZERO),
         ..plan(&scenarios, seeds)
     };
-    let report = sweep(&no_time, &AtomicBool::new(false), &mut Silent);
+    let report = sweep(&no_time, &AtomicBool::new(false), &mut ());
     assert!(!report.interrupted && report.scenarios[0].runs == 0);
 }
 
@@ -107,7 +101,7 @@ fn the_shortest_time_is_good_for_one_run_on_each_thread() {
         jobs: 2,
         ..plan(&scenarios, Seeds::Range { first: 0, count: 1000 })
     };
-    let report = sweep(&hardly_any_time, &AtomicBool::new(false), &mut Silent);
+    let report = sweep(&hardly_any_time, &AtomicBool::new(false), &mut ());
     assert_eq!((report.scenarios[0].runs, report.out_of_time), (2, 998));
 }
 
@@ -120,9 +114,12 @@ fn a_panic_in_a_run_is_its_failure() {
     let report = sweep(
         &plan(&scenarios, Seeds::List(vec![3])),
         &AtomicBool::new(false),
-        &mut Silent,
+        &mut (),
     );
-    assert_eq!((report.gravest(), report.groups.len()), (Some(FailureKind::Panic), 1));
+    assert_eq!(
+        (report.groups[0].failure.kind, report.groups.len()),
+        (FailureKind::Panic, 1)
+    );
     assert!(
         report.groups[0].failure.signature.starts_with("panic/"),
         "{:?}",
@@ -197,7 +194,7 @@ fn failures_are_grouped_and_the_lowest_seed_stands_for_its_group() {
     let mut fold = Fold::new(&sweep, SweepState::new(sweep.scenarios.len()));
     for (index, place) in [(3, Some("a")), (1, Some("b")), (0, None), (2, Some("a"))] {
         fold.early.insert(index, outcome(place));
-        fold.fold_ready(&mut Silent);
+        fold.fold_ready(&mut ());
     }
     let groups: Vec<_> = fold
         .groups
@@ -222,7 +219,7 @@ proptest! {
             let mut fold = Fold::new(&sweep, SweepState::new(sweep.scenarios.len()));
             for &index in indices {
                 fold.early.insert(index as u64, outcome(fails[index].map(|place| place.to_string()).as_deref()));
-                fold.fold_ready(&mut Silent);
+                fold.fold_ready(&mut ());
             }
             let groups: Vec<_> = fold.groups.iter().map(|group| (group.failure.clone(), group.count, group.seed)).collect();
             (groups, fold.tallies[0].runs, fold.failed, fold.is_over)

@@ -1,7 +1,7 @@
 //! The place of a spin loop is an input of the run, and no other seed's business.
 
 use super::{CLIENT, Lab, SERVER, assert_ends};
-use crate::{Called, command};
+use crate::Called;
 
 const TIMER: &str = "a real timer has decided";
 const RESTART: &str = "The run starts again";
@@ -86,10 +86,8 @@ fn a_failure_names_the_timer_and_its_capsule_needs_none() {
 fn the_seeds_of_one_boot_wait_once_for_its_loop_and_each_names_the_timer() {
     let lab = open_lab("done", "true");
     lab.write("system.toml", &format!("{}{SERVER}{CLIENT}", lab.read("system.toml")));
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
     let line = "sweep calm --seeds 0..3 -j1 --stuck-after 500ms --set system.boot=0 --system system.toml";
-    let swept = lab.call_with(squall, line);
+    let swept = lab.call_printing(line);
     assert_ends(&swept, 0, &[&format!("{TIMER} 3 runs")]);
     // Only a boot that the timer has ended prints the first line without the second.
     let begun = swept
@@ -141,9 +139,7 @@ fn assert_counts_at_once(statements: &str) {
         "app.py",
         &format!("{PYTHON}start = time.monotonic()\n{statements}\n{check}\n"),
     );
-    let mut squall = command();
-    squall.env("SQUALL_PRINT", "all");
-    let called = lab.call_with(squall, "run calm --seed 0 --stuck-after 1s --system system.toml");
+    let called = lab.call_printing("run calm --seed 0 --stuck-after 1s --system system.toml");
     assert_ends(&called, 0, &["ready at once", "/round="]);
 }
 

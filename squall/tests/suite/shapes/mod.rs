@@ -8,7 +8,7 @@ mod turns;
 use squall::check::Check;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, find_warnings, parse};
-use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport};
+use squall::sweep::{Seeds, Sweep, SweepReport};
 use squall::system::Info;
 use squall::tally::Tally;
 use squall_engine::account;
@@ -17,13 +17,6 @@ use systems::Kind;
 
 const CORRECT: [Kind; 5] = [Kind::Cache, Kind::Single, Kind::Quorum, Kind::Gossip, Kind::SlowGossip];
 const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
-
-struct Silent;
-
-impl SweepObserver for Silent {
-    fn progress(&mut self, _: &SweepProgress) {}
-    fn found(&mut self, _: &Group) {}
-}
 
 fn register(kind: Kind) -> &'static Info {
     // The first system is the default of all tests in this program.
@@ -54,7 +47,7 @@ fn plan(scenarios: &[Scenario], count: u64) -> Sweep<'_> {
 }
 
 fn carry_out(plan: &Sweep<'_>) -> SweepReport {
-    squall::sweep::sweep(plan, &AtomicBool::new(false), &mut Silent)
+    squall::sweep::sweep(plan, &AtomicBool::new(false), &mut ())
 }
 
 fn sweep(scenario: Scenario, seeds: u64) -> SweepReport {

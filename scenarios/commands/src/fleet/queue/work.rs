@@ -105,7 +105,7 @@ pub(crate) fn work(args: &WorkArgs, global: &Global) -> Done {
         interrupted: interruption(),
     };
     shift.check_build()?;
-    let name = format!("{}-{:016x}", shift.host, host::fresh_seed());
+    let name = format!("{}-{:016x}", shift.host, squall_base::clock::fresh_seed());
     let mut worked = WorkResult {
         schema: "squall-worked/1",
         ..WorkResult::default()
