@@ -25,8 +25,10 @@ mod support {
 
 use std::process::Command;
 
-use checker::history::{History, jsonl};
-use checker::linearizability::{Guide, Options, Verdict, check_history_guided};
+use checker::history::History;
+use checker::internal::history::jsonl;
+use checker::internal::linearizability::{Guide, check_history_guided};
+use checker::linearizability::{Options, Verdict};
 use checker::transactions::{self, IsolationVerdict};
 use rustix::time::{ClockId, clock_gettime};
 use support::appends;

@@ -14,7 +14,7 @@ mod support {
     pub mod lagging;
 }
 
-use checker::consistency::{SequentialOutcome, decide_sequential};
+use checker::internal::consistency::{SequentialOutcome, decide_sequential};
 use checker::linearizability::Options;
 use checker::models::CasRegister;
 use rustix::time::{ClockId, clock_gettime};

@@ -7,10 +7,8 @@
 //! | [`history`] | client invocations and responses with their times; JSON Lines and Jepsen's EDN |
 //! | [`models`] | sequential specifications: registers, maps, collections, banks, locks, logs |
 //! | [`linearizability`] | whether a history is linearizable in a model, with a proof either way |
-//! | [`consistency`] | whether it is sequentially consistent, or would be linearizable if reads were stale within a bound |
-//! | [`eventual`], [`kafka`] | whether sets and counters converge, and whether logs keep their messages; both report [`findings`] |
-//! | `transactions` | whether transactions meet an isolation level, and which anomalies they show |
-//! | [`brute`] | linearizability of a few operations, decided by trying every order |
+//! | [`eventual`] | whether sets and counters converge, reported as [`findings`] |
+//! | [`transactions`] | whether transactions meet an isolation level, and which anomalies they show |
 //! | [`properties`] | safety properties of replicated logs, checked online over plain observations |
 //!
 //! # Checking a history
@@ -78,31 +76,58 @@
 // What nearly every simulated run executes is in `checker-core`, so that a development profile can optimise that crate
 // and leave this one.
 
-pub mod brute;
+mod brute;
 #[cfg(feature = "consistency")]
-pub mod consistency;
+mod consistency;
 #[cfg(feature = "consistency")]
 pub mod eventual;
 #[cfg(feature = "consistency")]
 pub mod findings;
 pub mod history;
 #[cfg(feature = "consistency")]
-pub mod kafka;
+mod kafka;
 pub mod linearizability;
 pub mod models;
 #[cfg(feature = "recorded")]
-#[doc(hidden)]
-pub mod recorded;
+mod recorded;
 mod text;
 pub mod transactions;
-#[doc(hidden)]
-pub mod unwritten;
+mod unwritten;
 
 #[doc(inline)]
 pub use checker_core::properties;
-#[doc(hidden)]
-pub use checker_core::{HISTORY_SOURCE, SOURCE as CORE_SOURCE, sort};
+use checker_core::sort;
 
-/// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
+/// For Squall's own crates. No stable interface.
 #[doc(hidden)]
-pub const SOURCE: &str = file!();
+pub mod internal {
+    macro_rules! share {
+        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
+    }
+    share! { brute unwritten }
+    #[cfg(feature = "consistency")]
+    share! { consistency kafka }
+    #[cfg(feature = "recorded")]
+    share! { recorded }
+
+    pub use checker_core::{HISTORY_SOURCE, SOURCE as CORE_SOURCE, history, sort};
+
+    pub mod linearizability {
+        pub use crate::linearizability::{internal::*, *};
+    }
+
+    pub mod models {
+        #[cfg(feature = "by-name")]
+        pub use crate::models::guess::{fits, guess, guess_with_initial, nearest_mismatch};
+        pub use checker_core::models::*;
+    }
+
+    pub mod transactions {
+        #[cfg(feature = "pictures")]
+        pub use crate::transactions::picture::picture;
+        pub use crate::transactions::*;
+    }
+
+    /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
+    pub const SOURCE: &str = file!();
+}

@@ -1,10 +1,9 @@
 //! Squall: deterministic simulation testing for any sans-IO system.
 //!
 //! A [system](system::System) runs as a set of processes in the `simulator`'s world. A [`mod@run`] injects faults drawn
-//! from a [scenario](scenario/index.html), drives clients and operators, and has the `checker` verify the result. If
-//! the run fails, its report has a [`Failure`](verdict::Failure). [`check!`] defines a property test. [`main`] provides
-//! the complete command line, which [sweeps](mod@sweep) many seeds, saves a failing run as a
-//! [capsule](capsule/index.html), [shrinks](shrink/index.html) and explains it, and [exports](mod@export) its trace.
+//! from a [`scenario`], drives clients and operators, and has the `checker` verify the result. If the run fails, its
+//! report has a [`Failure`](verdict::Failure). [`check!`] defines a property test. [`main`] provides the complete
+//! command line, which sweeps many seeds, and saves, shrinks and explains the runs that fail.
 //!
 //! | to | start with |
 //! |---|---|
@@ -14,9 +13,6 @@
 //! | test it in CI | [`check!`] and [`mod@check`] |
 //! | give it a command line | [`main`] |
 //! | make one run, and read its result | [`mod@run`], [`verdict`] |
-//!
-//! The other modules are for tools that drive Squall themselves. All that is shown here is stable. Use no hidden item
-//! in new code: it is public for Squall's own crates, or because an earlier release offered it.
 //!
 //! Here is a complete custom system. Each node answers from its local state, so the cluster is not a linearizable
 //! register, and Squall detects that.
@@ -98,46 +94,20 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-// Three links above name pages, because rustdoc finds no path to those modules of other crates.
-
 pub mod check;
 
-pub use checker;
 #[cfg(feature = "cli")]
 pub use clap;
-pub use simulator;
 #[doc(inline)]
-pub use squall_base::TOOL;
-#[doc(hidden)]
-pub use squall_base::program::built_from;
-#[cfg(feature = "cli")]
-#[doc(inline)]
-pub use squall_commands::command;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub use squall_commands::wording;
-#[doc(inline)]
-pub use {
-    squall_base::{atomic_file, plain},
-    squall_engine::{
-        Registered, budget, capsule, decided, expectation, features, kit, knobs, logbook, logs, nemesis, operation,
-        pairs, panics, parameters, planted_bugs, prelude, records, recovery, register, run, run_plan, scenario, setup,
-        shrink, situations, swarm, system, tally, timers, verdict, workload, workloads,
-    },
-    squall_search::{bugs, campaign, explore, sweep},
-    squall_story::{explain, export, timeline, view},
+pub use squall_engine::{
+    Registered, checker, decided, kit, logbook, logs, operation, planted_bugs, prelude, records, register, run,
+    scenario, simulator, situations, swarm, system, timers, verdict, workload,
 };
 
-/// Real time on the host.
-pub mod clock {
-    pub use squall_base::clock::*;
-    pub use squall_search::host::{now, until};
-}
-
-/// The program's name and its host's.
-pub mod program {
-    pub use squall_base::program::name;
-    pub use squall_search::host::name as host;
+/// Subcommands of your own, for [`main_with`].
+#[cfg(feature = "cli")]
+pub mod command {
+    pub use squall_commands::command::{CommandContext, CommandOutcome, CustomCommand, Ending};
 }
 
 /// Runs the complete command line for these systems. The first one is the default. Call this from your program's
@@ -162,9 +132,5 @@ pub fn main_with(
     // The iterator may register each system only as it yields it, so it must run to its end.
     let systems: Vec<Registered> = systems.into_iter().collect();
     assert!(!systems.is_empty(), "a program has at least one system");
-    for sandbox in run::list_sandboxes() {
-        sandbox.take_process();
-    }
-    command::register(commands.into_iter().collect());
-    squall_commands::main()
+    squall_commands::main(commands.into_iter().collect())
 }

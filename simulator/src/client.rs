@@ -11,8 +11,8 @@ use crate::process::{Never, Payload, Polled, Process};
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
 use crate::trace::LogLevel;
-use crate::trace::events::TypedEvent;
 use serde_json::Value;
+use simulator_trace::events::TypedEvent;
 use simulator_trace::internal::choose_kind;
 use std::marker::PhantomData;
 
@@ -235,7 +235,7 @@ impl<'a, C: Client> ClientContext<'a, C> {
         })
     }
 
-    /// Like [`ClientContext::trace`], for an event of the standard [vocabulary](crate::trace::events).
+    /// Like [`ClientContext::trace`], for an event of the standard [vocabulary](simulator_trace::events).
     pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) -> u64 {
         self.note(M::KIND, || event().fields())
     }

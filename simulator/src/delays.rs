@@ -24,6 +24,7 @@ const SLOW_SITES: Topic = Topic::Behind;
 /// A delay that has been drawn for whichever task or thread it hits.
 #[derive(Clone, Copy, Debug)]
 pub struct Delay {
+    /// The kind of moment at which it begins.
     pub moment: Moment,
     /// How many such moments come first. It is less than Tokio's budget.
     pub steps: u64,
@@ -49,10 +50,12 @@ pub struct Delays {
     pub longest: u64,
 }
 
+/// A delay that an event has drawn for its node.
 #[derive(Debug)]
 pub enum Drawn {
     /// No task runs for this long, while packets keep arriving.
     Busy(u64),
+    /// One task is late.
     LateTask(Delay),
 }
 

@@ -12,7 +12,7 @@ mod tests;
 
 pub use check::FaultError;
 pub use description::{Description, Hazard};
-pub use target::{HoldFilter, OneWay, Target, TargetError};
+pub use target::{HoldFilter, OneWay, Target};
 
 use crate::digest::Stamp;
 use crate::disk::{DiskFault, FaultAim};

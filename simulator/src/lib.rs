@@ -17,62 +17,45 @@
 //! For a larger example, see `tests/two_phase_commit.rs`, where a sweep over seeds finds a bug planted in two-phase
 //! commit.
 //!
-//! # Modules
+//! # Where to start
 //!
-//! | module | contents |
+//! | to | see |
 //! |---|---|
-//! | [`time`], [`id`], [`random`], [`latency`] | points and spans of virtual time, endpoints, named random streams, distributions |
-//! | [`decision`] | random decisions, recorded and replayed under stable keys |
-//! | [`process`], [`client`] | the two traits, and the contexts through which a process or a client acts |
-//! | [`network`], [`disk`], [`clock`] | links and cuts, volatile writes and crash behaviour, offset and drift |
-//! | [`fault`], [`exposure`] | faults as data, and how often each class had an effect |
-//! | [`config`], [`world`], [`step`] | the configuration, the world itself, and the result of each step |
-//! | [`digest`], [`trace`] | a hash that identifies a run; a record of every event and its cause |
-//! | [`logs`] | records of the `log` and `tracing` crates in a trace |
-//!
-//! Inside, `kernel` holds everything but the processes and clients, with the event `queue` and the lazy `timer`.
-//! Effects go straight into the queue through the context; there is no vector of effects.
-//!
-//! # Determinism
-//!
-//! There is one thread, one queue ordered by `(time, ticket)`, and one source of randomness, split into named streams
-//! ([`random`]). Nothing reads the system clock, iterates an unordered map, or branches on a float. A process must
-//! follow the same rules; [`World::digest`] reveals when one does not.
+//! | write a node or a client | [`Process`] and [`Context`], [`Client`] and [`ClientContext`] |
+//! | make and run a world | [`WorldConfig`], [`World`], [`Step`] |
+//! | inject faults, and count their effects | [`PlannedFault`], [`FaultAction`], [`Exposure`] |
+//! | draw, record and replay random decisions | [`Stream`], [`Decisions`] |
+//! | tell two runs apart, or see each event and its cause | [`Digest`], [`trace`] |
 
-pub mod client;
-pub mod clock;
-#[doc(hidden)]
-pub mod condition;
-pub mod config;
-pub mod decision;
-#[doc(hidden)]
-pub mod delays;
-pub mod digest;
-pub mod disk;
+mod client;
+mod clock;
+mod condition;
+mod config;
+mod decision;
+mod delays;
+mod digest;
+mod disk;
 mod event;
-pub mod exposure;
-pub mod fault;
+mod exposure;
+mod fault;
 mod file;
-pub mod id;
+mod id;
 mod kernel;
-pub mod latency;
+mod latency;
 pub mod logs;
-pub mod network;
-pub mod process;
-#[doc(hidden)]
-pub mod pulse;
+mod network;
+mod process;
+mod pulse;
 mod queue;
-pub mod random;
+mod random;
 mod serialized;
-pub mod step;
-#[doc(hidden)]
-pub mod supervisor;
-pub mod time;
+mod step;
+mod supervisor;
+mod time;
 mod timer;
 pub mod trace;
-#[doc(hidden)]
-pub mod volume;
-pub mod world;
+mod volume;
+mod world;
 
 pub use client::{Client, ClientContext, ClientOf, NoClient};
 pub use clock::{Clock, ClockConfig};
@@ -82,22 +65,32 @@ pub use digest::{Digest, Stamp};
 pub use disk::{
     DiskConfig, DiskEffect, DiskError, DiskFault, DiskImage, DiskModel, FaultAim, FileId, FileRegion, SyncToken,
 };
-pub use exposure::{Exposure, FaultClass};
-pub use fault::{Applied, FaultAction, FaultError, HoldFilter, OneWay, PlannedFault, Target};
+pub use exposure::{Domain, Exposure, FaultClass};
+pub use fault::{AimedAction, Applied, FaultAction, FaultError, HoldFilter, OneWay, PlannedFault, Target};
 pub use file::File;
 pub use id::{ClientId, ClientIds, Endpoint, NodeId, NodeIds};
 pub use latency::Latency;
 pub use network::{CutId, DropReason, Impairment, LinkConfig, NetworkConfig, Shape};
 pub use process::{Context, Never, Payload, Process};
 pub use random::{Ratio, Stream};
-pub use step::{Departure, Halt, SkipReason, Step, StepKind, Traffic};
+pub use step::{Departure, Halt, SkipReason, Step, StepKind};
+pub use supervisor::{Stop, StopSignal, ThreadHold};
 pub use time::{Duration, LocalTime, Time};
 pub use trace::{EventLine, Fields, TraceEvent, TraceSink};
 pub use world::World;
 
+/// For Squall's own crates. No stable interface.
 #[doc(hidden)]
-pub use simulator_trace::SOURCE as TRACE_SOURCE;
+pub mod internal {
+    macro_rules! share {
+        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
+    }
+    share! { condition decision delays disk exposure fault process pulse supervisor volume }
 
-/// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
-#[doc(hidden)]
-pub const SOURCE: &str = file!();
+    pub use crate::step::Traffic;
+    pub use simulator_trace as trace;
+    pub use simulator_trace::SOURCE as TRACE_SOURCE;
+
+    /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
+    pub const SOURCE: &str = file!();
+}

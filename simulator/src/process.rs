@@ -15,9 +15,9 @@ use crate::step::Halt;
 use crate::supervisor::Supervisor;
 use crate::time::{Duration, LocalTime};
 use crate::trace::LogLevel;
-use crate::trace::events::TypedEvent;
 use crate::volume::{Drive, SharedVolume};
 use serde::Serialize;
+use simulator_trace::events::TypedEvent;
 use simulator_trace::internal::choose_kind;
 
 /// The content of a message between nodes, a request or a response.
@@ -145,7 +145,6 @@ pub trait Process: Sized {
 }
 
 /// What a process or a client has found when its timer was polled.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Polled<T> {
@@ -407,7 +406,7 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.trace.log(level, target, text);
     }
 
-    /// Like [`Context::trace`], for an event of the standard [vocabulary](crate::trace::events), which the tools
+    /// Like [`Context::trace`], for an event of the standard [vocabulary](simulator_trace::events), which the tools
     /// interpret.
     #[inline]
     pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) {

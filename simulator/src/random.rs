@@ -18,9 +18,6 @@ use std::fmt;
 use std::hint::cold_path;
 use std::sync::LazyLock;
 
-#[doc(inline)]
-pub use simulator_trace::RNG;
-
 /// Separates the keys of streams from every other use of BLAKE3.
 const KEY_CONTEXT: &str = "squall simulator 2026 random streams v1";
 

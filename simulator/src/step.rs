@@ -219,7 +219,6 @@ impl Halt {
 }
 
 /// What a node sends and receives in one step, for aiming faults at the leader. This is no stable interface.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Traffic {

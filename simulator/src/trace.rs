@@ -25,8 +25,8 @@
 //!
 //! `squall schema trace` prints the machine-readable form of this table.
 //!
-//! `from` and `to` are endpoints such as `"n0"` and `"c0"`. [`mod@events`] declares the events that processes, clients
-//! and the harness emit about logs, terms, votes, operations and verdicts. Any other kind is a system's [`OwnEvent`].
+//! `from` and `to` are endpoints such as `"n0"` and `"c0"`. Processes, clients and the harness also emit events
+//! about logs, terms, votes, operations and verdicts. Any other kind is a system's [`OwnEvent`].
 //!
 //! An event that a node or a client handles may carry *remarks*: a [`StateUpdate`] and [`LogRecord`]s.
 
@@ -40,13 +40,20 @@ mod states;
 pub use held::HeldLines;
 pub(crate) use object::object;
 pub(crate) use recorder::Recorder;
-#[cfg(feature = "schema")]
-pub use simulator_trace::json_schema;
 #[doc(inline)]
 pub use simulator_trace::{
-    EventLine, Fields, LogLevel, LogRecord, OwnEvent, StateChange, StateUpdate, TraceEvent, events, format,
-    format_value,
+    EventLine, Fields, LogLevel, LogRecord, OwnEvent, StateChange, StateUpdate, TraceEvent, format_value,
 };
+
+/// Events with typed fields.
+pub mod events {
+    pub use simulator_trace::events::{LogMark, TypedEvent};
+}
+
+/// Reads the file of a trace: a header, a line for each event, and a footer.
+pub mod format {
+    pub use simulator_trace::format::{Reader, TraceError, TraceFooter, TraceHeader};
+}
 
 /// Returns whether the world calls a handler of a node or a client for events of this kind.
 fn is_handled(kind: &str) -> bool {

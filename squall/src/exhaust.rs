@@ -1,15 +1,16 @@
 //! `squall exhaust`: an exhaustive search over the runs of a few `raft-core` nodes.
 
 use exhaust::{Bounds, Ending, Progress, Repeats, Search};
-use raft_kv::scope::{QUOTA_NAMES, Scope, sentences};
+use raft_kv::internal::{QUOTA_NAMES, Scope, sentences};
 use serde_json::{Value, json};
 use squall::checker::properties::Violation;
 use squall::clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
-use squall::clock::Stopwatch;
-use squall::command::{
-    self, BAD, CommandContext, CommandOutcome, CustomCommand, GOOD, grouped, parse_size, parse_time, span,
-};
+use squall::command::{self, CommandContext, CommandOutcome, CustomCommand};
 use squall::system::PlantedBug;
+use squall_base::clock::Stopwatch;
+use squall_base::text::style::{BAD, GOOD};
+use squall_base::text::{grouped, span};
+use squall_commands::command::{parse_size, parse_time};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -326,7 +327,7 @@ impl SearchReport {
             .collect();
         json!({
             "schema": "squall-exhaust/1",
-            "tool": squall::TOOL,
+            "tool": squall_base::TOOL,
             "exit_code": self.ended().code(),
             "verdict": verdict,
             "bug": self.scope.bug.map(|bug| bug.id),

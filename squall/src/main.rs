@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     if let Some(commit) = option_env!("SQUALL_BUILT_FROM") {
-        squall::built_from(commit);
+        squall_base::program::built_from(commit);
     }
     run_command_line()
 }

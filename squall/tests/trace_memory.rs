@@ -1,13 +1,15 @@
 //! Uses allocator counts to check that writing or reading a trace takes memory independent of its length.
 
 use raft_kv::find;
-use simulator::trace::format::{self, Reader, Trace, TraceFooter, TraceHeader};
+use simulator::internal::trace::format::{self, Trace};
+use simulator::trace::format::{Reader, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceEvent, TraceSink};
-use squall::run::{RunOptions, RunRequest};
+use squall::run::RunOptions;
 use squall::scenario::{Scenario, parse};
-use squall::view::{SIZE_MAX, page};
+use squall_run::run::RunRequest;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::Question;
+use squall_story::view::{SIZE_MAX, page};
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
 use std::sync::atomic::{AtomicU64, Ordering};

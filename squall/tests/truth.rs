@@ -208,7 +208,7 @@ fn what_is_said_of_one_hundred_seeds_of_every_scenario_is_true() {
 #[test]
 #[ignore = "takes an hour or so: make truth"]
 fn what_is_said_of_a_failure_of_every_planted_bug_is_true() {
-    use squall::bugs::{Plan, measure};
+    use squall_search::bugs::{Plan, measure};
 
     let jobs = setting("TRUTH_JOBS", 2) as usize;
     let bugs: Vec<&'static PlantedBug> = raft_kv::info().bugs.iter().collect();

@@ -35,7 +35,6 @@ pub use operation::{Operation, OperationId};
 pub use value::{Atom, LIST_DEPTH_MAX, List, OwnedValue, SHOWN_CHARS_MAX, SHOWN_ITEMS_MAX, Value};
 
 /// The parts that only the algorithms of `checker` use.
-#[doc(hidden)]
 pub mod internal {
     #[cfg(feature = "formats")]
     pub use crate::formats::internal as formats;
@@ -46,7 +45,6 @@ use interned::Interned;
 use record::{KeyTable, Record, Run};
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
-#[doc(hidden)]
 pub const SOURCE: &str = file!();
 
 /// The maximum number of operations in a history: one less than the largest 32-bit [`OperationId`].

@@ -24,8 +24,9 @@ pub(crate) mod sequential;
 mod waits;
 
 use crate::history::{Atom, History, Op, OperationId};
+use crate::internal::models::{self, Visitor};
 use crate::linearizability::{CheckError, Options, Spent};
-use crate::models::{self, Model, ModelMismatch, Visitor};
+use crate::models::{Model, ModelMismatch};
 
 pub use conflict::Conflict;
 pub use sequential::decide_sequential;

@@ -4,7 +4,8 @@
 
 use super::{Guide, Options, Report, Witness, WitnessError, check_guided};
 use crate::history::{History, OwnedValue};
-use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
+use crate::internal::models::{self, ModelError, Visitor};
+use crate::models::{Model, ModelMismatch};
 
 /// Why a check did not start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -17,7 +18,7 @@ pub enum CheckError {
     Mismatch(#[from] ModelMismatch),
 }
 
-/// Checks `history` against the model called `model`, one of [`MODELS`](crate::models::MODELS).
+/// Checks `history` against the model called `model`, one of [`MODELS`](crate::internal::models::MODELS).
 ///
 /// # Errors
 ///

@@ -24,12 +24,12 @@
 #[cfg(feature = "by-name")]
 mod by_name;
 mod core;
+pub(crate) mod internal;
 mod metered;
 mod methods;
 #[cfg(feature = "recorded")]
 pub(crate) mod one_key;
-#[doc(hidden)]
-pub mod precompiled;
+mod precompiled;
 mod refutation;
 mod report;
 
@@ -41,25 +41,19 @@ use crate::models::{Kind, Model, ModelMismatch};
 use checker_core::budget::{Budget, SharedBudget};
 use checker_core::memory::Memory;
 
-#[cfg(feature = "by-name")]
-pub use by_name::{CheckError, check_history, check_history_guided, verify_history};
 pub use checker_core::budget::Spent;
-pub use checker_core::linearizability::online::in_order::{InOrder, OutOfOrder};
 pub use checker_core::linearizability::online::{CallId, OnlineCheck, OnlineVerdict, Steps};
 pub use checker_core::linearizability::witness::{Witness, WitnessError};
 pub use methods::portfolio::Method;
-#[cfg(feature = "pictures")]
-pub use report::page::{PAGE_OPERATIONS_MAX, page};
-#[cfg(feature = "pictures")]
-pub use report::picture::{PICTURE_OPERATIONS_MAX, picture};
 pub use report::refusal::{Attempt, OperationLine, Refusal};
-pub use report::{Report, Unfinished, Verdict, count_keys, has_answers};
+pub use report::{Report, Unfinished, Verdict};
 
 use checker_core::linearizability::partition::Partitions;
 use checker_core::linearizability::search::Outcome;
 use checker_core::linearizability::search::erased::{AnyCompiled, AnyModel, items};
 use checker_core::linearizability::search::timeline::Item;
 use checker_core::linearizability::witness::Replay;
+pub(crate) use internal::*;
 use methods::portfolio::{self, Decided};
 use refutation::{Refuted, refute};
 use report::counted;
@@ -101,22 +95,6 @@ impl Options {
     }
 }
 
-/// Optional inputs to a check besides its [`Options`].
-#[derive(Clone, Copy, Default)]
-pub struct Guide<'a> {
-    /// A candidate order of the operations, such as by the log index at which each was applied. Operations that need
-    /// not have happened may be omitted. If the order explains the history, it decides the verdict. Otherwise the other
-    /// methods run, and [`Report::order`] says why it failed.
-    pub order: Option<&'a [OperationId]>,
-    /// Polled every few thousand steps; once it returns `true`, the verdict is unknown. Use it to enforce a wall-clock
-    /// deadline.
-    pub should_stop: Option<&'a dyn Fn() -> bool>,
-    /// About the most bytes to use besides the history. They are counted, not measured, so the verdict is the same on
-    /// every run. The count includes the [heap behind states](crate::models::Sequential::heap_bytes), and tables while
-    /// they double. A verdict that is unknown for lack of memory says [`Spent::Configurations`].
-    pub memory_max: Option<u64>,
-}
-
 /// Checks `history` against `model`.
 ///
 /// If several keys are not linearizable, reports the one whose unexplainable operation returned earliest.
@@ -126,20 +104,6 @@ pub struct Guide<'a> {
 /// Fails if an operation does not fit the model.
 pub fn check<M: Model>(history: &History, model: &M, options: &Options) -> Result<Report, ModelMismatch> {
     check_guided(history, model, options, Guide::default())
-}
-
-/// Like [`check`], with a [`Guide`] from the caller.
-///
-/// # Errors
-///
-/// Fails if an operation does not fit the model.
-pub fn check_guided<M: Model>(
-    history: &History,
-    model: &M,
-    options: &Options,
-    guide: Guide<'_>,
-) -> Result<Report, ModelMismatch> {
-    check_any(history, model, options, guide)
 }
 
 fn check_any(

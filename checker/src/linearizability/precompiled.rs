@@ -5,7 +5,8 @@
 
 use super::{Guide, Options, Report, check_guided};
 use crate::history::History;
-use crate::models::{AppendList, Bank, Collection, Counter, EventLog, Lock, ModelMismatch, Orders, Set, Transactions};
+use crate::internal::models::{EventLog, Orders, Transactions};
+use crate::models::{AppendList, Bank, Collection, Counter, Lock, ModelMismatch, Set};
 
 /// A model whose check is compiled here.
 pub trait Precompiled {

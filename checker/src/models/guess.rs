@@ -1,7 +1,8 @@
 //! Guesses which built-in model a history was recorded for.
 
-use super::{Model, ModelInfo, ModelMismatch, Visitor, find, visit};
-use crate::history::{Atom, History, OPERATIONS, Op, Operation, OperationId, Output, OwnedValue};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
+use checker_core::history::OPERATIONS;
+use checker_core::models::{Model, ModelInfo, ModelMismatch, Visitor, find, visit};
 
 /// The order in which [`guess`] tries the models, narrowest first, and the operations of each.
 const GUESSES: &[(&str, &str)] = &[

@@ -1,11 +1,12 @@
 //! Sequential specifications: how an object behaves for a single client.
 //!
-//! [`MODELS`] lists the built-in models. A model describes one object. An operation's key names its object, and each
-//! object is checked independently. To write your own, implement [`Sequential`].
+//! A model describes one object. An operation's key names its object, and each object is checked independently. To
+//! write your own model, implement [`Sequential`].
 
 #[cfg(feature = "by-name")]
-mod guess;
+pub(crate) mod guess;
 
-pub use checker_core::models::*;
-#[cfg(feature = "by-name")]
-pub use guess::{fits, guess, guess_with_initial, nearest_mismatch};
+pub use checker_core::models::{
+    Accounts, Action, AppendList, Bank, CasRegister, Collection, Compiled, Counter, Entry, KeyValue, Kind, Lock, Model,
+    ModelMismatch, Mutex, Register, Sequential, Set, Specification,
+};

@@ -2,8 +2,8 @@
 //! have seen.
 
 use crate::history::{History, Op, Operation, Output, OwnedValue, Value};
+use crate::internal::models::other_name;
 use crate::linearizability::{Guide, Options, check_history_guided};
-use crate::models::other_name;
 use crate::sort;
 use std::collections::BTreeMap;
 

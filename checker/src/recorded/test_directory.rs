@@ -4,8 +4,9 @@
 //! Jepsen (including Maelstrom, which is a Jepsen test) writes `history.edn`, `history.txt` and `jepsen.log` to
 //! `store/NAME/TIME/` and links to the latest test. etcd's robustness tests write `client-N/operations.json`.
 
-use crate::history::{OwnedValue, jepsen};
+use crate::history::OwnedValue;
 use crate::sort;
+use checker_core::history::jepsen;
 use std::fs;
 use std::io::Read as _;
 use std::ops::RangeInclusive;

@@ -43,7 +43,7 @@ mod infer;
 mod level;
 mod lists;
 #[cfg(feature = "pictures")]
-mod picture;
+pub(crate) mod picture;
 mod polygraph;
 mod repair;
 mod report;
@@ -51,12 +51,11 @@ mod tally;
 mod visibility;
 
 use crate::history::{Atom, History, Op, Operation, OperationId, OwnedValue};
-use crate::models::{ModelMismatch, Sequential, Transactions};
+use crate::internal::models::Transactions;
+use crate::models::{ModelMismatch, Sequential};
 use checker_core::budget::Budget;
 
 pub use level::{Level, UnknownLevel};
-#[cfg(feature = "pictures")]
-pub use picture::picture;
 pub use report::{Anomaly, Link};
 pub use tally::AnomalyCount;
 

@@ -3,7 +3,8 @@
 use std::io::{BufReader, Read};
 
 use checker::history::{Clock, EventOrder, History, HistoryError, Keys, ReadOptions, TimeUnit};
-use checker::linearizability::{Options, check_history};
+use checker::internal::linearizability::check_history;
+use checker::linearizability::Options;
 
 fn read(text: &str, set: impl FnOnce(&mut ReadOptions)) -> Result<History, String> {
     let mut options = ReadOptions::default();

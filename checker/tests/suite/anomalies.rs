@@ -3,7 +3,8 @@
 
 use crate::support::appends;
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::transactions::{Anomaly, IsolationReport, IsolationVerdict, Level, check, check_isolation, picture};
+use checker::internal::transactions::picture;
+use checker::transactions::{Anomaly, IsolationReport, IsolationVerdict, Level, check, check_isolation};
 
 /// A transaction: its client, its accesses and its answers, as JSON with single quotes. The answer `null` aborts it.
 type Txn = (u32, String, String);

@@ -4,10 +4,12 @@
 
 use crate::support::text::written;
 use crate::support::{oracle, small};
-use checker::brute;
 use checker::history::History;
-use checker::linearizability::{Options, Report, Verdict, check_history};
-use checker::models::{MODELS, Model, Visitor, visit};
+use checker::internal::brute;
+use checker::internal::linearizability::check_history;
+use checker::internal::models::{MODELS, Visitor, visit};
+use checker::linearizability::{Options, Report, Verdict};
+use checker::models::Model;
 
 /// Histories of each model in the test suite.
 const SLICE: u64 = 1_500;

@@ -3,10 +3,11 @@
 use crate::support::draws::Draws;
 use crate::support::lagging::{self, Flaw, Lagging};
 use crate::support::{oracle, small};
-use checker::consistency::{SequentialOutcome, decide_sequential, with_stale_reads};
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
+use checker::internal::consistency::{SequentialOutcome, decide_sequential, with_stale_reads};
+use checker::internal::models::{Visitor, visit};
 use checker::linearizability::{Options, Spent, check};
-use checker::models::{CasRegister, Model, Visitor, visit};
+use checker::models::{CasRegister, Model};
 
 const SLICE: u64 = 600;
 

@@ -6,7 +6,7 @@ use crate::eventual::summarize;
 use crate::support::draws::Draws;
 use checker::findings::Report;
 use checker::history::{History, Op, Output, OwnedValue, Value};
-use checker::kafka::{check, is_kafka};
+use checker::internal::kafka::{check, is_kafka};
 
 /// Writes a history in which each operation follows the one before. Accesses and outputs are written as JSON.
 #[derive(Clone, Default)]

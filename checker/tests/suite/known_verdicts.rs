@@ -9,7 +9,8 @@ use std::io::BufReader;
 use std::path::PathBuf;
 
 use checker::history::History;
-use checker::linearizability::{Options, Verdict, check_history};
+use checker::internal::linearizability::check_history;
+use checker::linearizability::{Options, Verdict};
 
 #[test]
 #[ignore = "it needs recorded histories that are not ours to copy: set SQUALL_PUBLIC to their folder"]

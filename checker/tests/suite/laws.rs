@@ -13,8 +13,10 @@ use crate::support::oracle::{self, Values};
 use crate::support::small;
 use crate::support::text::written;
 use checker::history::History;
-use checker::linearizability::{Options, Verdict, check_history};
-use checker::models::{Model, Visitor, visit};
+use checker::internal::linearizability::check_history;
+use checker::internal::models::{Visitor, visit};
+use checker::linearizability::{Options, Verdict};
+use checker::models::Model;
 
 /// Refusals of each model in the test suite.
 const SLICE: u64 = 60;

@@ -1,8 +1,10 @@
 //! Tests what a check does when it cannot search to the end: it refutes by counting, and it keeps to a limit of memory.
 
 use checker::history::{History, Op, Output, OwnedValue, Value};
-use checker::linearizability::{Guide, Options, Report, Spent, Verdict, check_history, check_history_guided};
-use checker::models::{Model, Visitor, visit};
+use checker::internal::linearizability::{Guide, check_history, check_history_guided};
+use checker::internal::models::{Visitor, visit};
+use checker::linearizability::{Options, Report, Spent, Verdict};
+use checker::models::Model;
 
 use crate::support::laws::Laws;
 use crate::support::{oracle, small};
@@ -25,7 +27,7 @@ impl Visitor for Count<'_> {
         let report = check_history(history, model.name(), &options).expect("the operations fit the model");
         let Some(refusal) = report.refusal() else { return false };
         assert!(
-            !checker::brute::is_linearizable(history, model),
+            !checker::internal::brute::is_linearizable(history, model),
             "seed {seed}: {report}"
         );
         let laws = Laws {

@@ -5,8 +5,10 @@ use crate::support::long::{self, Shape};
 use crate::support::oracle::{self, Values};
 use crate::support::same::Opaque;
 use checker::history::History;
-use checker::linearizability::{Method, Options, Report, Verdict, check, check_history};
-use checker::models::{Model, Visitor, visit};
+use checker::internal::linearizability::check_history;
+use checker::internal::models::{Visitor, visit};
+use checker::linearizability::{Method, Options, Report, Verdict, check};
+use checker::models::Model;
 
 /// Histories of each model and shape in the test suite.
 const SLICE: u64 = 6;

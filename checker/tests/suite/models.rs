@@ -1,8 +1,9 @@
 //! Single-client tests of each model: which responses are valid after a few operations, and which are not.
 
 use checker::history::{History, OwnedValue};
-use checker::linearizability::{CheckError, Options, check_history, has_answers};
-use checker::models::{MODELS, guess, guess_with_initial};
+use checker::internal::linearizability::{CheckError, check_history, has_answers};
+use checker::internal::models::{MODELS, guess, guess_with_initial};
+use checker::linearizability::Options;
 
 /// Builds a single-client history. Each of `lines` holds the JSON fields between `key` and `call`.
 fn history(lines: &[&str]) -> History {

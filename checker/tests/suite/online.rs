@@ -7,8 +7,10 @@ use crate::support::oracle::{self, Values};
 use crate::support::same::Opaque;
 use crate::support::small;
 use checker::history::{History, Op, Operation, OperationId, Output, OwnedValue};
-use checker::linearizability::{InOrder, OnlineCheck, OnlineVerdict, Options, OutOfOrder, Verdict, check};
-use checker::models::{KeyValue, Model, Visitor, visit};
+use checker::internal::linearizability::{InOrder, OutOfOrder};
+use checker::internal::models::{Visitor, visit};
+use checker::linearizability::{OnlineCheck, OnlineVerdict, Options, Verdict, check};
+use checker::models::{KeyValue, Model};
 
 const SLICE: u64 = 1_000;
 

@@ -1,7 +1,8 @@
 //! Tests that a refusal tells a stale response from a loss, and what its page holds.
 
 use checker::history::{History, Op, Output};
-use checker::linearizability::{Options, PAGE_OPERATIONS_MAX, check_history, count_keys, page};
+use checker::internal::linearizability::{PAGE_OPERATIONS_MAX, check_history, count_keys, page};
+use checker::linearizability::Options;
 
 /// Reads operations that ran one after the other, each given by the middle of its JSON line.
 fn in_turn(operations: &[&str]) -> History {

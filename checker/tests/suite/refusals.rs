@@ -1,10 +1,8 @@
 //! Tests the contents of a refusal: the sentence for each kind of core, the nearest orders, the time, and the picture.
 
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::linearizability::{
-    Options, PICTURE_OPERATIONS_MAX, Refusal, Verdict, Witness, WitnessError, check_history, page, picture,
-    verify_history,
-};
+use checker::internal::linearizability::{PICTURE_OPERATIONS_MAX, check_history, page, picture, verify_history};
+use checker::linearizability::{Options, Refusal, Verdict, Witness, WitnessError};
 
 fn read(lines: &[&str]) -> History {
     History::read(lines.join("\n").as_bytes()).unwrap_or_else(|error| panic!("{error}"))

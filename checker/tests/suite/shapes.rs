@@ -1,10 +1,11 @@
 //! Tests histories written by other tools: which are accepted, how they are interpreted, and the errors for the rest.
 
 use crate::support::text::{described, refused};
-use checker::consistency::with_stale_reads;
 use checker::history::{Clock, Format, History, Op, OwnedValue, ReadOptions, Value};
-use checker::linearizability::{Options, check_history};
-use checker::models::{guess, nearest_mismatch};
+use checker::internal::consistency::with_stale_reads;
+use checker::internal::linearizability::check_history;
+use checker::internal::models::{guess, nearest_mismatch};
+use checker::linearizability::Options;
 
 fn read(text: &str) -> (History, Format) {
     History::read_as(text.as_bytes(), &ReadOptions::default()).unwrap_or_else(|error| panic!("{error}\n{text}"))
@@ -417,7 +418,7 @@ fn jepsens_text_is_read_line_by_line() {
 #[test]
 fn results_of_jepsen_are_looked_up_by_field() {
     let text = "{:stats {:valid? true, :count 3}, :valid? false, :name \"etcd\", :at #inst \"2025-01-01\"}";
-    let field = |name| checker::history::jepsen::field(text, name).map(|value| value.to_string());
+    let field = |name| checker::internal::history::jepsen::field(text, name).map(|value| value.to_string());
     assert_eq!(field("valid?").as_deref(), Some("false"));
     assert_eq!(field("name").as_deref(), Some("\"etcd\""));
     assert_eq!(field("missing"), None);

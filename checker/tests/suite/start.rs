@@ -1,10 +1,12 @@
 //! A history passes from an unknown start exactly if brute force finds a start and an order.
 
-use checker::consistency::SequentialOutcome;
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
-use checker::linearizability::{self, Guide, Options, Refusal, Report, Spent, Verdict, Witness};
-use checker::models::{self, Model};
-use checker::recorded::start::{self, Guarantee, Solved};
+use checker::internal::consistency::SequentialOutcome;
+use checker::internal::linearizability::{self, Guide};
+use checker::internal::models;
+use checker::internal::recorded::start::{self, Guarantee, Solved};
+use checker::linearizability::{Options, Refusal, Report, Spent, Verdict, Witness};
+use checker::models::Model;
 use checker::transactions::{self, IsolationVerdict, Level};
 
 use crate::support::draws::Draws;
@@ -230,7 +232,7 @@ fn compare<M: Model>(model: &M, starts: &[M::State], base: &History) {
                 assert_eq!(start::verify_history(&history, name, witness).answer, Ok(()), "{case}");
                 assert_eq!(
                     start.is_empty(),
-                    checker::brute::is_linearizable(&history, model),
+                    checker::internal::brute::is_linearizable(&history, model),
                     "{case}"
                 );
                 rescued += u64::from(!start.is_empty());

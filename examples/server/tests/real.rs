@@ -3,8 +3,6 @@
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
 mod damage;
-#[path = "../../../squall/tests/support/environment.rs"]
-mod environment;
 mod in_process;
 mod operator;
 mod own_machine;
@@ -13,6 +11,7 @@ mod released;
 mod upgrades;
 
 use serde_json::Value;
+use squall_test_support::environment;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

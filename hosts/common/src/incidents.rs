@@ -2,8 +2,8 @@
 //!
 //! `docs/reference/verdicts.md` lists every [`Excuse`] with its reason.
 
-use squall_engine::run::activity::{Activity, Counter, KNOWN_OUTAGE, count_known};
-use squall_engine::verdict::Failure;
+use squall_run::run::activity::{Activity, Counter, KNOWN_OUTAGE, count_known};
+use squall_run::verdict::Failure;
 
 /// Why something bad is no failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,12 +2,12 @@
 
 use crate::settings::{ACCEPT_ERRORS, PARTIAL_IO, RESETS};
 use simulator::{Endpoint, Ratio, Topic};
-use squall_engine::prelude::*;
-use squall_engine::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
-use squall_engine::scenario::Scenario;
 use squall_net::addresses::{Directory, name_of};
 use squall_net::packet::{Describe, Packet};
 use squall_net::sockets::{Orphan, Sockets, Wiring};
+use squall_run::prelude::*;
+use squall_run::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
+use squall_scenario::scenario::Scenario;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

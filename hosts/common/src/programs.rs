@@ -1,7 +1,7 @@
 //! Finds a program on the real machine, and the folders that it must be able to read on a simulated one.
 
 use squall_base::plain;
-use squall_engine::system::binding;
+use squall_run::binding;
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! The keys of `[system]` that say how sockets and threads are disturbed.
 
-use simulator::delays::Delays;
-use squall_engine::machine;
-use squall_engine::scenario::{Scenario, Setting, SettingValue};
+use simulator::internal::delays::Delays;
+use squall_engine::internal::machine;
+use squall_scenario::scenario::{Scenario, Setting, SettingValue};
 
 /// The longest delay of a task or a thread, in nanoseconds.
 const DELAY_MAX: u64 = 16_000_000;

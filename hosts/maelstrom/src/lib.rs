@@ -21,19 +21,19 @@ mod text;
 use node::{Node, NodeConfig, PROGRAM};
 use settings::Settings;
 use simulator::{ClientContext, ClientOf};
-use squall_engine::logbook;
-use squall_engine::prelude::*;
-use squall_engine::run::activity::Activity;
-use squall_engine::scenario::Scenario;
-use squall_engine::system::caller::Caller;
-use squall_engine::system::hooks::{HostHooks, Origin};
-use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
-use squall_engine::system::runnable::{Description, Inspector, Runnable};
-use squall_engine::verdict::{Failure, LINE_PROTOCOL};
 use squall_hosting::settings::SOAK;
 use squall_hosting::workload::Durability;
 use squall_hosting::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 use squall_hosting::workload::{self, Workload};
+use squall_run::logbook;
+use squall_run::prelude::*;
+use squall_run::run::activity::Activity;
+use squall_run::system::caller::Caller;
+use squall_run::system::hooks::{HostHooks, Origin};
+use squall_run::system::own_workload::{FinishedRun, OwnWorkload};
+use squall_run::system::runnable::{Description, Inspector, Runnable};
+use squall_run::verdict::{Failure, LINE_PROTOCOL};
+use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 const NONDETERMINISM_CAUSES: &str = "\

@@ -5,17 +5,17 @@ use crate::maelstrom::{TOPOLOGIES, exercises};
 use crate::source::{self, Source};
 use simulator::Endpoint;
 use squall_base::{names, plain};
-use squall_engine::machine::{self, Identity};
-use squall_engine::prelude::*;
-use squall_engine::scenario::Scenario;
-use squall_engine::setup::Parameters;
-use squall_engine::system::binding::{self, Origin};
+use squall_engine::internal::machine::{self, Identity};
 use squall_hosting::settings::SOAK;
 use squall_hosting::workload::settings::{
     CAS, COMMITS, CONVERGE, ISOLATION, RATE, read_number, read_optional, read_word,
 };
 use squall_hosting::workload::{self, Service};
 use squall_hosting::workload::{DURABLE, Durability};
+use squall_run::binding::{self, Origin};
+use squall_run::prelude::*;
+use squall_run::setup::Parameters;
+use squall_scenario::scenario::Scenario;
 
 const SECOND: u64 = 1_000_000_000;
 const MIB: u64 = 1 << 20;

@@ -8,9 +8,9 @@ use crate::guest::{BUILD, Boot, Guest, NATIVE, confinement, lockstep, native, wa
 use sha2::{Digest as _, Sha256};
 use squall_base::shell::quote;
 use squall_base::{originals, plain};
-use squall_engine::machine::Identity;
-use squall_engine::scenario::NamedChoices;
-use squall_engine::system::binding;
+use squall_engine::internal::machine::Identity;
+use squall_run::binding;
+use squall_scenario::scenario::NamedChoices;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Read as _;
 use std::path::Path;

@@ -7,7 +7,6 @@ use crate::machine::{Machine, Notice, Start};
 use crate::setup::Setup;
 use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Duration, Endpoint, LocalTime, Time};
-use squall_engine::verdict::Failure;
 use squall_fs::Volume;
 use squall_hosting::hosted::MachineContext;
 use squall_linux::Reading;
@@ -15,6 +14,7 @@ use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
 use std::io;
 use std::rc::Rc;
+use squall_run::verdict::Failure;
 
 /// The servers get this long to see the connections of the last test close.
 const AFTER_LAST_TEST: Duration = Duration::from_millis(500);

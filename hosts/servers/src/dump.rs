@@ -4,7 +4,6 @@ use crate::machine::Machine;
 use crate::setup::Setup;
 use simulator::{Endpoint, NodeId};
 use squall_base::{plain, shell};
-use squall_engine::system::binding;
 use squall_fs::{Directory, Entry, Files, REGULAR, Volume};
 use std::cell::RefCell;
 use std::fmt::Write as _;
@@ -13,6 +12,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
+use squall_run::binding;
 
 /// The part of a mode that says what kind of file it is.
 const KIND: u32 = 0o170_000;

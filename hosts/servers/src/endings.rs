@@ -3,8 +3,6 @@
 use crate::{secrets, shown};
 use simulator::{Duration, Endpoint, LocalTime};
 use squall_base::signatures;
-use squall_engine::panics::PANIC;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{
     self, Cause, Crash, FatalSignal, JobEnd, KEEPS_RUNNING, add_gaps, blame_missing_tool, describe_exit,
     describe_panic, quote_output_tail,
@@ -12,6 +10,8 @@ use squall_hosting::endings::{
 use squall_hosting::is_recent;
 use squall_hosting::panics::{Origin, Panic};
 use squall_linux::End;
+use squall_run::panics::PANIC;
+use squall_run::verdict::{Failure, FailureKind};
 
 /// The property that each test passes.
 pub(crate) const TEST: &str = "test";

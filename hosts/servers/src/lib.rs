@@ -75,7 +75,7 @@ mod system;
 pub fn accept_system_files() {
     #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
     {
-        use squall_engine::system::binding::{COMPOSE_CONVERTER, DECLARATION_READER, DECLARATION_SCHEMA};
+        use squall_run::binding::{COMPOSE_CONVERTER, DECLARATION_READER, DECLARATION_SCHEMA};
         DECLARATION_READER.get_or_init(|| |path, text| system::register(path, text).map(drop));
         COMPOSE_CONVERTER.get_or_init(|| compose::convert);
         DECLARATION_SCHEMA.get_or_init(|| || file::json_schema(&settings::KNOWN));

@@ -10,14 +10,14 @@ use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
 use simulator::{Endpoint, NodeId};
-use squall_engine::run::activity::{Activity, Basis, Counter};
-use squall_engine::scenario::Scenario;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Incidents;
 use squall_linux::{JobId, Observation};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
+use squall_run::run::activity::{Activity, Basis, Counter};
+use squall_scenario::scenario::Scenario;
+use squall_run::verdict::{Failure, FailureKind};
 
 pub(crate) const ASSERTION: &str = "assertion";
 /// The properties that a scenario can leave out.

@@ -7,13 +7,6 @@ use crate::run::Run;
 use crate::sandbox::OnLastingThread;
 use crate::variants::{Variant, Variants};
 use crate::{binding, dump, scenarios, secrets, settings};
-use squall_engine::prelude::*;
-use squall_engine::scenario::{self, Scenario};
-use squall_engine::system::binding::list_given_overrides;
-use squall_engine::system::hooks::{Declaration, Origin, Traits};
-use squall_engine::system::own_workload::OwnWorkload;
-use squall_engine::system::runnable::Description;
-use squall_engine::system::{self, Info};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
@@ -22,6 +15,14 @@ use squall_scenario::harness::HostedProcess;
 use squall_scenario::mixing::register_mixer;
 use std::rc::Rc;
 use std::sync::Arc;
+use squall_run::prelude::*;
+use squall_scenario::scenario::{self, Scenario};
+use squall_run::binding::list_given_overrides;
+use squall_run::system::hooks::{Declaration, Origin, Traits};
+use squall_run::system::own_workload::OwnWorkload;
+use squall_run::system::runnable::Description;
+use squall_run::run::registry::Info;
+use squall_run::run::registry;
 
 /// About how many runs a default sweep makes. For a small cluster that takes minutes.
 const RUNS: u64 = 100;
@@ -41,7 +42,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     let variants: &'static Variants =
         Box::leak(Box::new(variants.map_err(|error| secrets::mask(&error).into_owned())?));
     let file = &variants.given.file;
-    if system::find(&file.name).is_ok() {
+    if registry::find(&file.name).is_ok() {
         let what = format!("Squall has a system \"{}\" of its own", file.name);
         return Err(file.locate("name", what, "choose another name"));
     }

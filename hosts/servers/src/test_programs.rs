@@ -6,11 +6,11 @@ use crate::file::{Names, Phase, Test};
 use crate::machine::Machine;
 use crate::servers::find_excuse_of_test;
 use simulator::{Duration, LocalTime, Time, Topic};
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
 use squall_linux::{End, JobId};
+use squall_run::verdict::{Failure, FailureKind};
 
 /// What the start of a program takes, beside `workload.think`. In the simulation it would take no time at all.
 const START: Duration = Duration::from_millis(50);

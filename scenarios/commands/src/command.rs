@@ -2,8 +2,6 @@
 //! share the global options, formats, signal handling and exit codes.
 
 pub use crate::parse::{parse_size, parse_time};
-pub use squall_base::text::style::{BAD, GOOD};
-pub use squall_base::text::{grouped, span};
 
 use crate::error::{self, Done};
 use crate::terminal::options::{Global, OutputFormat};
@@ -11,7 +9,7 @@ use crate::terminal::signals::{self, interruption};
 use crate::terminal::{output, progress};
 use clap::ArgMatches;
 use squall_base::exit;
-use squall_engine::verdict::FailureKind;
+use squall_run::verdict::FailureKind;
 use std::fmt::Display;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -90,8 +88,7 @@ impl Ending {
 static COMMANDS: OnceLock<Vec<CustomCommand>> = OnceLock::new();
 
 /// Registers the program's custom commands. Call this before parsing the command line.
-#[doc(hidden)]
-pub fn register(commands: Vec<CustomCommand>) {
+pub(crate) fn register(commands: Vec<CustomCommand>) {
     COMMANDS.get_or_init(|| commands);
 }
 

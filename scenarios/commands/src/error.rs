@@ -1,10 +1,10 @@
 //! Errors that stop a command before it reaches a verdict, and their exit codes.
 
-use checker::linearizability::CheckError;
+use checker::internal::linearizability::CheckError;
 use squall_base::file_error::FileError;
 use squall_base::{exit, notices};
-use squall_engine::scenario::ScenarioError;
-use squall_engine::system::UnknownBug;
+use squall_run::system::UnknownBug;
+use squall_scenario::scenario::ScenarioError;
 use squall_search::error::LoadError;
 use std::io;
 
@@ -16,7 +16,7 @@ pub(crate) enum CliError {
     Load(#[from] LoadError),
     /// No system in this program has this name.
     #[error(transparent)]
-    UnknownSystem(#[from] squall_engine::system::UnknownSystem),
+    UnknownSystem(#[from] squall_run::run::registry::UnknownSystem),
     /// A history does not fit the model, or the model is unknown.
     #[error(transparent)]
     Check(#[from] CheckError),
@@ -81,7 +81,7 @@ impl CliError {
             Self::Nothing(_) => exit::NOTHING,
             Self::Stdout(_) | Self::Signal(_) | Self::NotKept { .. } => exit::TROUBLE,
             Self::Reported(code) => *code,
-            Self::OurPanic => squall_engine::verdict::OUR_PANIC,
+            Self::OurPanic => squall_run::verdict::OUR_PANIC,
         }
     }
 }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use simulator::trace::format::TraceFooter;
 use squall_base::exit;
 use squall_base::text::layout::Layout;
-use squall_engine::capsule::is_same_digest;
+use squall_engine::internal::capsule::is_same_digest;
 use squall_report::explanation::{LAST, render_columns, render_end, render_named, render_story};
 use squall_report::when::WhenResult;
 use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};

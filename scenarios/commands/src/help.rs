@@ -4,7 +4,8 @@
 use clap::Command;
 use clap::builder::StyledStr;
 use squall_base::program;
-use squall_engine::system::{Info, binding};
+use squall_run::binding;
+use squall_run::run::registry::Info;
 
 /// Where `squall` in a help text is not the program's name: defaults that every program shares, and a database.
 /// Everywhere else it is replaced.

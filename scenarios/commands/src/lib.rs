@@ -37,7 +37,6 @@ mod terminal;
 mod view;
 mod worker;
 
-#[doc(hidden)]
 pub use squall_report::wording;
 
 use crate::bugs::BugsArgs;
@@ -69,7 +68,8 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault;
 use squall_base::{atomic_file, program};
-use squall_engine::system::{self, Info};
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
 use squall_search::commit;
 #[cfg(feature = "bugs")]
 use std::io::Write as _;
@@ -198,7 +198,7 @@ fn refuse_two_folders(matches: &clap::ArgMatches) {
     let is_said = |name| sweep.value_source(name) == Some(clap::parser::ValueSource::CommandLine);
     if is_said("resume") && is_said("out") {
         let text = "--resume DIR continues in that directory: omit --out";
-        command(system::default())
+        command(registry::default())
             .error(clap::error::ErrorKind::ArgumentConflict, text)
             .exit();
     }
@@ -227,9 +227,13 @@ fn advise_seeds(error: clap::Error) -> clap::Error {
 
 /// Parses the command line, runs the command and returns the exit code. The program's systems must already be
 /// registered.
-pub fn main() -> ExitCode {
+pub fn main(commands: Vec<command::CustomCommand>) -> ExitCode {
+    for sandbox in squall_run::run::list_sandboxes() {
+        sandbox.take_process();
+    }
+    command::register(commands);
     program::started_as(std::env::args_os().next().as_deref());
-    let parsed = command(system::default()).try_get_matches();
+    let parsed = command(registry::default()).try_get_matches();
     let matches = parsed.unwrap_or_else(|error| advise_seeds(error).exit());
     refuse_two_folders(&matches);
     system_options::take(&matches);
@@ -254,7 +258,7 @@ fn run_command(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done)
         Color::Never => anstream::ColorChoice::Never,
     };
     choice.write_global();
-    squall_engine::watchdog::set_limit(global.stuck_after);
+    squall_run::watchdog::set_limit(global.stuck_after);
     let done = if is_bare {
         Ok(())
     } else {
@@ -290,7 +294,7 @@ fn dispatch(cli: &Cli) -> Done {
     let global = &cli.global;
     // Only this project's own program has the feature, and its profiles are chosen with care.
     let is_advised = cli.command.makes_many_runs() && global.format == OutputFormat::Human && !cfg!(feature = "bugs");
-    if let Some(advice) = squall_engine::optimisation::take_advice().filter(|_| is_advised) {
+    if let Some(advice) = squall_run::optimisation::take_advice().filter(|_| is_advised) {
         output::notice(global, &advice);
     }
     match &cli.command {
@@ -313,8 +317,8 @@ fn dispatch(cli: &Cli) -> Done {
         CliCommand::List(args) => list::list(args, global),
         CliCommand::New(args) => new::new(args, global),
         CliCommand::Schema(args) => schema::schema(args, global),
-        CliCommand::Completions(args) => manual::completions(args, global, command(system::default())),
-        CliCommand::Man(args) => manual::man(args, global, command(system::default())),
+        CliCommand::Completions(args) => manual::completions(args, global, command(registry::default())),
+        CliCommand::Man(args) => manual::man(args, global, command(registry::default())),
         CliCommand::Worker(args) => worker::worker(args, global),
     }
 }

@@ -8,8 +8,8 @@ use clap::{Arg, Args, Command};
 use clap_complete::Shell;
 use clap_mangen::Man;
 use squall_base::{exit, program};
-use squall_engine::expectation::tags;
-use squall_engine::system::Info;
+use squall_engine::internal::expectation::tags;
+use squall_run::run::registry::Info;
 use squall_search::store::draft::Draft;
 use squall_search::store::files;
 use squall_search::subject::Loader;
@@ -62,7 +62,7 @@ pub(crate) fn completions(args: &CompletionsArgs, global: &Global, whole: Comman
 pub(crate) fn with_names(command: Command, shell: Shell, system: &'static Info) -> Command {
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
-    let systems: Vec<&'static str> = squall_engine::system::all()
+    let systems: Vec<&'static str> = squall_run::run::registry::all()
         .into_iter()
         .map(|system| system.name)
         .collect();
@@ -153,7 +153,7 @@ mod tests {
             let mut script = Vec::new();
             clap_complete::generate(
                 *shell,
-                &mut with_names(Cli::command(), *shell, squall_engine::system::default()),
+                &mut with_names(Cli::command(), *shell, squall_run::run::registry::default()),
                 "squall",
                 &mut script,
             );

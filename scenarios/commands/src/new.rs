@@ -13,8 +13,8 @@ use crate::terminal::output;
 use clap::{Args, Subcommand};
 use squall_base::file_error::FileError;
 use squall_base::{atomic_file, exit, program, shell};
-use squall_engine::system::binding;
-use squall_engine::system::hooks::Declaration;
+use squall_run::binding;
+use squall_run::system::hooks::Declaration;
 use squall_search::store::draft::Draft;
 use std::fmt::Write as _;
 use std::io::ErrorKind;
@@ -72,7 +72,7 @@ fn template(global: &Global) -> String {
         None => TEMPLATE,
     };
     let mut text = format!("{}\n# All kinds of fault:\n", program::named(template));
-    for key in squall_engine::scenario::keys(&global.system().known) {
+    for key in squall_scenario::scenario::keys(&global.system().known) {
         if let Some((kind, "kind")) = key.of_fault() {
             let _ = writeln!(text, "#   {kind:<16} {}", key.about);
         }
@@ -101,7 +101,7 @@ fn write_scenario(name: Option<&str>, global: &Global) -> Done {
     let schema = format!("squall-{}.schema.json", global.system().name);
     let text = format!("#:schema ./{schema}\n{}", template(global).replace("my-scenario", name));
     // Parsing validates the name.
-    squall_engine::scenario::parse(name, &text, &[], &global.system().known)?;
+    squall_scenario::scenario::parse(name, &text, &[], &global.system().known)?;
     let path = PathBuf::from(format!("{name}.toml"));
     let written = atomic_file::write_new(&path, text.as_bytes());
     written.map_err(|error| FileError::BadFile {
@@ -111,7 +111,7 @@ fn write_scenario(name: Option<&str>, global: &Global) -> Done {
             _ => format!("it cannot be written: {error}"),
         },
     })?;
-    let json = squall_engine::scenario::json_schema(&global.system().known);
+    let json = squall_scenario::scenario::json_schema(&global.system().known);
     Draft::create(schema.as_ref())?.write(|out| writeln!(out, "{json:#}"))?;
     output::notice(
         global,
@@ -129,11 +129,11 @@ fn write_scenario(name: Option<&str>, global: &Global) -> Done {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_engine::run::{RunOptions, run};
+    use squall_run::run::{RunOptions, run};
 
     #[test]
     fn the_template_is_a_scenario_that_runs() {
-        let scenario = squall_engine::scenario::parse("template", TEMPLATE, &[], &raft_kv::known());
+        let scenario = squall_scenario::scenario::parse("template", TEMPLATE, &[], &raft_kv::known());
         let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
         let report = run(&scenario, 1, RunOptions::default());
         assert_eq!(report.failure, None);

@@ -8,20 +8,20 @@ use crate::shared::one_run::{self, Outputs};
 use crate::shared::publish::publish;
 use crate::terminal::options::Global;
 use crate::terminal::output::{layout, notice};
-use checker::sort;
+use checker::internal::sort;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use squall_base::seed::{format_seed, parse_seed};
 use squall_base::text::layout::Layout;
 use squall_base::text::style::BAD;
 use squall_base::{plain, program};
-use squall_engine::capsule::{Capsule, Comparison, Outcome, Size, is_same_digest};
-use squall_engine::judge::{Evidence, Policy, judge};
-use squall_engine::real_files::{self, Differences};
-use squall_engine::system;
+use squall_engine::internal::capsule::{Capsule, Comparison, Outcome, Size, is_same_digest};
+use squall_engine::internal::judge::{Evidence, Policy, judge};
+use squall_engine::internal::real_files::{self, Differences};
 use squall_report::ci::Suite;
 use squall_report::expected::{self, ExpectedOutcome};
 use squall_report::run::{ReplayComparison, RunResult};
+use squall_run::run::registry;
 use squall_search::code::Code;
 use squall_search::findings::{Findings, StoredFinding};
 use squall_search::store::files;
@@ -157,7 +157,7 @@ fn choose_subject(args: &ReplayArgs, seed: u64, global: &Global) -> Result<Subje
     // A capsule on its own does not say how to run its seed.
     failed.retain(|finding| finding.record.seed() == seed && !finding.record.is_capsule_only);
     // The user has chosen a system, so a failure of another is not meant.
-    if global.system().name != system::default().name {
+    if global.system().name != registry::default().name {
         failed.retain(|finding| finding.record.run.system.as_deref() == Some(global.system().name));
     }
     sort::by_any_key(&mut failed, |finding| {
@@ -203,7 +203,7 @@ fn choose_subject(args: &ReplayArgs, seed: u64, global: &Global) -> Result<Subje
         );
     }
     record.restore_limits(&mut subject, GivenLimits::default());
-    squall_engine::watchdog::set_limit(subject.stuck_after);
+    squall_run::watchdog::set_limit(subject.stuck_after);
     Ok(subject)
 }
 
@@ -296,7 +296,7 @@ struct ReplayResult<'a> {
 
 /// Any change to a program makes another run of its capsule, even one more line in its log. So a pass says little.
 fn offer_retry(capsule: &Capsule, file: &str, comparison: &Comparison) -> Option<String> {
-    squall_engine::run::find_sandbox(&capsule.scenario)?;
+    squall_run::run::find_sandbox(&capsule.scenario)?;
     if comparison.outcome != Outcome::Gone || !comparison.stale {
         return None;
     }

@@ -8,12 +8,13 @@ use schemars::JsonSchema;
 use serde_json::Value;
 use squall_base::exit;
 use squall_base::program;
-use squall_engine::system::binding::DECLARATION_SCHEMA;
-use squall_engine::{capsule, scenario};
+use squall_engine::internal::capsule;
 use squall_report::check::document;
 use squall_report::operations;
 use squall_report::schema::schema_of;
 use squall_report::sweep::document::SweepResult;
+use squall_run::binding::DECLARATION_SCHEMA;
+use squall_scenario::scenario;
 use squall_search::store::header::Header;
 use squall_search::sweep::journal::Record;
 
@@ -68,7 +69,7 @@ fn rename_commands(schema: &mut Value) {
 pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
     let mut schema = match args.what {
         SchemaKind::Capsule => capsule::json_schema(),
-        SchemaKind::Trace => simulator::trace::json_schema(),
+        SchemaKind::Trace => simulator::internal::trace::json_schema(),
         SchemaKind::History => operations::json_schema(),
         SchemaKind::Results => schema_of::<SweepResult>(),
         SchemaKind::Journal => schema_of::<JournalLine>(),

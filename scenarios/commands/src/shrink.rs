@@ -13,11 +13,11 @@ use clap::Args;
 use squall_base::file_error::FileError;
 use squall_base::seed::{format_seed, parse_seed};
 use squall_base::{atomic_file, exit, originals};
-use squall_engine::capsule::{Capsule, to_rust_test, to_scenario};
-use squall_engine::shrink::{Options, ShrinkError, has_real_servers};
-use squall_engine::verdict::Failure;
-use squall_engine::watchdog::Cut;
+use squall_engine::internal::capsule::{Capsule, to_rust_test, to_scenario};
+use squall_engine::internal::shrink::{Options, ShrinkError, has_real_servers};
 use squall_report::shrink::ShrinkResult;
+use squall_run::verdict::Failure;
+use squall_run::watchdog::Cut;
 use squall_search::input::{Input, Kind};
 use squall_search::store::draft::Draft;
 use squall_search::store::rerun::capsule_of;
@@ -110,11 +110,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
             "--rust-test needs the capsule in a file: leave out `-o -`".to_owned(),
         ));
     }
-    if args.rust_test.is_some()
-        && squall_engine::system::binding::list_options(&capsule.scenario)
-            .next()
-            .is_some()
-    {
+    if args.rust_test.is_some() && squall_run::binding::list_options(&capsule.scenario).next().is_some() {
         return Err(CliError::Usage(
             "--rust-test cannot run a system that lives outside Rust: keep the capsule in a corpus instead".to_owned(),
         ));
@@ -131,7 +127,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         output::found(global, args.seed, &subject.scenario.name, &signature, &seed_run.replay);
     }
     let mut display = ShrinkDisplay::new(global);
-    let shrunk = squall_engine::shrink::shrink(&capsule, &options, &interrupted, &mut display);
+    let shrunk = squall_engine::internal::shrink::shrink(&capsule, &options, &interrupted, &mut display);
     display.finish();
     let shrunk = shrunk.map_err(|error| match (&error, display.stuck.pop()) {
         (ShrinkError::Stale { .. }, Some(failure)) => report_stuck(args, global, &capsule, failure),
@@ -153,7 +149,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         result.warnings = seed_run.warnings;
     }
     if path != Path::new("-") {
-        result.file_rules = squall_engine::shrink::describe_needed_rules(&shrunk.capsule, &interrupted);
+        result.file_rules = squall_engine::internal::shrink::describe_needed_rules(&shrunk.capsule, &interrupted);
         let line = format!("{}  {}  {}", result.verdict(), result.signature, result.replay);
         output::verdict(global, &result, &line, || result.text());
     } else {

@@ -5,9 +5,10 @@ use crate::error::CliError;
 use crate::terminal::output;
 use clap::builder::{ArgPredicate, NonEmptyStringValueParser};
 use clap::{Arg, ArgMatches, Command};
-use squall_engine::scenario::{self, Setting};
-use squall_engine::system::shorthands::{self, Shorthands};
-use squall_engine::system::{self, binding};
+use squall_run::binding;
+use squall_run::run::registry;
+use squall_run::shorthands::{self, Shorthands};
+use squall_scenario::scenario::{self, Setting};
 use squall_search::error::LoadError;
 use squall_search::input::Input;
 use std::path::Path;
@@ -21,7 +22,7 @@ const MAELSTROM_HEADING: &str = "Maelstrom nodes";
 const WITHOUT_RUNS: [&str; 7] = ["check", "list", "new", "schema", "completions", "man", "diff"];
 
 fn list_settings() -> impl Iterator<Item = &'static Setting> {
-    let settings = system::all().into_iter().flat_map(|system| system.known.settings);
+    let settings = registry::all().into_iter().flat_map(|system| system.known.settings);
     settings.filter(|setting| setting.option().is_some())
 }
 
@@ -36,7 +37,7 @@ pub(crate) fn is_about_system(option: &Arg) -> bool {
 
 /// Returns the heading of a setting's option. Only the system of Maelstrom nodes declares shorthands.
 fn choose_heading(setting: &Setting) -> &'static str {
-    let maelstrom = shorthands::find_declared().and_then(|declared| system::find(declared.system).ok());
+    let maelstrom = shorthands::find_declared().and_then(|declared| registry::find(declared.system).ok());
     if maelstrom.is_some_and(|system| system.known.settings.iter().any(|own| own.name == setting.name)) {
         MAELSTROM_HEADING
     } else {
@@ -176,12 +177,12 @@ fn capitalize(text: &str) -> String {
 fn names_file(given: &str) -> bool {
     let path = Path::new(given);
     let has_extension = path.extension().is_some_and(|it| it.eq_ignore_ascii_case("toml"));
-    system::find(given).is_err() && (given.contains('/') || has_extension || path.is_file())
+    registry::find(given).is_err() && (given.contains('/') || has_extension || path.is_file())
 }
 
 /// Checks `--system`, and registers the system if it names a file.
 pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
-    let Err(unknown) = system::find(given) else {
+    let Err(unknown) = registry::find(given) else {
         return Ok(());
     };
     if !names_file(given) {
@@ -204,7 +205,7 @@ pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
 pub(crate) fn take(mut matches: &ArgMatches) {
     // A worker repeats what its parent has loaded and run, and would repeat the warnings too.
     let warn: fn(&str) = match matches.subcommand_name() {
-        Some("worker") => squall_engine::real_files::tell_parent,
+        Some("worker") => squall_engine::internal::real_files::tell_parent,
         _ => |text| output::warn(&text),
     };
     while let Some((_, inner)) = matches.subcommand() {

@@ -4,8 +4,8 @@ use super::*;
 use crate::manual::{pages, with_names};
 use clap::ValueEnum;
 use clap_complete::Shell;
-use squall_engine::expectation::tags;
-use squall_engine::scenario::{Builtin, FOR_ANY_SYSTEM};
+use squall_engine::internal::expectation::tags;
+use squall_scenario::scenario::{Builtin, FOR_ANY_SYSTEM};
 use squall_search::subject::Loader;
 use std::collections::BTreeSet;
 
@@ -117,7 +117,7 @@ fn the_help_of_another_program_names_nothing_that_only_our_system_has() {
         let scenarios = system.scenarios.iter().map(|builtin| builtin.name);
         scenarios.chain(bugs).chain(tags).collect::<BTreeSet<_>>()
     };
-    let ours = &names(system::default()) - &names(system);
+    let ours = &names(registry::default()) - &names(system);
     assert!(
         ["L2", "leader-isolation", "snapshot-installed"]
             .iter()

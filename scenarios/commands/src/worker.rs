@@ -12,12 +12,11 @@ use clap::{Args, Subcommand};
 use serde::Deserialize;
 use squall_base::json_log::line_of;
 use squall_base::{exit, program};
-use squall_engine::divergence;
-use squall_engine::real_files;
-use squall_engine::run::{RunOptions, guarded};
-use squall_engine::shrink::{Options, describe_needed_rules};
+use squall_engine::internal::shrink::{Options, describe_needed_rules};
+use squall_engine::internal::{divergence, real_files};
 use squall_report::artifacts;
 use squall_report::shrink::ShrinkSummary;
+use squall_run::run::{RunOptions, guarded};
 use squall_search::error::LoadError;
 use squall_search::findings::Findings;
 use squall_search::store::failures;
@@ -169,7 +168,7 @@ fn shrink_seed(
     let mut display = ShrinkDisplay::new(global);
     let mut shrink = || -> Result<ShrinkSummary, Box<dyn std::error::Error>> {
         let capsule = capsule_of(subject, seed)?;
-        let shrunk = squall_engine::shrink::shrink(&capsule, options, &interruption(), &mut display)?;
+        let shrunk = squall_engine::internal::shrink::shrink(&capsule, options, &interruption(), &mut display)?;
         Findings::at(&order.out, global).attach(&order.record, &shrunk.capsule);
         let mut summary = ShrinkSummary::keep(&shrunk, folder)?;
         summary.file_rules = describe_needed_rules(&shrunk.capsule, &interruption());

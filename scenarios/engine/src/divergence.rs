@@ -1,11 +1,11 @@
 //! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
 
 use crate::capsule::Capsule;
-use crate::system::PlantedBug;
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall_run::run::{RunOptions, RunReport, RunRequest};
+use squall_run::system::PlantedBug;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_scenario::scenario::Scenario;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -33,7 +33,6 @@ although nothing is mended: repeat it, or sweep many seeds with --verify-determi
 type TracedRun<'a> = dyn Fn(Box<dyn TraceSink>) -> RunReport + Sync + 'a;
 
 /// Returns a failure if two runs of one seed differ. The seed is repeated with tracing to find the first difference.
-#[doc(hidden)]
 pub fn compare_reports(
     scenario: &Scenario,
     bug: Option<&'static PlantedBug>,

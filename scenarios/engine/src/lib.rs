@@ -27,42 +27,39 @@
 // - `workload` makes the user's own commands a workload and a model.
 // - `check` is a scenario as a property test of another crate. The facade adds the story to it.
 
-pub mod capsule;
+mod account;
+mod capsule;
 pub mod check;
-pub mod expectation;
-pub mod pairs;
-pub mod shrink;
-pub mod system;
-pub mod tally;
+mod divergence;
+mod expectation;
+mod interface;
+mod judge;
+mod machine;
+mod pairs;
+mod real_files;
+mod retry;
+mod shrink;
+mod tally;
 pub mod workload;
 
 pub use checker;
+#[doc(inline)]
+pub use interface::{
+    decided, kit, logbook, operation, prelude, records, run, scenario, situations, swarm, system, timers, verdict,
+};
 pub use simulator;
 #[doc(inline)]
 pub use {
     simulator::logs,
-    squall_base::{TOOL, atomic_file, clock, plain, program},
+    squall_run::planted_bugs,
     squall_run::run::{Registered, register},
-    squall_run::{
-        decided, kit, logbook, nemesis, operation, panics, planted_bugs, prelude, records, recovery, run, run_plan,
-        setup, situations, timers, verdict, workloads,
-    },
-    squall_scenario::{budget, features, knobs, parameters, scenario, swarm},
 };
 
-// The rest serves only Squall's own crates and macros, and is no stable interface.
+/// For Squall's own crates. No stable interface.
 #[doc(hidden)]
-pub mod account;
-#[doc(hidden)]
-pub mod divergence;
-#[doc(hidden)]
-pub mod judge;
-#[doc(hidden)]
-pub mod machine;
-#[doc(hidden)]
-pub mod real_files;
-#[doc(hidden)]
-pub mod retry;
-
-#[doc(hidden)]
-pub use squall_run::{__kit_defaults, __kit_settings, optimisation, watchdog};
+pub mod internal {
+    macro_rules! share {
+        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
+    }
+    share! { account capsule divergence expectation judge machine pairs real_files retry shrink tally }
+}

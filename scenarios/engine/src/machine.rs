@@ -4,8 +4,8 @@
 //! node its [`Identity`]. An identity draws nothing from the seed, so it moves no other choice of a run, and a capsule
 //! needs only the settings to repeat it.
 
-use crate::system::Cluster;
 use simulator::Endpoint;
+use squall_run::system::Cluster;
 use squall_scenario::scenario::Setting;
 use std::time::Duration;
 

@@ -7,9 +7,9 @@ use serde::ser::Serializer;
 use simulator::Exposure;
 use squall_base::names::intern;
 use squall_base::text::grouped;
-use squall_engine::run::RunReport;
-use squall_engine::run::activity::Counter;
-use squall_engine::situations::Situations;
+use squall_run::run::RunReport;
+use squall_run::run::activity::Counter;
+use squall_run::situations::Situations;
 
 /// Counters by name, in the order in which reports show them.
 #[derive(Clone, Debug, JsonSchema)]

@@ -1,9 +1,9 @@
 //! Checks whether a capsule's run ended as expected, and reports it to CI. Shared by `replay` and `corpus verify`.
 
 use crate::ci::{Case, CaseFailure};
-use squall_engine::capsule::{Capsule, Comparison, Expectation, Outcome};
-use squall_engine::judge::Evidence;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::internal::capsule::{Capsule, Comparison, Expectation, Outcome};
+use squall_engine::internal::judge::Evidence;
+use squall_run::verdict::{Failure, FailureKind};
 
 /// How a capsule's run must end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

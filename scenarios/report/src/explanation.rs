@@ -2,14 +2,15 @@
 
 use crate::html::escape;
 use crate::shrink::has_shrunk;
-use simulator::trace::format::{Trace, TraceHeader};
+use simulator::internal::trace::format::Trace;
+use simulator::trace::format::TraceHeader;
 use squall_base::ranges::ranged;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
 use squall_story::chronicle::Chronicle;
 pub use squall_story::explain::render_sentences as sentences;
 use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence};
@@ -524,7 +525,8 @@ mod tests {
             ("linearizable/commands", "FAIL "),
         ] {
             let footer = format!(r#"{{"verdict":"{signature}","digest":"00","events":1,"end":0}}"#);
-            let trace = simulator::trace::format::read(format!("{header}\n{verdict}\n{footer}\n").as_bytes()).unwrap();
+            let trace = simulator::internal::trace::format::read(format!("{header}\n{verdict}\n{footer}\n").as_bytes())
+                .unwrap();
             let story = Parts::of_trace(&trace, None, "", Layout::PLAIN).to_plain_text(Layout::PLAIN);
             assert!(story.starts_with(heading), "{story}");
         }
@@ -537,7 +539,8 @@ mod tests {
         let timer = format!(r#"{{"seq":1,"t":0,"node":0,"kind":"timer","squall:log":{log}}}"#);
         let verdict = r#"{"seq":2,"t":0,"kind":"verdict","details":"x\nHow it happened\ny"}"#;
         let footer = r#"{"verdict":"p/r","digest":"00","events":2,"end":0}"#;
-        let trace = simulator::trace::format::read(format!("{header}\n{timer}\n{verdict}\n{footer}\n").as_bytes());
+        let trace =
+            simulator::internal::trace::format::read(format!("{header}\n{timer}\n{verdict}\n{footer}\n").as_bytes());
         let html = Parts::of_trace(&trace.unwrap(), None, "", Layout::PLAIN).to_html();
         assert_eq!(html.matches("<li>").count(), 1, "{html}");
         assert!(html.contains("<ol><li>0.000000000 s  #1  n0  "), "{html}");

@@ -1,8 +1,8 @@
 //! The word that heads a result, in its colour.
 
 use squall_base::text::style::{BAD, GOOD};
-use squall_engine::judge::Judgement;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::judge::Judgement;
+use squall_run::verdict::Failure;
 
 /// Returns the headline of a judgement.
 pub fn headline(judgement: Judgement) -> String {

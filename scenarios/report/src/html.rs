@@ -2,8 +2,8 @@
 
 use squall_base::plain;
 use squall_base::text::grouped;
-use squall_engine::features::exclusion;
-use squall_engine::pairs::{Kind, Pairs};
+use squall_engine::internal::pairs::{Kind, Pairs};
+use squall_scenario::features::exclusion;
 use std::fmt::Write as _;
 
 /// The stylesheet of the report pages.

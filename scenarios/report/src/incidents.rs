@@ -6,8 +6,8 @@ use squall_base::plain;
 use squall_base::signatures::accepts;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, grouped, wrapped};
-use squall_engine::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
-use squall_engine::scenario::Scenario;
+use squall_run::run::activity::{Activity, Counter, PARTIAL_IO_FAULT};
+use squall_scenario::scenario::Scenario;
 use std::collections::BTreeSet;
 
 /// The width of the labels of a summary.

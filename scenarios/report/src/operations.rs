@@ -1,8 +1,10 @@
 //! Describes history operations for `squall list operations` and `squall schema history`. The data comes from the
 //! checker's own table, plus a valid example line for each operation.
 
-use checker::history::{History, OPERATIONS, OpInfo, OperationId, OwnedValue};
-use checker::models::{MODELS, Model, Visitor, visit};
+use checker::history::{History, OpInfo, OperationId, OwnedValue};
+use checker::internal::history::OPERATIONS;
+use checker::internal::models::{MODELS, Visitor, visit};
+use checker::models::Model;
 use serde_json::{Map, Value, json};
 
 /// The documentation of one operation.

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::text::span;
-use squall_engine::run::outage::Outage;
-use squall_engine::tally::Tally;
+use squall_engine::internal::tally::Tally;
+use squall_run::run::outage::Outage;
 
 /// The longest outage of one run.
 #[derive(Clone, Debug, Serialize, JsonSchema)]

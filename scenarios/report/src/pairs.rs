@@ -3,14 +3,14 @@
 //! A combination is *reached* if a run had it, and *excluded* if a rule says why none should. All others are *open*:
 //! they may be rare or impossible.
 
-use checker::sort;
+use checker::internal::sort;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped};
-use squall_engine::features::{exclusion, triple_exclusion};
-use squall_engine::pairs::{Kind, Pairs};
+use squall_engine::internal::pairs::{Kind, Pairs};
+use squall_scenario::features::{exclusion, triple_exclusion};
 
 /// A pair must occur if the baseline predicts this many runs with it. Chance alone then misses it less than once in a
 /// million sweeps, provided that the baseline is much larger than the sweep.

@@ -13,15 +13,16 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::{counted, grouped, indented, span, wrapped};
 use squall_base::{TOOL, plain};
-use squall_engine::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
-use squall_engine::judge::Judgement;
-use squall_engine::run::activity::Counter;
-use squall_engine::run::{Deviation, RunReport, find_own_workload};
-use squall_engine::scenario::Scenario;
-use squall_engine::setup::Parameters;
-use squall_engine::system::own_workload::Figures;
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::{expectation, swarm, system};
+use squall_engine::internal::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
+use squall_engine::internal::expectation;
+use squall_engine::internal::judge::Judgement;
+use squall_run::run::activity::Counter;
+use squall_run::run::{Deviation, RunReport, find_own_workload, registry};
+use squall_run::setup::Parameters;
+use squall_run::system::own_workload::Figures;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::Scenario;
+use squall_scenario::swarm;
 use squall_search::code::Code;
 use squall_search::subject::Subject;
 use std::borrow::Cow;
@@ -198,7 +199,8 @@ impl RunResult {
             draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
             draw: report.draw,
             // A system with a workload of its own may or may not keep a log.
-            is_log: !system::of(&subject.scenario).log_properties.is_empty() && (own.is_none() || report.committed > 0),
+            is_log: !registry::of(&subject.scenario).log_properties.is_empty()
+                && (own.is_none() || report.committed > 0),
             drawn: report.resolved.as_ref().map(|drawn| drawn.to_toml()),
             is_swarm: subject.scenario.swarm.is_some(),
             swarm: report
@@ -212,7 +214,8 @@ impl RunResult {
             committed: report.committed,
             assertions: count_assertions(&report.activity),
             tests: describe_tests(report),
-            has_own_workload: own.is_some() || !system::binding::traits_of(subject.scenario.known.system).uses_models,
+            has_own_workload: own.is_some()
+                || !squall_run::binding::traits_of(subject.scenario.known.system).uses_models,
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
             figures: own.and_then(|own| report.measure(&*own)),

@@ -1,8 +1,8 @@
 //! The properties that runs left out, and the isolation that they were held to. Every verdict names both.
 
 use serde::{Serialize, Serializer};
-use squall_engine::run::find_own_workload;
-use squall_engine::scenario::Scenario;
+use squall_run::run::find_own_workload;
+use squall_scenario::scenario::Scenario;
 
 /// The properties of a system that at least one of some scenarios does not check. In JSON, their names.
 #[derive(Clone, Debug, Default)]

@@ -3,11 +3,12 @@
 //! The tests of each system apply this to the failures of its planted bugs. It knows shapes, not grammar.
 
 use crate::explanation;
-use simulator::trace::format::{Trace, TraceHeader};
+use simulator::internal::trace::format::Trace;
+use simulator::trace::format::TraceHeader;
 use squall_base::text::layout::Layout;
-use squall_engine::run::{RunOptions, guarded};
-use squall_engine::scenario::Scenario;
-use squall_engine::system::PlantedBug;
+use squall_run::run::{RunOptions, guarded};
+use squall_run::system::PlantedBug;
+use squall_scenario::scenario::Scenario;
 
 /// Decimal numbers from this length on are a saturated sum, a raw hash or a time in nanoseconds.
 const DIGITS_ABSURD: usize = 10;

@@ -16,7 +16,6 @@ pub fn encode(value: &impl Serialize) -> Vec<u8> {
 }
 
 /// Like [`encode`], but appends to `bytes`.
-#[doc(hidden)]
 #[track_caller]
 pub fn encode_into(value: &impl Serialize, bytes: &mut Vec<u8>) {
     let encoded = postcard::serialize_with_flavor(value, Appender(bytes));

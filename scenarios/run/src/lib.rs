@@ -57,5 +57,4 @@ pub mod watchdog;
 pub mod workloads;
 
 // The macros reach these two through `$crate`.
-#[doc(hidden)]
 pub use {simulator, squall_scenario::scenario};

@@ -133,10 +133,11 @@ impl RunPlan {
     }
 
     /// Counts the holds of threads and the slow sites, which are faults but are listed among the decisions.
-    #[doc(hidden)]
     pub fn count_holds(&self) -> usize {
         let subjects = self.decisions.iter().map(|(subject, ..)| subject);
-        subjects.filter_map(simulator::delays::find_hold_interval).count()
+        subjects
+            .filter_map(simulator::internal::delays::find_hold_interval)
+            .count()
     }
 
     /// Counts the client operations and operator commands.

@@ -9,7 +9,7 @@ use crate::workloads::edge_values::EdgeValues;
 use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
-use checker::sort;
+use checker::internal::sort;
 use simulator::{
     ClientId, ClockConfig, ConfigError, DecisionSource, DiskConfig, Duration, FaultAction, Latency, LinkConfig,
     NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,

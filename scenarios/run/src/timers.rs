@@ -1,24 +1,4 @@
-//! Multiplexes several timers, such as election, heartbeat and retry, onto a node's single timer.
-//!
-//! ```
-//! # extern crate squall_run as squall;
-//! # use simulator::LocalTime;
-//! use squall::timers::Timers;
-//!
-//! #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-//! enum Timer {
-//!     Election,
-//!     Heartbeat,
-//! }
-//!
-//! let mut timers = Timers::default();
-//! timers.set(Timer::Election, LocalTime(300));
-//! timers.set(Timer::Heartbeat, LocalTime(50));
-//! timers.set(Timer::Heartbeat, LocalTime(60));
-//! assert_eq!(timers.next(), Some(LocalTime(60)));
-//! assert_eq!(timers.take_due(LocalTime(60)), Some(Timer::Heartbeat));
-//! assert_eq!(timers.take_due(LocalTime(60)), None);
-//! ```
+//! Multiplexes a node's single timer. `squall::timers` has an example.
 
 use litemap::LiteMap;
 use simulator::{Context, LocalTime, Process};

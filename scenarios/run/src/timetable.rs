@@ -3,7 +3,7 @@
 
 use crate::situations::Watcher;
 use crate::workloads::client::Client;
-use checker::sort;
+use checker::internal::sort;
 use serde::{Deserialize, Serialize};
 use simulator::NodeId;
 

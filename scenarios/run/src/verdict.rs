@@ -11,7 +11,6 @@ use std::fmt;
 pub use squall_base::names::{LINE_PROTOCOL, LINEARIZABLE, RECOVERS};
 
 /// The signature of a run whose history the check could not decide.
-#[doc(hidden)]
 pub const UNDECIDED: &str = "linearizable/budget";
 
 /// The exit code for a panic in Squall itself, as opposed to the code under test.

@@ -14,7 +14,7 @@ use crate::spec::sections::{Damage, PermanentLoss};
 use crate::spec::setting::{Setting, SettingValue};
 use crate::syntax::document;
 use crate::syntax::error::{ReadError, ScenarioError};
-use simulator::exposure::Domain;
+use simulator::Domain;
 use simulator::{DiskEffect, FaultClass};
 use squall_base::program;
 use std::fmt;

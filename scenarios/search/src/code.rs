@@ -4,7 +4,7 @@ use crate::commit;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::{TOOL, plain, program};
-use squall_engine::scenario::{Scenario, SettingValue};
+use squall_scenario::scenario::{Scenario, SettingValue};
 use std::cell::LazyCell;
 use std::fmt;
 use std::fs::File;

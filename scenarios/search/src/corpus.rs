@@ -12,11 +12,10 @@ use crate::store::{failures, files};
 use crate::subject::{Loader, Subject};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
-use squall_engine::capsule::{self, Capsule, Expectation, compare};
-use squall_engine::checker::sort;
-use squall_engine::retry::{Finding, Outcome, Retry};
-use squall_engine::run::RunOptions;
-use squall_engine::system;
+use squall_engine::checker::internal::sort;
+use squall_engine::internal::capsule::{self, Capsule, Expectation, compare};
+use squall_engine::internal::retry::{Finding, Outcome, Retry};
+use squall_run::run::{RunOptions, registry};
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -96,7 +95,7 @@ impl CorpusEntry {
         // An older capsule names its scenario, but not the overrides. Without those, a seed might fail on correct code.
         // That is no risk if the code is meant to fail.
         if finding.original.is_none() && (self.expects_failure() || finding.bug.is_some()) {
-            let named = Loader::new(system::of(&self.capsule.scenario)).load(&finding.name);
+            let named = Loader::new(registry::of(&self.capsule.scenario)).load(&finding.name);
             finding.original = named.ok().map(|subject| subject.scenario);
         }
         let mut open = Vec::new();

@@ -4,9 +4,9 @@ use checker::history::HistoryError;
 use simulator::trace::format::TraceError;
 use squall_base::file_error::FileError;
 use squall_base::{exit, program};
-use squall_engine::capsule::{CapsuleError, CaptureError};
-use squall_engine::scenario::{Place, ScenarioError, UnknownScenario};
-use squall_engine::system::UnknownBug;
+use squall_engine::internal::capsule::{CapsuleError, CaptureError};
+use squall_run::system::UnknownBug;
+use squall_scenario::scenario::{Place, ScenarioError, UnknownScenario};
 use std::io;
 use std::path::PathBuf;
 

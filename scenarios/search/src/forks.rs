@@ -8,13 +8,13 @@ use crate::subject::Subject;
 use serde::Serialize;
 use simulator::Time;
 use squall_base::clock::Stopwatch;
-use squall_engine::capsule::Capsule;
-use squall_engine::checker::sort;
-use squall_engine::run::{Fork, LINEARIZABLE, RunOptions, RunReport, guarded};
-use squall_engine::scenario::ScenarioError;
-use squall_engine::setup::Parameters;
-use squall_engine::swarm;
-use squall_engine::watchdog::WatchedRun;
+use squall_engine::checker::internal::sort;
+use squall_engine::internal::capsule::Capsule;
+use squall_run::run::{Fork, LINEARIZABLE, RunOptions, RunReport, guarded};
+use squall_run::setup::Parameters;
+use squall_run::watchdog::WatchedRun;
+use squall_scenario::scenario::ScenarioError;
+use squall_scenario::swarm;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -213,7 +213,7 @@ impl ForkSource {
         self.try_start(parameters).ok()
     }
 
-    fn try_start<'a>(&'a self, parameters: &'a Parameters) -> Result<Fork<'a>, Box<squall_engine::verdict::Failure>> {
+    fn try_start<'a>(&'a self, parameters: &'a Parameters) -> Result<Fork<'a>, Box<squall_run::verdict::Failure>> {
         match self {
             Self::Seed(subject, seed) => Fork::new(&subject.scenario, parameters, *seed, subject.bug),
             Self::Capsule(capsule) => {

@@ -5,7 +5,7 @@ use crate::error::LoadError;
 use crate::store::header::Header;
 use crate::subject::Subject;
 use crate::sweep::{Seeds, Sweep, sweep};
-use squall_engine::scenario::Scenario;
+use squall_scenario::scenario::Scenario;
 use std::fmt;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;

@@ -13,8 +13,8 @@ use squall_base::notices::Notices;
 use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_base::shell::quote;
-use squall_engine::checker::sort;
-use squall_engine::system::Info;
+use squall_engine::checker::internal::sort;
+use squall_run::run::registry::Info;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 

@@ -2,14 +2,14 @@
 //!
 //! A thread cannot be killed. One whose run is stuck is *left behind*: nobody waits for it, but it may still use a CPU.
 
-use squall_engine::watchdog::WorkerPool;
+use squall_run::watchdog::WorkerPool;
 
 /// Makes the threads that were left behind give way to all others, and starts a new one for the pool. Returns `false`
 /// if too many are stuck for the pool to go on.
 pub(crate) fn replace_thread<J: Clone + Send + 'static, T: Send + 'static>(pool: &mut WorkerPool<'_, J, T>) -> bool {
     // Only on Linux does each thread have a priority of its own.
     #[cfg(target_os = "linux")]
-    for thread in squall_engine::watchdog::left_behind() {
+    for thread in squall_run::watchdog::left_behind() {
         use rustix::process::{Pid, setpriority_process};
         const LOWEST: i32 = 19;
         if let Some(thread) = thread.id().and_then(Pid::from_raw) {

@@ -12,15 +12,15 @@ use squall_base::file_error::FileError;
 use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_base::shell::quote;
-use squall_engine::capsule::Capsule;
-use squall_engine::expectation::tags;
-use squall_engine::run;
-use squall_engine::scenario::{self, Builtin, Scenario};
-use squall_engine::system::binding::{self, Origin};
-use squall_engine::system::shorthands;
-use squall_engine::system::{self, Info, PlantedBug};
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog;
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::expectation::tags;
+use squall_run::binding::{self, Origin};
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
+use squall_run::system::PlantedBug;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::{run, shorthands, watchdog};
+use squall_scenario::scenario::{self, Builtin, Scenario};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -34,7 +34,6 @@ pub const DEFAULT: &str = "storm";
 
 /// The path of an override that a [`Loader`] replaces by one skip for each property that is specific to the scenario's
 /// system. Its value is not read.
-#[doc(hidden)]
 pub const GENERIC_ONLY: &str = "expect.generic-only";
 
 /// Reads the text of a scenario file.
@@ -211,7 +210,7 @@ impl Loader<'_> {
         set.splice(..0, self.list_defaults(name, &text));
         let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         if is_generic_only {
-            let specific = system::of(&scenario).specific_properties();
+            let specific = registry::of(&scenario).specific_properties();
             set.extend(specific.map(|property| (scenario::SKIP_ALSO.to_owned(), property.to_owned())));
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         }
@@ -227,7 +226,7 @@ impl Loader<'_> {
             set.push((FIRM.to_owned(), firm));
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         }
-        let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;
+        let bug = self.bug.map(|bug| registry::of(&scenario).bug(bug)).transpose()?;
 
         let mut warnings = Vec::new();
         for part_without_effect in scenario::idle(&scenario) {
@@ -240,7 +239,7 @@ impl Loader<'_> {
         unlocated.extend(run::find_steady_warnings(&scenario, is_chosen));
         warnings.extend(unlocated.iter().map(|warning| warning.locate(name, &text, &set)));
         warnings.extend(warn_of_lost_expectations(&scenario, &set));
-        if let Some(file) = binding::find_declaration(system::of(&scenario).name) {
+        if let Some(file) = binding::find_declaration(registry::of(&scenario).name) {
             warnings.extend(file.list_warnings(&scenario));
         }
         Ok(Subject {
@@ -414,7 +413,7 @@ impl Subject {
 
     /// Returns the scenario's path, or `None` for a built-in scenario.
     pub fn file(&self) -> Option<String> {
-        system::of(&self.scenario)
+        registry::of(&self.scenario)
             .scenario(&self.name)
             .is_err()
             .then(|| self.name.clone())
@@ -472,7 +471,6 @@ impl Subject {
     ///
     /// Code that is refused memory may fail in any way. That is likely enough if the user has chosen the cap, or if the
     /// nodes are ordinary programs. Other code aborts at the default cap, which is a failure of its process.
-    #[doc(hidden)]
     pub fn find_limits_behind(&self, failure: &Failure) -> Option<Limits> {
         let limits = self.isolated?;
         let has_programs = run::find_sandbox(&self.scenario).is_some();
@@ -525,7 +523,7 @@ fn format_option((name, value): (&str, &str)) -> String {
 /// Formats the command that does `verb` with a stored run. It repeats the system's own options that the user has
 /// given, since the run may need them.
 pub fn format_command(verb: &str, file: &str) -> String {
-    let settings = system::all().into_iter().flat_map(|system| system.known.settings);
+    let settings = registry::all().into_iter().flat_map(|system| system.known.settings);
     let given = settings.filter_map(|setting| Some((setting.name, binding::find_given(setting.name)?)));
     let described = binding::find_given_declaration().map(|path| ("system", path));
     let options: String = given.chain(described).map(format_option).collect();
@@ -535,7 +533,7 @@ pub fn format_command(verb: &str, file: &str) -> String {
 /// Returns the name of a scenario's system unless it is the default.
 pub fn system_named(scenario: &Scenario) -> Option<String> {
     let name = scenario.known.system;
-    (name != system::default().name).then(|| name.to_owned())
+    (name != registry::default().name).then(|| name.to_owned())
 }
 
 /// Formats `limits` as command-line options, each preceded by a space.
@@ -561,7 +559,7 @@ mod tests {
         let loader = Loader {
             set: &set,
             bug: Some("halfquorum"),
-            ..Loader::new(system::default())
+            ..Loader::new(registry::default())
         };
         let subject = loader.load("calm").unwrap();
         assert_eq!(
@@ -574,7 +572,7 @@ mod tests {
     fn a_pattern_stands_for_the_built_in_scenarios_that_it_matches() {
         raft_kv::known();
         let names = |pattern: &str| {
-            let loaded = Loader::new(system::default()).load_all(&[pattern.to_owned()]);
+            let loaded = Loader::new(registry::default()).load_all(&[pattern.to_owned()]);
             loaded.map(|subjects| subjects.into_iter().map(|subject| subject.name).collect::<Vec<_>>())
         };
         let net = names("net/*").unwrap();
@@ -601,7 +599,7 @@ mod tests {
         raft_kv::known();
         let chosen = |tags: &[&str]| {
             let wanted: Vec<String> = tags.iter().map(|tag| (*tag).to_owned()).collect();
-            let all = Loader::new(system::default()).load_all(&[])?;
+            let all = Loader::new(registry::default()).load_all(&[])?;
             let chosen = Subject::keep_tagged(all, &wanted)?;
             Ok::<_, LoadError>(chosen.into_iter().map(|subject| subject.name).collect::<Vec<_>>())
         };
@@ -625,7 +623,7 @@ mod tests {
     #[test]
     fn another_system_than_the_usual_is_named() {
         raft_kv::known();
-        let mut subject = Loader::new(system::default()).load("calm").unwrap();
+        let mut subject = Loader::new(registry::default()).load("calm").unwrap();
         subject.scenario.known.system = "another one";
         assert_eq!(
             subject.replay_line(1),

@@ -9,9 +9,8 @@ use crate::subject::Subject;
 use crate::sweep::isolate::{self, Isolation, Limits, PROCESS};
 use crate::sweep::{Seeds, Sweep};
 use serde::{Deserialize, Serialize};
-use squall_engine::system::binding;
-use squall_engine::verdict::Failure;
-use squall_engine::watchdog;
+use squall_run::verdict::Failure;
+use squall_run::{binding, watchdog};
 use std::ffi::OsString;
 
 /// The first message that a sweep sends to each worker.

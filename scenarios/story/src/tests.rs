@@ -2,7 +2,7 @@
 //! have.
 
 use serde_json::Value;
-use simulator::trace::format::{self, Trace};
+use simulator::internal::trace::format::{self, Trace};
 use squall_engine::run::{RunOptions, RunReport, run};
 use squall_engine::scenario;
 use squall_engine::system::PlantedBug;

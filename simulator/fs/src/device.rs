@@ -5,7 +5,7 @@
 
 use crate::model::{FileSystem, Volume, lock};
 use crate::{FileError, Result};
-use simulator::volume::Drive;
+use simulator::internal::volume::Drive;
 use simulator::{Context, LocalTime, Process, SyncToken};
 use std::fmt;
 use std::sync::{Arc, Mutex};

@@ -5,7 +5,7 @@ use crate::device::Device;
 use crate::model::{FileSystem, Layout, LowerFile, NewFile, Volume, lock};
 use crate::{Directory, Entry, Extent, FileError, FileTime, Handle, Listed, Opening, Renaming, Result, Status};
 use simulator::LocalTime;
-use simulator::volume::Drive;
+use simulator::internal::volume::Drive;
 use std::ops::Range;
 use std::sync::MutexGuard;
 

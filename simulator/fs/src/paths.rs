@@ -3,7 +3,7 @@
 
 use crate::model::{FileSystem, Layout, NewFile, Place};
 use crate::{Directory, Entry, FileError, Inode, Opening, REGULAR, Renaming, Result};
-use simulator::volume::Drive;
+use simulator::internal::volume::Drive;
 
 const NAME_BYTES_MAX: usize = 255;
 const PATH_BYTES_MAX: usize = 4_095;

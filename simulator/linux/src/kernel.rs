@@ -16,7 +16,7 @@ use crate::process::{Pid, Process, Processes};
 use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
-use simulator::delays::{Delay, Delays, Drawn, draw_is_for_thread};
+use simulator::internal::delays::{Delay, Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
 use squall_fs::{FileError, Volume};

@@ -227,7 +227,6 @@ pub struct DiskImage<'a> {
 }
 
 /// A copy of a [`DiskImage`] that outlives it. It shares the disk's pages until these change.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SavedImage(Pages);

@@ -10,7 +10,6 @@ use std::ops::Range;
 
 /// The ranges that became durable recently, in a few time buckets.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct Settling {
     buckets: VecDeque<Bucket>,
 }

@@ -1,8 +1,8 @@
 //! Holds back the lines of a step until it is over, so that the event that began it can carry its remarks.
 
-use super::format::LINE_LIMIT;
 use super::line::Head;
 use super::{EventLine, LogLevel, LogRecord};
+use simulator_trace::format::LINE_LIMIT;
 use simulator_trace::internal::{LOG, STATE, abbreviated, make_log_record};
 use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

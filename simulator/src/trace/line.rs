@@ -9,10 +9,10 @@
 
 mod collections;
 
-use super::format::LINE_LIMIT;
 use collections::{Array, Object};
 use serde::ser::{self, Serialize};
 use simulator_trace::RESERVED;
+use simulator_trace::format::LINE_LIMIT;
 use simulator_trace::internal::abbreviated;
 use std::fmt::{self, Display};
 use std::ops::Range;

@@ -1,11 +1,11 @@
 //! What the recorder writes is read back.
 
-use super::events::{Append, LogMark, Recovered, RetainedLog, Truncate, TypedEvent, spans};
 use super::{Recorder, TraceEvent};
 use crate::id::{ClientId, NodeId};
 use crate::time::Time;
 use serde::Serialize;
 use serde_json::{Value, json};
+use simulator_trace::events::{Append, LogMark, Recovered, RetainedLog, Truncate, TypedEvent, spans};
 use simulator_trace::internal::choose_kind;
 use std::collections::BTreeMap;
 

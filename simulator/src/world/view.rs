@@ -15,8 +15,8 @@ use crate::process::{Payload, Process};
 use crate::step::{Halt, SkipReason};
 use crate::time::{LocalTime, Time};
 use crate::trace::TraceEvent;
-use crate::trace::events::TypedEvent;
 use serde::Serialize;
+use simulator_trace::events::TypedEvent;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Returns the true time.
@@ -284,7 +284,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.note(at, kind, fields)
     }
 
-    /// Like [`World::note`], for an event of the standard [vocabulary](crate::trace::events) caused by event number
+    /// Like [`World::note`], for an event of the standard [vocabulary](simulator_trace::events) caused by event number
     /// `cause`.
     pub fn tell<M: TypedEvent>(&mut self, at: Option<Endpoint>, cause: Option<u64>, event: impl FnOnce() -> M) -> u64 {
         self.kernel.note_caused(at, M::KIND, cause, event)

@@ -20,7 +20,6 @@ pub const SCHEMA: &str = "squall-trace/2";
 const FIRST_SCHEMA: &str = "squall-trace/1";
 
 /// The kind that the migration gives to a `vote` of `squall-trace/1` that only says that a new term has no vote yet.
-#[doc(hidden)]
 pub const NO_VOTE: &str = "no-vote-yet";
 
 /// The maximum line length in bytes that a reader accepts. When a line would be longer, the writer truncates the long
@@ -251,7 +250,7 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
 /// Reads a trace event by event, holding only one line in memory.
 ///
 /// ```
-/// use simulator::trace::format::{Reader, TraceHeader};
+/// use simulator::internal::trace::format::{Reader, TraceHeader};
 /// let header = serde_json::to_string(&TraceHeader::new("a tool", "calm", 7, 3, 2)).unwrap();
 /// let event = r#"{"seq":1,"t":0,"node":0,"kind":"boot","bytes":0}"#;
 /// let footer = r#"{"verdict":"pass","digest":"00","events":1,"end":5}"#;

@@ -25,7 +25,6 @@ pub use schema::json_schema;
 pub use words::format_value;
 
 /// What `simulator` needs to write a trace.
-#[doc(hidden)]
 pub mod internal {
     pub use crate::own::choose_kind;
     pub use crate::remarks::{LOG, STATE, make_log_record};
@@ -40,7 +39,6 @@ use serde_json::{Map, Value};
 use std::borrow::Cow;
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
-#[doc(hidden)]
 pub const SOURCE: &str = file!();
 
 /// Identifies the generator and its key derivation in traces. Changing either requires a new name.
@@ -50,7 +48,6 @@ pub const RNG: &str = "chacha8/streams-v1";
 const WHOLE_MAX: usize = 4 << 10;
 
 /// The keys common to all events, which fields may not use.
-#[doc(hidden)]
 pub const RESERVED: [&str; 8] = [
     "seq",
     "t",

@@ -2,7 +2,7 @@
 
 use super::{Called, command, folder, squall};
 use simulator::TraceEvent;
-use simulator::trace::format;
+use simulator::internal::trace::format;
 use std::fs;
 
 const SHORT: [&str; 4] = ["--set", "time.chaos=1s", "--set", "cluster.nodes=3"];

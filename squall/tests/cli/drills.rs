@@ -6,7 +6,7 @@ use super::running::{Running, SIGNALS, code_after, listening_command};
 use super::stop::LONG_RUN;
 use super::{command, folder, squall};
 use rustix::process::Signal;
-use squall::clock::{Stopwatch, fresh_seed};
+use squall_base::clock::{Stopwatch, fresh_seed};
 use std::fs;
 
 const SWEPT: [&str; 10] = [

@@ -14,8 +14,6 @@ mod demo;
 #[cfg(target_os = "linux")]
 mod drills;
 mod drivers;
-#[path = "../support/environment.rs"]
-mod environment;
 mod exhaust;
 mod explain;
 mod faults;
@@ -68,6 +66,7 @@ mod warnings;
 mod workflows;
 
 use serde_json::Value;
+use squall_test_support::environment;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};

@@ -5,7 +5,7 @@
 
 use super::{BINARY, Called, start};
 use rustix::process::{Pid, Signal, kill_process};
-use squall::clock::cpu_time_of;
+use squall_base::clock::cpu_time_of;
 use std::ffi::OsStr;
 use std::fs;
 use std::io::Read as _;

@@ -89,7 +89,7 @@ fn a_swarm_draws_the_same_whatever_is_checked() {
         let text = raft_kv::find("gusts").unwrap().text;
         squall::scenario::parse("gusts", text, &overrides, &raft_kv::known()).unwrap()
     };
-    let skip = (squall::scenario::SKIP_ALSO, "contract");
+    let skip = (squall_scenario::scenario::SKIP_ALSO, "contract");
     let (whole, skipping) = (swarm(&[]), swarm(&[skip]));
     for seed in 0..20 {
         let mut drawn = squall::swarm::resolve(&whole, seed).unwrap().into_owned();

@@ -4,7 +4,7 @@ use super::running::{Running, listening_command};
 use super::{file, folder, read_json, squall, squall_unsaved, start};
 use rustix::process::Signal;
 use serde_json::Value;
-use squall::clock::Stopwatch;
+use squall_base::clock::Stopwatch;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;

@@ -149,7 +149,7 @@ fn what_traces_say_is_shown_in_a_bounded_space_however_wide_it_is() {
     let folder = folder("diff-wide");
     let trace = |name: &str, events: &[String]| {
         let header = r#"{"schema":"SCHEMA","tool":"t","scenario":"s","seed":"0x1","nodes":2,"clients":2,"clock":"ns","rng":"r"}"#;
-        let header = header.replace("SCHEMA", simulator::trace::format::SCHEMA);
+        let header = header.replace("SCHEMA", simulator::internal::trace::format::SCHEMA);
         let footer = format!(
             r#"{{"verdict":"pass","digest":"00","events":{},"end":1}}"#,
             events.len()

@@ -5,8 +5,6 @@
 //! files and output. A line with only `…` stands for output that is left out. If the rest differs, the update writes
 //! the lines that are most like those shown, so read the result.
 
-#[path = "../support/environment.rs"]
-mod environment;
 mod excerpt;
 mod links;
 mod references;
@@ -14,6 +12,7 @@ mod releases;
 
 use regex::Regex;
 use snapbox::{Assert, Data, IntoData};
+use squall_test_support::environment;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -2,8 +2,9 @@
 
 use super::assumptions::write;
 use simulator::{DecisionSource, TraceEvent};
-use squall::run::{RunOptions, RunRequest, run};
+use squall::run::{RunOptions, run};
 use squall::scenario::Scenario;
+use squall_run::run::RunRequest;
 
 const MILLISECOND: u64 = 1_000_000;
 

@@ -1,12 +1,14 @@
 //! Tests what the harness does with a system's assumptions, and that it raises no alarm within them.
 
 use simulator::{Halt, NodeId, Time};
-use squall::capsule::Capsule;
 use squall::run::{RunOptions, guarded};
-use squall::scenario::{FaultKind, Scenario, Warning, find_warnings, keys, parse};
+use squall::scenario::{FaultKind, Scenario, Warning, find_warnings, parse};
+use squall::swarm;
 use squall::verdict::{Failure, FailureKind};
-use squall::{swarm, system};
+use squall_engine::internal::capsule::Capsule;
 use squall_generators::alarms::{Counts, Generator, compare_capsule, list_generators};
+use squall_run::run::registry;
+use squall_scenario::scenario::keys;
 use std::collections::BTreeSet;
 
 /// Reads a file of `cases/scenarios`.
@@ -30,7 +32,7 @@ fn read(system: &str, text: &str, set: &[(&str, &str)]) -> Scenario {
         .iter()
         .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
         .collect();
-    parse("mine", text, &set, &system::find(system).unwrap().known).unwrap_or_else(|error| panic!("{error}"))
+    parse("mine", text, &set, &registry::find(system).unwrap().known).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn find_failure(scenario: &Scenario, seed: u64) -> Option<Failure> {
@@ -102,7 +104,7 @@ fn a_lease_bounds_the_clocks() {
 #[test]
 fn a_failure_within_the_assumptions_names_none() {
     let scenario = load("lying-disk", &[("disk.distrust", "true")]);
-    let bug = system::of(&scenario).bug("D1").ok();
+    let bug = registry::of(&scenario).bug("D1").ok();
     let report = guarded(
         &scenario,
         0,

@@ -1,11 +1,12 @@
 //! With `system.flow_control`, a follower of `raft-kv` catches up behind a narrow link. `expect.catch_up` fails one
 //! that does not, unless its link is to blame.
 
-use squall::capsule::Capsule;
-use squall::run::activity::Counter;
-use squall::run::{RunOptions, RunReport, run, runs_by_default};
+use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, parse};
 use squall::situations::Situation;
+use squall_engine::internal::capsule::Capsule;
+use squall_run::run::activity::Counter;
+use squall_run::run::runs_by_default;
 
 /// n0 leads. n2 returns at 4 s, behind a link that carries about three times the load.
 const RETURN: &str = "schema = 'squall-scenario/1'

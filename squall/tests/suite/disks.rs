@@ -129,5 +129,10 @@ fn a_node_is_told_of_a_misdirected_write_that_left_no_trace() {
     let report = run(&scenario, 315, RunOptions::default());
     assert_eq!(report.failure, None);
     let amnesia = squall::situations::Situation::from_name("started-with-amnesia").unwrap();
-    assert!(squall::tally::Tally::of(&report).situations.count(amnesia) > 0);
+    assert!(
+        squall_engine::internal::tally::Tally::of(&report)
+            .situations
+            .count(amnesia)
+            > 0
+    );
 }

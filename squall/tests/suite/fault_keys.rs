@@ -36,9 +36,9 @@ fn every_fault_that_destroys_data_hits_the_named_node_within_the_budget() {
         let scenario = write("raft-kv", &sections, &[]);
         assert_eq!(read_again(&scenario), scenario);
         for seed in 0..10 {
-            let parameters = squall::setup::Parameters::new(&scenario, seed);
+            let parameters = squall_run::setup::Parameters::new(&scenario, seed);
             assert!(parameters.damageable.contains(3) && parameters.damageable.iter().count() == 2);
-            let plan = squall::nemesis::plan(&scenario, &parameters, seed);
+            let plan = squall_run::nemesis::plan(&scenario, &parameters, seed);
             let hit: BTreeSet<_> = plan
                 .iter()
                 .map(|planned| format!("{:?}", planned.action.target()))
@@ -82,7 +82,7 @@ fn a_swarm_waits_only_for_situations_of_its_system_and_what_it_drew_can_be_read(
         let drawn = swarm::resolve(&scenario, seed).unwrap();
         for fault in &drawn.faults {
             if let When::Reached(trigger) = fault.when {
-                let is_cue = squall::scenario::Cue::from_name(trigger.situation).is_some();
+                let is_cue = squall_scenario::scenario::Cue::from_name(trigger.situation).is_some();
                 assert!(
                     is_cue || drawn.known.situations.contains(&trigger.situation),
                     "{trigger:?}"

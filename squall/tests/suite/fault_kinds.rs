@@ -1,10 +1,11 @@
 //! Tests that each kind of fault is described in one place, and that the description is true.
 
 use simulator::{FaultAction, FaultClass};
-use squall::knobs::knobs;
-use squall::nemesis::attributed;
-use squall::parameters::Parameters;
-use squall::scenario::{FaultKind, Scenario, keys, parse};
+use squall::scenario::{FaultKind, Scenario, parse};
+use squall_run::nemesis::attributed;
+use squall_scenario::knobs::knobs;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::keys;
 use std::collections::BTreeSet;
 use std::process::Command;
 

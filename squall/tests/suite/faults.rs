@@ -3,9 +3,11 @@
 
 use raft_kv::{builtin, find};
 use simulator::FaultClass;
-use squall::scenario::{Cue, Scenario, When, parse};
-use squall::swarm::{CLASSES, resolve};
+use squall::scenario::{Scenario, When, parse};
+use squall::swarm::resolve;
 use squall_generators::faults as table;
+use squall_scenario::scenario::Cue;
+use squall_scenario::swarm::CLASSES;
 use std::collections::BTreeSet;
 
 #[test]
@@ -158,7 +160,7 @@ fn the_swarm_knows_every_kind_of_fault() {
         })
         .map(|fault| fault.kind.name().to_owned())
         .collect();
-    let keys = squall::scenario::keys(&raft_kv::known());
+    let keys = squall_scenario::scenario::keys(&raft_kv::known());
     let mut kinds: BTreeSet<String> = keys
         .iter()
         .filter_map(|key| key.path.strip_prefix("fault.")?.split('.').next().map(str::to_owned))

@@ -1,9 +1,9 @@
 //! A fault whose `target` names several nodes hits them together, and ends for them together.
 
 use simulator::FaultClass;
-use squall::capsule::Capsule;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, ScenarioError, find_warnings, parse};
+use squall_engine::internal::capsule::Capsule;
 
 fn read(nodes: u16, faults: &str) -> Result<Scenario, ScenarioError> {
     let text = format!(

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
@@ -88,13 +89,34 @@ fn the_kernel_knows_no_language() {
 }
 
 #[test]
-fn no_library_mounts_a_file_from_elsewhere() {
-    let mut found = find(
-        &["simulator", "scenarios", "hosts", "systems", "checker", "raft-core"],
-        &["#[path"],
-    );
-    found.retain(|path| path.contains("/src/"));
-    assert_eq!(found, [""; 0], "that would bypass the lints of its own crate");
+fn no_crate_mounts_a_file_of_another() {
+    let package_of = |file: &Path| {
+        let found = file.ancestors().find(|it| it.join("Cargo.toml").exists());
+        found.map(Path::to_owned)
+    };
+    let listed = Command::new("grep")
+        .args(["-rE", "--include=*.rs", "--exclude-dir=target", r"^ *#\[path = ", "."])
+        .current_dir(root())
+        .output();
+    let listed = String::from_utf8(listed.unwrap().stdout).unwrap();
+    assert!(!listed.is_empty());
+    for line in listed.lines() {
+        let file = root().join(line.split(':').next().unwrap()).canonicalize().unwrap();
+        let mounted = file.with_file_name(line.split('"').nth(1).unwrap());
+        let mounted = mounted.canonicalize().unwrap();
+        // What a release has stored, and the templates of `squall new`, are data that no crate compiles as its own.
+        let is_data = mounted.iter().any(|part| part == "released" || part == "template");
+        assert!(is_data || package_of(&mounted) == package_of(&file), "{line}");
+    }
+}
+
+#[test]
+fn users_get_lists_of_names_and_no_whole_modules() {
+    assert_eq!(find(&["scenarios/engine/src/interface"], &["*"]), [""; 0]);
+    let manifest = include_str!("../../../scenarios/Cargo.toml");
+    for heavy in ["squall-search", "squall-story", "checker-readings"] {
+        assert!(!manifest.contains(heavy), "only the feature `cli` may bring {heavy}");
+    }
 }
 
 #[test]
@@ -105,9 +127,11 @@ fn the_simulator_reaches_up_to_no_system() {
         let path = root().join("simulator").join(folder).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).unwrap();
         for (name, dependency) in shared.as_table().unwrap() {
-            let is_system = dependency
-                .get("path")
-                .is_some_and(|it| it.as_str().unwrap().starts_with("systems/"));
+            let is_system = dependency.get("path").is_some_and(|it| {
+                ["hosts/", "systems/"]
+                    .iter()
+                    .any(|top| it.as_str().unwrap().starts_with(top))
+            });
             let is_used = manifest.lines().any(|line| line.starts_with(name.as_str()));
             assert!(!(is_system && is_used), "{} uses {name}", path.display());
         }
@@ -115,10 +139,11 @@ fn the_simulator_reaches_up_to_no_system() {
 }
 
 #[test]
-fn there_are_fewer_hidden_items_than_in_release_be3b190() {
+fn few_items_are_public_but_hidden() {
     let folders = [
         "simulator",
         "scenarios",
+        "hosts",
         "systems",
         "checker",
         "raft-core",
@@ -127,5 +152,5 @@ fn there_are_fewer_hidden_items_than_in_release_be3b190() {
         "squall",
     ];
     let count = find(&folders, &["doc(hidden)"]).len();
-    assert!(count < 395, "{count} items are public but hidden: make one private");
+    assert!(count <= 250, "{count} items are public but hidden: make one private");
 }

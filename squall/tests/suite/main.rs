@@ -7,13 +7,9 @@ mod assumptions;
 mod builds;
 mod catalogue;
 mod catch_up;
-#[path = "../support/claims.rs"]
-mod claims;
 mod cues;
 mod disks;
 mod documented_names;
-#[path = "../support/environment.rs"]
-mod environment;
 mod fault_keys;
 mod fault_kinds;
 mod faults;
@@ -40,6 +36,7 @@ mod workloads;
 
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, ScenarioError, parse};
+use squall_test_support::{claims, environment};
 
 /// Parses a scenario of raft-kv, with some settings changed.
 fn parse_text(name: &str, text: &str, settings: &[(&str, &str)]) -> Result<Scenario, ScenarioError> {

@@ -4,10 +4,10 @@
 use crate::{load_text, traced};
 use raft_kv::find;
 use simulator::FaultClass;
-use squall::capsule::Capsule;
 use squall::run::{RunOptions, RunReport, guarded};
 use squall::scenario::{Scenario, parse};
 use squall::situations::Situation;
+use squall_engine::internal::capsule::Capsule;
 use std::path::Path;
 
 fn scenario(more: &str) -> Scenario {
@@ -119,7 +119,7 @@ fn impaired_links_are_bad_for_a_while_and_a_capsule_keeps_that() {
             again.run(RunOptions::default()).digest.to_string(),
             capsule.outcome.digest
         );
-        let text = squall::capsule::to_scenario(&capsule);
+        let text = squall_engine::internal::capsule::to_scenario(&capsule);
         assert!(text.contains("kind = \"impair\""), "{text}");
         parse("again", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
     }

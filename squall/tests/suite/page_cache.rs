@@ -17,7 +17,7 @@ fn every_system_survives_kills_failed_syncs_and_power_cuts() {
         .iter()
         .find(|(name, _)| *name == "kills-and-power-cuts")
         .unwrap();
-    let generic = |system| parse(name, text, &[], &squall::system::find(system).unwrap().known).unwrap();
+    let generic = |system| parse(name, text, &[], &squall_run::run::registry::find(system).unwrap().known).unwrap();
     for scenario in [
         generic("paxos"),
         generic("abd-register"),
@@ -50,7 +50,7 @@ fn each_part_of_the_model_exposes_a_bug_that_is_hidden_without_it() {
         ("D14", "page-cache", &[("disk.phantom", "0%")], ""),
         ("D15", "aimed-damage", &[("fault.0.region", "50%..60%")], ""),
     ] {
-        let bug = squall::system::of(&load_builtin(name, &[])).bug(id).unwrap();
+        let bug = squall_run::run::registry::of(&load_builtin(name, &[])).bug(id).unwrap();
         let options = RunOptions {
             bug: Some(bug),
             ..RunOptions::default()
@@ -59,7 +59,7 @@ fn each_part_of_the_model_exposes_a_bug_that_is_hidden_without_it() {
         let found = (0..10).find_map(|seed| Some((seed, run(&scenario, seed, options).failure?)));
         let (seed, failure) = found.unwrap_or_else(|| panic!("{id} is not found"));
         assert!(failure.message.contains(remedy), "{id}: {}", failure.message);
-        let capsule = squall::capsule::Capsule::of_seed(name, &scenario, seed, Some(bug)).unwrap();
+        let capsule = squall_engine::internal::capsule::Capsule::of_seed(name, &scenario, seed, Some(bug)).unwrap();
         assert_eq!(capsule.signature(), Some(failure.signature.as_str()));
         let plain = load_builtin(name, off);
         assert!(

@@ -3,10 +3,11 @@
 
 use crate::traced;
 use simulator::{FaultAction, Time};
-use squall::capsule::Capsule;
-use squall::run::activity::Counter;
-use squall::run::{RunOptions, RunReport, run, runs_by_default};
+use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, ScenarioError, parse};
+use squall_engine::internal::capsule::Capsule;
+use squall_run::run::activity::Counter;
+use squall_run::run::runs_by_default;
 
 const SECOND: u64 = 1_000_000_000;
 

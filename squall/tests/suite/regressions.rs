@@ -1,8 +1,8 @@
 //! Replays `corpus/regressions`: runs that once failed through a bug of ours. Each capsule's `about` says which.
 //! A capsule whose verdict is `fail` shows a limit of Raft that the harness allows for, and must go on showing it.
 
-use squall::capsule::{Capsule, Expectation, Outcome, compare};
 use squall::run::RunOptions;
+use squall_engine::internal::capsule::{Capsule, Expectation, Outcome, compare};
 use std::fs;
 
 #[test]

@@ -1,10 +1,11 @@
 //! Tests that a scripted event happens once and at its time, or that the run says why it did not.
 
 use super::assumptions::{list_warned_keys, load, write};
-use squall::capsule::Capsule;
-use squall::expectation::{Goal, due};
-use squall::run::{RunOptions, RunReport, RunRequest};
+use squall::run::{RunOptions, RunReport};
 use squall::scenario::{Scenario, parse};
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::expectation::{Goal, due};
+use squall_run::run::RunRequest;
 use std::sync::Arc;
 
 fn run_traced(scenario: &Scenario, seed: u64) -> (RunReport, Vec<String>) {

@@ -3,11 +3,12 @@
 use super::assumptions::write;
 use raft_kv::RaftKv;
 use simulator::{NodeId, Step, StepKind};
-use squall::run::{Probe, RunOptions, RunRequest, run};
+use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
-use squall::system::StateMachine;
 use squall::verdict::Failure;
-use squall::workloads::WorldOf;
+use squall_run::run::{Probe, RunRequest};
+use squall_run::system::StateMachine;
+use squall_run::workloads::WorldOf;
 
 const FINAL: &str = "[time]\nchaos = \"1s\"\n[network]\nclients = \"connections\"\n\
                      [workload]\nrefusals = \"final\"\nsticky = true\nmix = { write = 1 }\nthink = \"100ms..300ms\"";

@@ -1,11 +1,13 @@
 //! The classes that a swarm draws for each system.
 
 use super::assumptions::write;
-use squall::capsule::Capsule;
 use squall::run::{RunOptions, run};
-use squall::scenario::{Cue, FOR_ANY_SYSTEM, Scenario, When, parse};
-use squall::swarm::{self, CLASSES, ingredients};
+use squall::scenario::{FOR_ANY_SYSTEM, Scenario, When, parse};
+use squall::swarm;
+use squall_engine::internal::capsule::Capsule;
 use squall_generators::alarms::register_systems;
+use squall_scenario::scenario::Cue;
+use squall_scenario::swarm::{CLASSES, ingredients};
 
 /// Returns the two generic swarms for each of our systems.
 fn list_swarms() -> Vec<Scenario> {

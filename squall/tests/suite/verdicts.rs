@@ -3,11 +3,12 @@
 
 use crate::{load_builtin, parse_text};
 use raft_kv::find;
-use squall::expectation::coverage;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, idle, parse};
-use squall::sweep::{Seeds, Sweep, SweepReport, sweep};
+use squall::scenario::{Scenario, parse};
 use squall::verdict::FailureKind;
+use squall_engine::internal::expectation::coverage;
+use squall_scenario::scenario::idle;
+use squall_search::sweep::{Seeds, Sweep, SweepReport, sweep};
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 

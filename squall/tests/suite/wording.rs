@@ -1,7 +1,7 @@
 //! The failure of every planted bug of raft-kv is told in words. The other systems check this where they find theirs.
 
 use crate::load_builtin;
-use squall::wording::find_flaws_of_run;
+use squall_report::wording::find_flaws_of_run;
 
 #[test]
 fn no_failure_of_a_planted_bug_holds_debug_output_or_an_absurd_number() {

@@ -4,7 +4,9 @@
 #[cfg(feature = "bugs")]
 use checker::history::History;
 #[cfg(feature = "bugs")]
-use checker::linearizability::{Options, check_history};
+use checker::internal::linearizability::check_history;
+#[cfg(feature = "bugs")]
+use checker::linearizability::Options;
 use squall::run::{RunOptions, run};
 use squall::scenario::{self, Model, Scenario};
 /// Returns a built-in scenario for the model that checks only the client history.

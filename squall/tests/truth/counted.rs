@@ -5,7 +5,7 @@
 
 use regex::Regex;
 use simulator::TraceEvent;
-use squall::explain::{Sentence, fold_repeats};
+use squall_story::explain::{Sentence, fold_repeats};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 

@@ -1,13 +1,15 @@
 //! The ground truth: the world as a probe observed it after each step.
 
 use raft_core::{Raft, Role};
-use raft_kv::{KvNode, RaftKv};
+use raft_kv::RaftKv;
+use raft_kv::internal::KvNode;
 use simulator::{Endpoint, NodeId, Step, StepKind};
-use squall::run::{Probe, RunOptions, RunReport, RunRequest};
+use squall::run::{RunOptions, RunReport};
 use squall::scenario::Scenario;
 use squall::system::PlantedBug;
-use squall::system::StateMachine;
-use squall::workloads::WorldOf;
+use squall_run::run::{Probe, RunRequest};
+use squall_run::system::StateMachine;
+use squall_run::workloads::WorldOf;
 use std::collections::BTreeSet;
 
 /// A node's state after one of its steps.

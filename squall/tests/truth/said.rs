@@ -5,17 +5,17 @@ use super::held::{Core, Faults, GroundTruth, Observation, ObservedNode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
-use simulator::trace::format::Trace;
-use squall::export::{self, Format};
+use simulator::internal::trace::format::Trace;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::Scenario;
 use squall::system::PlantedBug;
 use squall::verdict::{Failure, FailureKind};
-use squall::view;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::{Explanation, NodeSummary, Question};
+use squall_story::export::{self, Format};
 use squall_story::timeline::faults;
 use squall_story::timeline::state::{self, life::Life};
+use squall_story::view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 
@@ -267,7 +267,7 @@ impl Told<'_> {
             self.say(format!("{violated:?} is not {failure:?}"));
         }
         let last = self.seen.looks.last().expect("a run has steps");
-        let of_clients = failure.property == squall::run::LINEARIZABLE;
+        let of_clients = failure.property == squall_run::run::LINEARIZABLE;
         let at_rest = failure.signature == "committed-durable/copies-lost";
         if of_clients || at_rest {
             return;
@@ -449,7 +449,7 @@ impl Told<'_> {
             .report
             .failure
             .as_ref()
-            .is_some_and(|failure| failure.property == squall::run::LINEARIZABLE && failure.event.is_some());
+            .is_some_and(|failure| failure.property == squall_run::run::LINEARIZABLE && failure.event.is_some());
         if refused == data["refusal"].is_null() {
             wrong.push(format!(
                 "the page shows {}, and the run's verdict is {refused}",

@@ -8,7 +8,7 @@
 
 mod info;
 mod mutants;
-#[expect(missing_docs, reason = "the code under test is not a library")]
+#[doc(hidden)]
 pub mod protocol;
 mod words;
 

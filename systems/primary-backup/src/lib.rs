@@ -9,8 +9,7 @@
 
 mod info;
 mod mutants;
-#[expect(missing_docs, reason = "it is read beside the paper")]
-pub mod protocol;
+mod protocol;
 mod words;
 
 pub use info::{info, system};

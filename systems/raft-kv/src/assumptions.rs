@@ -2,9 +2,9 @@
 
 use super::limits::MAX_ENTRY_BYTES;
 use simulator::NodeId;
-use squall::scenario::{Damage, FaultKind, Flip, Order, Scenario, log};
-use squall::system::{Assumptions, Cluster, DataLoss};
-use squall::verdict::RECOVERS;
+use squall_run::system::{Assumptions, Cluster, DataLoss};
+use squall_run::verdict::RECOVERS;
+use squall_scenario::scenario::{Damage, FaultKind, Flip, Order, Scenario, log};
 
 /// An upper bound on the write of a string with which a client shows that it is served again.
 const STRING_COMMAND: u64 = 24;

@@ -3,7 +3,7 @@
 //! occur.
 
 use raft_core::{Body, Message, Outcome, Output, Progress, Raft, RequestId, Role, Term};
-use squall::situations::Sometimes;
+use squall_run::situations::Sometimes;
 use std::hint::cold_path;
 
 pub(super) const TRANSFERRED: Sometimes = Sometimes {
@@ -39,7 +39,7 @@ pub(super) const WINDOW_FILLED: Sometimes = Sometimes {
     about: "a follower's window of in-flight appends was full (counted once per node incarnation)",
 };
 pub(super) const COMPACTED: Sometimes = Sometimes {
-    name: squall::scenario::log::COMPACTED,
+    name: squall_scenario::scenario::log::COMPACTED,
     about: "a node discarded entries that its snapshot covers",
 };
 

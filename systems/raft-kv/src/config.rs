@@ -2,7 +2,7 @@
 
 use super::bugs::Mutation;
 use raft_core::{Config, Options};
-use squall::scenario::{Flip, Flips};
+use squall_scenario::scenario::{Flip, Flips};
 
 /// The encoding of messages between nodes: `cluster.codec`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 use super::log_file::{REWRITE_FACTOR, REWRITE_MIN};
 use raft_core::{Index, Raft};
 use simulator::DiskImage;
-use squall::system::Footprint;
+use squall_run::system::Footprint;
 
 /// The sizes of a node's log and file at its start, and at its last compaction.
 #[derive(Clone, Copy, Debug)]

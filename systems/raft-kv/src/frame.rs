@@ -3,11 +3,11 @@
 
 use super::config::Codec;
 use super::sound::sound;
-use checker::sort;
+use checker::internal::sort;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
 use raft_core::{Body, Content, Message};
 use simulator::Stream;
-use squall::system::hooks::ReplicationSizes;
+use squall_run::system::hooks::ReplicationSizes;
 use std::cell::Cell;
 
 /// The approximate size of a frame's header and fixed fields.

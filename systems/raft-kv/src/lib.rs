@@ -32,35 +32,44 @@ mod bugs;
 mod config;
 mod contract;
 mod footprint;
-pub mod frame;
+mod frame;
 mod heard_from_leader;
 mod liberties;
 mod limits;
-pub mod log_file;
+mod log_file;
 mod members;
 mod mutant;
-pub mod node;
-pub mod observe;
+mod node;
+mod observe;
 mod properties;
-pub mod protocol;
+mod protocol;
 mod recovery;
 mod scenarios;
-pub mod scope;
+mod scope;
 mod shared;
 mod sound;
-pub mod storage;
-pub mod store;
-pub mod system;
+mod storage;
+mod store;
+mod system;
 mod traced;
 mod tracker;
 
-pub use config::{Codec, Driving, NodeConfig};
-pub use node::KvNode;
-pub use protocol::{RaftMessage, Request, Response};
-pub use system::{MESSAGE_KINDS, RaftKv};
+pub use system::RaftKv;
 
-use squall::scenario::{Builtin, KnownNames, UnknownScenario};
-use squall::system::{Info, PlantedBug, UnknownBug};
+/// For Squall's own binary and tests. No stable interface.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::log_file::LogFile;
+    pub use crate::node::KvNode;
+    pub use crate::protocol::{RaftMessage, Request, Response};
+    pub use crate::scope::{QUOTA_NAMES, Scope, sentences};
+    pub use crate::store::{Command, Store};
+    pub use crate::system::MESSAGE_KINDS;
+}
+
+use squall_run::run::registry::Info;
+use squall_run::system::{PlantedBug, UnknownBug};
+use squall_scenario::scenario::{Builtin, KnownNames, UnknownScenario};
 use std::sync::OnceLock;
 
 /// Returns the system, for `squall::main` and `squall::check!`. Its run loop is compiled here, and an optimised program

@@ -13,7 +13,7 @@
 
 use super::node::{Ctx, KvNode};
 use raft_core::{DurableState, Index, Input, Output, Persist, Raft, WriteId};
-use squall::situations::Sometimes;
+use squall_run::situations::Sometimes;
 use std::collections::VecDeque;
 
 pub(super) const WRITE_COMPLETED: Sometimes = Sometimes {

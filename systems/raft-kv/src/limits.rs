@@ -1,8 +1,8 @@
 //! The core's backpressure limits between a leader, its followers and its state machine, as `[system]` settings, and
 //! the situations that show they were reached. A limit that no run reaches is untested.
 
-use squall::scenario::{Setting, SettingValue, log};
-use squall::situations::Sometimes;
+use squall_run::situations::Sometimes;
+use squall_scenario::scenario::{Setting, SettingValue, log};
 
 const KIB: u64 = 1024;
 const MIB: u64 = 1024 * KIB;

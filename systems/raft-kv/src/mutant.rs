@@ -8,7 +8,7 @@ use super::node::{Ctx, KvNode};
 use super::protocol::{Request, Response};
 use raft_core::{Config, ConfigError, DurableState, HardState, Index, Output, Persist, Raft, Term, Time};
 use simulator::{ClientId, Process, SyncToken};
-use squall::operation::{Operation, Reply};
+use squall_run::operation::{Operation, Reply};
 
 /// A node's planted bug, and the extra state that it needs.
 #[derive(Clone, Debug)]

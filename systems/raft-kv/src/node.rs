@@ -21,10 +21,10 @@ use raft_core::{
     Answer, Content, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, Refusal, RequestId, Role,
     Snapshot, Time,
 };
-use simulator::trace::events::Apply;
+use simulator::internal::trace::events::Apply;
 use simulator::{ClientId, Context, DiskError, DiskImage, LocalTime, Process, SyncToken};
-use squall::operation::{Operation, Reply};
-use squall::situations::ServiceSignal;
+use squall_run::operation::{Operation, Reply};
+use squall_run::situations::ServiceSignal;
 use std::collections::VecDeque;
 use std::hint::cold_path;
 use std::sync::Arc;
@@ -299,7 +299,7 @@ impl KvNode {
     }
 
     /// Returns how large the node's settings allow its log and file to be.
-    pub(super) fn footprint(&self) -> squall::system::Footprint {
+    pub(super) fn footprint(&self) -> squall_run::system::Footprint {
         let is_prompt = self.driving == Driving::Inline && self.liberties.is_none();
         self.sizes
             .promise(&self.raft, is_prompt, self.storage.file.position().end)

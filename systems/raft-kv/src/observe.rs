@@ -18,9 +18,9 @@ use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, HardState, Message, Output, Persist, Raft, Refusal,
     RequestId, Snapshot, Term,
 };
-use squall::operation::{Operation, Reply};
-use squall::situations::{ServiceSignal, Sometimes};
-use squall::system::Reporter;
+use squall_run::operation::{Operation, Reply};
+use squall_run::situations::{ServiceSignal, Sometimes};
+use squall_run::system::Reporter;
 use std::hint::cold_path;
 
 /// Most events give fewer notes than this.

@@ -4,7 +4,7 @@ use super::frame;
 use raft_core::Message;
 use serde::Serialize;
 use simulator::{Payload, Stream};
-use squall::operation::{Operation, Reply};
+use squall_run::operation::{Operation, Reply};
 
 /// One attempt at an operation. All attempts at one operation carry the same session and sequence number, by which the
 /// service recognises repetitions (thesis, section 6.3).
@@ -81,8 +81,8 @@ impl Payload for Response {
 
 #[cfg(test)]
 mod tests {
-    use super::super::MESSAGE_KINDS;
     use super::*;
+    use crate::system::MESSAGE_KINDS;
     use raft_core::{Body, Content, Entry, EntryId, NodeId, RequestStamp};
 
     #[test]

@@ -8,10 +8,10 @@ use super::limits;
 use super::node::KvNode;
 use raft_core::{Configuration, EntryId, Role};
 use simulator::{Duration, NodeId};
-use squall::operation::Operation;
-use squall::recovery::keeps_majority;
-use squall::scenario::{Flip, log};
-use squall::system::{Cluster, Obstacle, Survivors};
+use squall_run::operation::Operation;
+use squall_run::recovery::keeps_majority;
+use squall_run::system::{Cluster, Obstacle, Survivors};
+use squall_scenario::scenario::{Flip, log};
 use std::collections::BTreeSet;
 use std::fmt;
 

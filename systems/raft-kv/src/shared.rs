@@ -119,7 +119,7 @@ pub(super) fn forget() {
 mod tests {
     use super::*;
     use crate::store::Store;
-    use squall::operation::Operation;
+    use squall_run::operation::Operation;
 
     fn encode(sequence: u64, operation: Operation) -> Arc<[u8]> {
         let request = Request {

@@ -5,8 +5,8 @@ use super::bugs::{Mutation, ServiceBug, mutate};
 use super::protocol::Request;
 use raft_core::sessions::{Admission, Sessions};
 use serde::{Deserialize, Serialize};
-use squall::operation::objects::{Call, CallResult, Object};
-use squall::operation::{Key, Operation, Reply, Value};
+use squall_run::operation::objects::{Call, CallResult, Object};
+use squall_run::operation::{Key, Operation, Reply, Value};
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -514,7 +514,7 @@ fn encode_shared(value: &impl Serialize) -> Arc<[u8]> {
     }
     BUFFER.with_borrow_mut(|buffer| {
         buffer.clear();
-        squall::kit::encode_into(value, buffer);
+        squall_run::kit::encode_into(value, buffer);
         Arc::from(&buffer[..])
     })
 }

@@ -9,14 +9,14 @@ use super::{assumptions, benefits, liberties, limits, properties, recovery, scen
 use checker::properties::PROPERTIES;
 use raft_core::{Body, Config, Options};
 use simulator::{Duration, LocalTime, NodeId};
-use squall::operation::Operation;
-use squall::scenario::{Model, Scenario, Setting, log};
-use squall::situations::{Situation, Sometimes};
-use squall::system::hooks::ReplicationSizes;
-use squall::system::{
+use squall_run::operation::Operation;
+use squall_run::situations::{Situation, Sometimes};
+use squall_run::system::hooks::ReplicationSizes;
+use squall_run::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
 };
+use squall_scenario::scenario::{Model, Scenario, Setting, log};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A key-value service with client sessions on `raft-core`. It stores strings and eleven types of objects.

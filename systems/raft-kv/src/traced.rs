@@ -6,10 +6,11 @@
 use super::node::Ctx;
 use super::tracker::Transition;
 use raft_core::{Configuration, EntryId, HardState, Index, Log, Output, Raft, Role};
-use simulator::trace::events::{
-    Append, Commit, Compact, Configured, Install, Lease, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
-    TracedRole, Truncate, Vote, spans,
+use simulator::internal::trace::events::{
+    Append, Commit, Compact, Configured, Install, Lease, Recovered, RetainedLog, RoleChanged, Snapshot, TracedRole,
+    Truncate, Vote, spans,
 };
+use simulator::trace::events::LogMark;
 use std::hint::cold_path;
 
 /// Records the state that a core has started with.

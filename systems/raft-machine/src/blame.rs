@@ -3,8 +3,8 @@
 use crate::checks::{name_entry, show};
 use crate::machine::Simulated;
 use raft_core::replica::Replica;
-use squall::panics::{caught, raise};
 use squall::verdict::Failure;
+use squall_run::panics::{caught, raise};
 
 /// Ends the run with the panic that `replica` has had while it was polled. `queries` are those that wait there.
 pub(crate) fn raise_panic<'a, M: Simulated>(

@@ -15,10 +15,10 @@ use squall::checker::properties::Observation;
 use squall::kit::{self, Journal};
 use squall::logbook::LogWrite;
 use squall::operation::Reply;
-use squall::panics::caught;
 use squall::simulator::{ClientId, Context, DiskError, DiskImage, LocalTime, NodeId, Process, SyncToken};
 use squall::system::Watched;
 use squall::workload;
+use squall_run::panics::caught;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -5,12 +5,12 @@ use crate::report::in_world;
 use raft_core::{Members, NodeId, Raft, Refusal, replica};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use squall::operation::own;
 use squall::operation::{Operation, Reply};
-use squall::panics::raise;
 use squall::simulator::{Payload, Stamp};
 use squall::verdict::{Failure, FailureKind};
 use squall::workload;
+use squall_run::operation::own;
+use squall_run::panics::raise;
 
 /// One attempt at an operation.
 #[derive(Clone, Serialize)]

@@ -2,8 +2,8 @@
 
 use raft_core::{Config, NodeId, Options};
 use squall::scenario::SettingValue::{Flag, Number};
-use squall::scenario::{Setting, log};
 use squall::system::Cluster;
+use squall_scenario::scenario::{Setting, log};
 
 /// `system.flow_control`. It is on by default, as in `raft-server`.
 const FLOW_CONTROL: Setting = Setting::flag(

@@ -10,14 +10,14 @@ use crate::protocol::{Request, Response};
 use crate::{recovery, report, settings};
 use raft_core::Body;
 use serde::Serialize;
-use squall::kit;
 use squall::prelude::{
     Answer, Attempt, Broken, Cluster, LocalTime, Model, Moment, NodeId, NodeProgress, Obstacle, Operation, OwnProperty,
     Property, Reporter, Setting, Situation, Survivors, System,
 };
-use squall::scenario::{FOR_ANY_SYSTEM, SystemShape, log};
-use squall::system::GENERIC_SHARES;
 use squall::workload::Workload;
+use squall_run::kit;
+use squall_run::system::GENERIC_SHARES;
+use squall_scenario::scenario::{FOR_ANY_SYSTEM, SystemShape, log};
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 

@@ -4,7 +4,7 @@
 use crate::workloads::{Sample, timed};
 use raft_core::wire::{Decoder, Encoder, Limits};
 use raft_core::{Config, DurableState, Input, NodeId, Outcome, Output, Raft, RequestId, Time};
-use raft_kv::RaftMessage;
+use raft_kv::internal::RaftMessage;
 use simulator::{
     ClientId, Context, DiskImage, Duration, Latency, LocalTime, Never, Process, StepKind, SyncToken, World, WorldConfig,
 };

@@ -3,9 +3,10 @@
 use crate::{bare, ping};
 use checker::{linearizability, models::KeyValue};
 use serde::{Deserialize, Serialize};
-use squall::capsule::Capsule;
-use squall::run::{Conformance, RunOptions, RunReport, run, screen};
+use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{self, Builtin, Scenario};
+use squall_engine::internal::capsule::Capsule;
+use squall_run::run::{Conformance, screen};
 use std::collections::BTreeMap;
 
 /// A workload. The first six are unchecked. Scenarios run as in a long sweep, but none of their seeds twice.

@@ -2,11 +2,12 @@
 
 use checker::properties::{Fact, Observation};
 use raft_core::{Input, Output};
-use raft_kv::{RaftMessage, Request, Response};
+use raft_kv::internal::{RaftMessage, Request, Response};
 use simulator::{Process, Step, World};
-use squall::run::{Conformance, RunOptions, screen};
+use squall::run::RunOptions;
 use squall::scenario;
 use squall::system::Info;
+use squall_run::run::{Conformance, screen};
 
 fn measure_slot<P: Process>() -> usize {
     World::<P>::EVENT_BYTES
@@ -16,7 +17,11 @@ fn measure_slot<P: Process>() -> usize {
 #[test]
 fn the_values_of_every_event_are_small() {
     let sizes = [
-        ("a queued event of raft-kv", measure_slot::<raft_kv::KvNode>(), 128),
+        (
+            "a queued event of raft-kv",
+            measure_slot::<raft_kv::internal::KvNode>(),
+            128,
+        ),
         (
             "one of the register",
             measure_slot::<abd_register::protocol::Replica>(),

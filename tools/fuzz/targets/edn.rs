@@ -2,8 +2,8 @@
 
 #![no_main]
 
-use checker::history::edn::Reader;
 use checker::history::{HistoryError, Place};
+use checker::internal::history::edn::Reader;
 
 fn read_forms(text: &str) -> Result<(), HistoryError> {
     let start = Place {

@@ -2,7 +2,8 @@
 
 #![no_main]
 
-use checker::history::{Format, History, ReadOptions, jsonl};
+use checker::history::{Format, History, ReadOptions};
+use checker::internal::history::jsonl;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     match History::read_as(bytes, &ReadOptions::default()) {

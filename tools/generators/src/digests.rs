@@ -9,7 +9,7 @@
 use raft_kv::{builtin, find};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Builtin, Scenario, parse};
-use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress};
+use squall_search::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress};
 use std::fmt::Write;
 use std::sync::atomic::AtomicBool;
 
@@ -63,7 +63,7 @@ pub fn folded(scenario: &Scenario, count: u64, jobs: usize) -> u64 {
         verify_every: 0,
         isolation: None,
     };
-    let report = squall::sweep::sweep(&sweep, &AtomicBool::new(false), &mut Silent);
+    let report = squall_search::sweep::sweep(&sweep, &AtomicBool::new(false), &mut Silent);
     report.scenarios[0].digests
 }
 

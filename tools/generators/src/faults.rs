@@ -5,8 +5,8 @@
 //! ```
 
 use simulator::FaultClass;
-use squall::knobs::knobs;
-use squall::swarm::CLASSES;
+use squall_scenario::knobs::knobs;
+use squall_scenario::swarm::CLASSES;
 use std::fmt::Write;
 
 /// Renders the whole file.
@@ -19,7 +19,7 @@ pub fn file() -> String {
         `swarm` names them all. This page is generated from the code.\n\n\
         | class | what is counted | what sets it off |\n|---|---|---|\n"
         .to_owned();
-    let schema = squall::scenario::keys(&raft_kv::known());
+    let schema = squall_scenario::scenario::keys(&raft_kv::known());
     for class in FaultClass::ALL {
         let knobs = knobs(class, &schema).replace('|', "\\|");
         let _ = writeln!(text, "| `{}` | {} | {knobs} |", class.name(), class.about());

@@ -8,9 +8,9 @@
 //! ```
 
 use simulator::Stream;
-use squall::campaign::risk::Frequencies;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
+use squall_search::campaign::risk::Frequencies;
 use std::collections::BTreeMap;
 
 /// How many runs showed each failure.

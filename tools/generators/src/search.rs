@@ -1,6 +1,6 @@
 //! The command `alarms`: runs a range of generated files, and prints each finding and the counts.
 
-use squall::clock::Stopwatch;
+use squall_base::clock::Stopwatch;
 use squall_generators::alarms::{Counts, list_generators};
 use std::process::ExitCode;
 

@@ -10,8 +10,9 @@
 
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
-use squall::system::{Info, PlantedBug, SHARE_MAX};
+use squall::system::{Info, PlantedBug};
 use squall::verdict::FailureKind;
+use squall_run::system::SHARE_MAX;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What it takes to set up a run and to judge its end, in events.
@@ -141,7 +142,7 @@ fn seek(bug: &'static PlantedBug, scenarios: &[Scenario], events: u64) -> Vec<Ac
         };
         let (scenario, account) = (&scenarios[index], &mut accounts[index]);
         let report = guarded(scenario, first_seed + account.runs, options);
-        let failure = squall::expectation::judged(scenario, report.failure);
+        let failure = squall_engine::internal::expectation::judged(scenario, report.failure);
         let found = u64::from(failure.is_some_and(|failure| failure.kind != FailureKind::Inconclusive));
         account.runs += 1;
         account.work += report.events + OVERHEAD;

@@ -60,6 +60,8 @@ pub fn rewrite(root: &Path, is_optimised: bool) -> Result<BTreeMap<String, Strin
         serde.workspace = true
         serde_json.workspace = true
         squall.workspace = true
+        squall-base.workspace = true
+        squall-run.workspace = true
         switch.workspace = true
     };
     for folder in MUTATED {

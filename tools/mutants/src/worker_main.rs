@@ -4,15 +4,18 @@
 mod protocol;
 
 use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
-use squall::clock::{Stopwatch, ThreadStopwatch};
-use squall::run::{MUST_NOT_HAPPEN, Probe, RunOptions, RunRequest};
 use squall::scenario::Scenario;
-use squall::system::{self, Info};
-use squall::tally::Tally;
-use squall::verdict::{Failure, FailureKind, LINEARIZABLE, RECOVERS};
-use squall::{expectation, panics};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
+use squall_base::clock::{Stopwatch, ThreadStopwatch};
+use squall_run::run::{MUST_NOT_HAPPEN, Probe, RunRequest, registry};
+use squall::run::RunOptions;
+use squall::system::Info;
+use squall::internal::tally::Tally;
+use squall::verdict::{Failure, FailureKind};
+use squall_run::verdict::{LINEARIZABLE, RECOVERS};
+use squall::internal::expectation;
+use squall_run::panics;
 
 /// The number of the current run if it has a mutant, and otherwise 0.
 static RUN: AtomicU64 = AtomicU64::new(0);
@@ -44,7 +47,7 @@ fn main() {
     let listed = scenarios.iter().map(|scenario| protocol::Scenario {
         system: scenario.known.system.to_owned(),
         name: scenario.name.clone(),
-        share: system::of(scenario).share_of(&scenario.name).into(),
+        share: registry::of(scenario).share_of(&scenario.name).into(),
         is_swarm: scenario.swarm.is_some(),
     });
     print_line(&listed.collect::<Vec<_>>());
@@ -76,7 +79,7 @@ fn exit_if_stuck(counter: &AtomicU64, patience: Duration, code: i32) {
 }
 
 fn execute(mut scenario: Scenario, request: Request) -> Response {
-    let system = system::of(&scenario);
+    let system = registry::of(&scenario);
     let expect = &mut scenario.expect;
     match request.view {
         View::Harness => {}

@@ -203,7 +203,6 @@ impl Domain {
 
 impl Cell<'_> {
     /// Makes a cell of strings start as `text`, which `history` need not contain. It is no stable interface.
-    #[doc(hidden)]
     #[inline]
     pub fn start_as(&mut self, history: &History, text: &str) {
         self.initial = match (&self.observed, history.atom(text.into())) {

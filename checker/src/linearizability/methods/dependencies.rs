@@ -7,7 +7,8 @@
 //! The order is replayed, and a cycle seeds the search for a core.
 
 use crate::history::{History, Operation, OperationId, OwnedValue};
-use crate::models::{Sequential, Transactions};
+use crate::internal::models::Transactions;
+use crate::models::Sequential;
 use crate::transactions::strict_order;
 use checker_core::budget::Budget;
 use checker_core::linearizability::methods::decision::{Contradiction, Decision};

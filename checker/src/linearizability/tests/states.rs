@@ -4,8 +4,9 @@
 use proptest::prelude::*;
 
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
+use crate::internal::models::Transactions;
 use crate::linearizability::{Witness, items};
-use crate::models::{Model, Transactions};
+use crate::models::Model;
 use checker_core::budget::Budget;
 use checker_core::linearizability::search::automaton::Automaton;
 use checker_core::linearizability::search::state_sweep::sweep;

@@ -13,14 +13,12 @@ use super::strings::Strings;
 use super::touches::{Object, Precedence, Survey};
 use super::{Guarantee, Solved, expect_supported};
 use crate::history::{History, OperationId, OwnedValue};
+use crate::internal::models::{self, Orders, Transactions, VersionedRegister};
 use crate::linearizability::one_key::{KeyChecks, restate};
 use crate::linearizability::{
     CheckError, Guide, Method, Options, Refusal, Report, Spent, Unfinished, Verdict, Witness, WitnessError,
 };
-use crate::models::{
-    self, AppendList, CasRegister, Counter, KeyValue, ModelMismatch, Orders, Register, Set, Transactions,
-    VersionedRegister,
-};
+use crate::models::{AppendList, CasRegister, Counter, KeyValue, ModelMismatch, Register, Set};
 use checker_core::linearizability::partition::Partitions;
 use checker_core::linearizability::search::erased::AnyModel;
 use checker_core::linearizability::witness::Replay;

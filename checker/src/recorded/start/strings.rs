@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::history::{History, Operation, OperationId, OwnedValue};
-use crate::models::{Action, Cell, Compiled, KeyValue, Kind, Model, ModelMismatch};
+use crate::internal::models::Cell;
+use crate::models::{Action, Compiled, KeyValue, Kind, Model, ModelMismatch};
 
 pub(super) enum Strings {
     Same(String),

@@ -9,7 +9,8 @@ mod meanings;
 mod spelling;
 
 use checker::history::{History, OwnedValue, ReadOptions};
-use checker::linearizability::{Options, check_history};
+use checker::internal::linearizability::check_history;
+use checker::linearizability::Options;
 
 use crate::support::draws::Draws;
 use spelling::{Cell, Dialect, NULL, Record, Syntax, Times};

@@ -6,7 +6,7 @@ use checker::history::{Op, Output, OwnedValue};
 
 use super::draws::Draws;
 
-/// The models that histories are drawn for: all of `checker::models::MODELS`.
+/// The models that histories are drawn for: all of `checker::internal::models::MODELS`.
 pub const MODELS: &[&str] = &[
     "register",
     "cas-register",

@@ -1,6 +1,7 @@
 //! Histories from and to text.
 
-use checker::history::{History, jsonl};
+use checker::history::History;
+use checker::internal::history::jsonl;
 
 /// Returns `history` as JSON Lines.
 pub fn written(history: &History) -> String {

@@ -1,8 +1,6 @@
 //! The server passes in simulation, and each of its mistakes is found, shrunk and explained.
 
-#[path = "../../../../squall/tests/support/environment.rs"]
-mod environment;
-
+use squall_test_support::environment;
 use std::path::Path;
 
 /// Runs the command line in `folder`, and returns what it printed.

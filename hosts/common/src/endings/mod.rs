@@ -18,11 +18,11 @@ use crate::panics::{Origin, Panic, SanitizerReport};
 use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
 use squall_base::names::{PROCESS, SANITIZER, UNSUPPORTED};
 use squall_base::{plain, signatures};
-use squall_engine::account::NOT_EXERCISED;
-use squall_engine::panics::PANIC;
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog;
+use squall_engine::internal::account::NOT_EXERCISED;
 use squall_linux::{End, Gap, Limit, Loop, Remedy};
+use squall_run::panics::PANIC;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::watchdog;
 
 mod kinds;
 

@@ -5,9 +5,9 @@ use super::{Arrival, Call, ClientMachineContext, HostedCluster};
 use crate::stalls::Stalls;
 use crate::workload::to_body;
 use simulator::{ClientContext, ClientOf};
-use squall_engine::prelude::*;
-use squall_engine::system::caller::{Caller, Outcome};
 use squall_net::packet::Packet;
+use squall_run::prelude::*;
+use squall_run::system::caller::{Caller, Outcome};
 
 pub(super) struct Client<C> {
     shared: Shared<C>,

@@ -19,18 +19,18 @@ pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext
 
 use crate::network::Network;
 use serde_json::Value;
-use simulator::supervisor::{Order, Restart};
+use simulator::internal::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, TraceEvent};
-use squall_engine::prelude::*;
-use squall_engine::run::activity::Activity;
-use squall_engine::scenario::Scenario;
-use squall_engine::system::caller::Outcome;
-use squall_engine::system::hooks::Origin;
-use squall_engine::system::own_workload::OwnWorkload;
-use squall_engine::system::runnable::Description;
-use squall_engine::verdict::Failure;
 use squall_fs::{FileError, Volume};
 use squall_net::packet::Packet;
+use squall_run::prelude::*;
+use squall_run::run::activity::Activity;
+use squall_run::system::caller::Outcome;
+use squall_run::system::hooks::Origin;
+use squall_run::system::own_workload::OwnWorkload;
+use squall_run::system::runnable::Description;
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::Scenario;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -104,13 +104,13 @@ pub trait HostedCluster: 'static {
     /// Kills all processes of a node.
     fn crash_node(&self, node: NodeId);
 
-    /// As [`Supervisor::list_victims`](simulator::supervisor::Supervisor::list_victims), for a node.
+    /// As [`Supervisor::list_victims`](simulator::internal::supervisor::Supervisor::list_victims), for a node.
     fn list_victims(&self, node: NodeId, order: &Order) -> Vec<&'static str>;
 
     /// Returns whether a fault has stopped a process of a node, which has not been started again.
     fn has_stopped_process(&self, node: NodeId) -> bool;
 
-    /// As [`Supervisor::lacks_own_process`](simulator::supervisor::Supervisor::lacks_own_process), for a node.
+    /// As [`Supervisor::lacks_own_process`](simulator::internal::supervisor::Supervisor::lacks_own_process), for a node.
     fn lacks_own_process(&self, node: NodeId) -> bool;
 
     /// Returns the ends of single processes on all nodes.

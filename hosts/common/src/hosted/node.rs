@@ -3,10 +3,10 @@
 use super::{Arrival, HostedCluster, NodeMachineContext, NodeStart};
 use crate::to_file_error;
 use send_wrapper::SendWrapper;
-use simulator::supervisor::{Order, Supervisor};
-use squall_engine::panics;
-use squall_engine::prelude::*;
+use simulator::internal::supervisor::{Order, Supervisor};
 use squall_net::packet::Packet;
+use squall_run::panics;
+use squall_run::prelude::*;
 use std::rc::Rc;
 
 /// What all nodes and clients of a run are configured with.

@@ -3,9 +3,9 @@
 use super::monitor::Monitor;
 use crate::endings::JobEnd;
 use serde_json::Value;
-use simulator::pulse::Pulse;
+use simulator::internal::pulse::Pulse;
 use simulator::{Endpoint, Stream};
-use squall_engine::real_files;
+use squall_engine::internal::real_files;
 use squall_fs::{Controller, Device};
 use squall_linux::{
     Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, JobId, Observation, ProcessInfo,

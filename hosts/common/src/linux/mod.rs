@@ -16,15 +16,16 @@ use crate::settings::TIMER_SLACK;
 use host::{AfterRun, EventHost};
 use monitor::Monitor;
 use simulator::{Context, Endpoint, Process};
-use squall_engine::system::Cluster;
-use squall_engine::verdict::Failure;
-use squall_engine::{machine, watchdog};
+use squall_engine::internal::machine;
 use squall_fs::VolumeCopy;
 use squall_linux::{
     Boot, Command, End, Gap, Identity, JobId, Kernel, Launcher, Loop, MEMORY_BYTES, Reading, Rules, Suspicion,
 };
 use squall_net::packet::Packet;
 use squall_net::sockets::LinkCopies;
+use squall_run::system::Cluster;
+use squall_run::verdict::Failure;
+use squall_run::watchdog;
 use std::io;
 use std::ops::{Deref, DerefMut};
 

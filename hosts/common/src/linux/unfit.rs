@@ -1,8 +1,8 @@
 //! The end of a run on a machine that cannot trace processes. That says nothing about the programs.
 
 use squall_base::names::BOOT;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_linux::Missing;
+use squall_run::verdict::{Failure, FailureKind};
 use std::io;
 
 /// Returns a failed boot if the error names something that the machine lacks. That ends a sweep at its first run.

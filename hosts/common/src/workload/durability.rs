@@ -1,8 +1,8 @@
 //! `system.durable`: what a system claims that its confirmed writes survive, and the faults that keep to that claim.
 
 use simulator::Ratio;
-use simulator::supervisor::Shutdown;
-use squall_engine::scenario::{FaultKind, Scenario, Setting, SettingValue};
+use simulator::internal::supervisor::Shutdown;
+use squall_scenario::scenario::{FaultKind, Scenario, Setting, SettingValue};
 
 /// The claim.
 pub const DURABLE: Setting = Setting::flag_or(

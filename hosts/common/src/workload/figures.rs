@@ -6,9 +6,9 @@ use super::Service;
 use super::Settings;
 use checker::history::{Atom, History, Op, Operation, Output};
 use squall_base::text::{counted, span};
-use squall_engine::run::activity::{Activity, Counter};
-use squall_engine::situations::{Situation, Situations, Sometimes};
-use squall_engine::system::own_workload::{Figures, MeasuredRun};
+use squall_run::run::activity::{Activity, Counter};
+use squall_run::situations::{Situation, Situations, Sometimes};
+use squall_run::system::own_workload::{Figures, MeasuredRun};
 
 /// The run counts how often the nodes report this situation and the next two, and the counts give the figures.
 pub const PEER_MESSAGE: Sometimes = Sometimes {

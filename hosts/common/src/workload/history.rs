@@ -4,7 +4,7 @@ use super::Settings;
 use super::{Service, list_items, to_body, to_response};
 use checker::history::{Clock, History, Op, Output, OwnedValue, Value as Atom};
 use serde_json::{Value, json};
-use squall_engine::system::own_workload::OperationRecord;
+use squall_run::system::own_workload::OperationRecord;
 
 /// A request with its response, which is null if the outcome is unknown.
 pub(super) struct Exchange {

@@ -3,15 +3,16 @@
 use super::history::Exchange;
 use super::levels;
 use super::{Service, Workload, list_items};
+use checker::eventual;
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
+use checker::internal::kafka;
 use checker::transactions::{Anomaly, IsolationVerdict, Level, check_isolation};
-use checker::{eventual, kafka};
 use serde_json::Value;
 use simulator::trace::format_value;
 use squall_base::plain;
-use squall_engine::system::own_workload::OperationRecord;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_run::system::own_workload::OperationRecord;
+use squall_run::verdict::{Failure, FailureKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most steps of a search for an order of transactions.

@@ -13,11 +13,11 @@
 use super::refusals::{Item, list_seen, list_written, to_item};
 use super::{Durability, Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
 use serde_json::Value;
-use simulator::supervisor::{Restart, Shutdown};
+use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, Time};
-use squall_engine::operation::{Operation, Reply};
-use squall_engine::system::own_workload::{Loss, OperationRecord};
-use squall_engine::verdict::{Failure, FailureKind, LINEARIZABLE};
+use squall_run::operation::{Operation, Reply};
+use squall_run::system::own_workload::{Loss, OperationRecord};
+use squall_run::verdict::{Failure, FailureKind, LINEARIZABLE};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks some operations by the rule of the workload.
@@ -33,7 +33,7 @@ Say what confirmed writes survive, with `system.durable`:
   \"stop\"  a gentle stop with SIGTERM
   false   no restart, as in a store in memory";
 
-/// See [`OwnWorkload::excuse`](squall_engine::system::own_workload::OwnWorkload::excuse).
+/// See [`OwnWorkload::excuse`](squall_run::system::own_workload::OwnWorkload::excuse).
 pub(super) fn excuse(
     workload: &Workload,
     failure: &Failure,

@@ -7,9 +7,9 @@ use super::{Service, Workload, history, judge, list_items, to_body, to_response}
 use serde_json::Value;
 use simulator::trace::format_value;
 use squall_base::plain;
-use squall_engine::operation::{Operation, Reply};
-use squall_engine::system::own_workload::OperationRecord;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_run::operation::{Operation, Reply};
+use squall_run::system::own_workload::OperationRecord;
+use squall_run::verdict::{Failure, FailureKind};
 use std::collections::BTreeSet;
 
 /// A key and a value in it, as JSON. A set has the key `null`.

@@ -11,9 +11,9 @@ use super::{Service, Workload, list_items, to_body, to_operation, to_reply, to_r
 use serde_json::{Map, Value, json};
 use simulator::trace::format_value;
 use simulator::{ClientId, Duration, NodeId, Ratio, Stream, Time};
-use squall_engine::operation::{Operation, Reply};
-use squall_engine::parameters::Parameters;
-use squall_engine::system::own_workload::OwnScript;
+use squall_run::operation::{Operation, Reply};
+use squall_run::system::own_workload::OwnScript;
+use squall_scenario::parameters::Parameters;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 

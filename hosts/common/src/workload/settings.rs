@@ -1,9 +1,9 @@
 //! The keys of `[system]` that choose a workload and shape it.
 
 use super::{DURABLE, Service, describe_unknown, levels};
-use squall_engine::prelude::{Duration, Setting, SettingValue, Time};
-use squall_engine::scenario::Scenario;
-use squall_engine::system::binding::Origin;
+use squall_run::binding::Origin;
+use squall_run::prelude::{Duration, Setting, SettingValue, Time};
+use squall_scenario::scenario::Scenario;
 use std::fmt;
 
 const SECOND: u64 = 1_000_000_000;

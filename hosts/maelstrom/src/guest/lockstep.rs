@@ -11,7 +11,7 @@ use crate::guest::{BUILD, NATIVE, NodeContext};
 use serde::Deserialize;
 use serde_json::Value;
 use squall_base::plain;
-use squall_engine::watchdog;
+use squall_run::watchdog;
 use std::collections::VecDeque;
 use std::io;
 use std::process::Command;

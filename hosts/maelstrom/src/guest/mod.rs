@@ -17,12 +17,12 @@ pub(crate) mod wasm;
 pub(crate) mod wrapped;
 
 use serde_json::Value;
-use simulator::delays::Delays;
+use simulator::internal::delays::Delays;
 use simulator::{LocalTime, NodeId, Stream, SyncToken};
-use squall_engine::machine::Identity;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::machine::Identity;
 use squall_fs::{Device, FileError, Files, Volume};
 use squall_hosting::incidents::Excuse;
+use squall_run::verdict::Failure;
 
 /// The most bytes that a guest may write in one event.
 pub(crate) const OUTPUT_MAX: usize = 8 << 20;

@@ -4,7 +4,7 @@
 //! beside the program, as it is beside a system file.
 
 use squall_base::shell;
-use squall_engine::real_files;
+use squall_engine::internal::real_files;
 use squall_hosting::programs::{self, SEARCH_PATHS, list_entries};
 use std::path::{Path, PathBuf};
 

@@ -8,11 +8,11 @@ use super::{
 };
 use crate::text;
 use squall_base::plain;
-use squall_engine::scenario::{DurationRange, MAX_NODES, Scenario};
-use squall_engine::system::binding;
-use squall_engine::system::shorthands::{Overrides, Shorthand, Shorthands, find_given};
 use squall_hosting::workload::settings::RATE_MAX;
 use squall_hosting::workload::{describe_unknown, levels};
+use squall_run::binding;
+use squall_run::shorthands::{Overrides, Shorthand, Shorthands, find_given};
+use squall_scenario::scenario::{DurationRange, MAX_NODES, Scenario};
 use std::ops::RangeInclusive;
 
 /// An option that says what happens in a test. Whoever gives one means Maelstrom's defaults for the others.

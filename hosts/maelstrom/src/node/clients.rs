@@ -9,11 +9,11 @@ use super::{Ctx, Node, services, setup};
 use crate::maelstrom::schema;
 use crate::text::quote;
 use simulator::ClientId;
-use squall_engine::system::binding;
-use squall_engine::system::own_workload::FinishedRun;
-use squall_engine::verdict::Failure;
 use squall_hosting::workload::Service;
 use squall_hosting::workload::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
+use squall_run::binding;
+use squall_run::system::own_workload::FinishedRun;
+use squall_run::verdict::Failure;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 

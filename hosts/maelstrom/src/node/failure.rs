@@ -6,11 +6,11 @@ use super::{Ctx, Node, RESTART_AFTER};
 use crate::guest::{Ending, SocketUse, Stop};
 use crate::text::{CHARS_SHOWN, quote};
 use squall_base::names::{UNSUPPORTED, intern};
-use squall_engine::prelude::*;
-use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use squall_hosting::incidents::Excuse;
 use squall_hosting::is_recent;
 use squall_hosting::panics::{go, python};
+use squall_run::prelude::*;
+use squall_run::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use std::collections::VecDeque;
 
 /// How much of a guest's last output a failure shows. Go's report of a panic begins with what matters.
@@ -155,7 +155,7 @@ impl Node {
                 ctx.restart(RESTART_AFTER);
             }
             // The machine can trace no process, which is no fault of the node.
-            Ending::Halted(failure) if failure.is_failed_boot() => squall_engine::panics::raise(*failure),
+            Ending::Halted(failure) if failure.is_failed_boot() => squall_run::panics::raise(*failure),
             ending => self.fault = Some(Fault::of_ending(ending, &self.output_tail)),
         }
     }

@@ -9,12 +9,12 @@ use crate::text::format_share;
 use squall_base::counts::grouped;
 use squall_base::names::THRESHOLD;
 use squall_base::text::span;
-use squall_engine::account::NOT_EXERCISED;
-use squall_engine::run::activity::Counter;
-use squall_engine::system::own_workload::{FinishedRun, OperationRecord};
-use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
+use squall_engine::internal::account::NOT_EXERCISED;
 use squall_hosting::workload::figures::{Costs, Sample};
 use squall_hosting::workload::to_body;
+use squall_run::run::activity::Counter;
+use squall_run::system::own_workload::{FinishedRun, OperationRecord};
+use squall_run::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 
 /// All requests, in parts per million.
 const TOTAL: u64 = 1_000_000;

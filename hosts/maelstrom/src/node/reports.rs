@@ -9,8 +9,8 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use simulator::trace::events::LogMark;
 use squall_engine::checker::properties::Fact;
-use squall_engine::logbook::{self, LogWrite, Logbook, Members, RecoveredState, Role};
-use squall_engine::prelude::*;
+use squall_run::logbook::{self, LogWrite, Logbook, Members, RecoveredState, Role};
+use squall_run::prelude::*;
 use std::collections::VecDeque;
 
 /// The greatest index or term. The checkers keep an entry for each index.

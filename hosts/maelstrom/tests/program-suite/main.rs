@@ -3,11 +3,7 @@
 //! `guest` builds small modules in WebAssembly text, and `lab` runs them. The other modules hold the tests.
 
 mod choices;
-#[path = "../../../../squall/tests/support/claims.rs"]
-mod claims;
 mod commands;
-#[path = "../../../../squall/tests/support/environment.rs"]
-mod environment;
 mod failures;
 mod files;
 mod guest;
@@ -30,3 +26,5 @@ mod swarm;
 mod time;
 mod workloads;
 mod wrapped;
+
+use squall_test_support::{claims, environment};

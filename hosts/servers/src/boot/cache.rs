@@ -10,9 +10,6 @@ use crate::secrets::{self, SentCredentials};
 use crate::setup::Setup;
 use crate::{loops, real_view};
 use simulator::LocalTime;
-use squall_engine::machine::DATE;
-use squall_engine::scenario::{Setting, SettingValue};
-use squall_engine::{machine, real_files, watchdog};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_hosting::settings::TIMER_SLACK;
@@ -24,6 +21,10 @@ use std::io;
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+use squall_engine::internal::machine::DATE;
+use squall_scenario::scenario::{Setting, SettingValue};
+use squall_engine::internal::{machine, real_files};
+use squall_run::watchdog;
 
 /// The runs of one boot come in a row, except for those whose clocks differ. A cluster can take hundreds of megabytes.
 const KEPT_MAX: usize = 2;

@@ -2,8 +2,8 @@
 
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase};
-use squall_engine::scenario::nearest;
 use std::collections::BTreeSet;
+use squall_scenario::scenario::nearest;
 
 /// Something in a boot that can wait, and be waited for. The number is its place among its like in the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

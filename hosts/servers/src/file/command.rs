@@ -7,11 +7,11 @@ use super::keys::NAMES;
 use super::layout::Layout;
 use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
-use squall_engine::scenario::{NamedChoices, nearest};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
 use std::path::Path;
 use toml::Value;
+use squall_scenario::scenario::{NamedChoices, nearest};
 
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
 

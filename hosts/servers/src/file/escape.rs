@@ -36,7 +36,7 @@ pub(super) fn unescape(text: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_engine::scenario::NamedChoices;
+    use squall_scenario::scenario::NamedChoices;
 
     #[test]
     fn each_text_comes_through_an_escape_and_the_replacement_of_names() {

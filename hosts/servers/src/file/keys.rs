@@ -3,7 +3,7 @@
 //! `section` checks a file against these tables, and `schema` makes the JSON Schema of them. To add a key, declare it
 //! here, and take its value in `read`. A test then asks for its row in the manual.
 
-use squall_engine::scenario::MAX_NODES;
+use squall_scenario::scenario::MAX_NODES;
 
 /// The names that are replaced in commands, as in `{node}`.
 pub(crate) const NAMES: [&str; 4] = ["node", "number", "address", "here"];

@@ -1,6 +1,5 @@
 //! Gives `{here}` and each installation a fixed path, so that the same files give the same run wherever they lie.
 
-use squall_engine::scenario::NamedChoices;
 use squall_hosting::programs::{SEARCH_PATHS, list_links};
 use squall_image::Image;
 use squall_linux::{Mounts, is_in_system_folder};
@@ -8,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use toml::{Table, Value};
+use squall_scenario::scenario::NamedChoices;
 
 /// What stands between a path and the rest of an argument or a variable.
 const SEPARATORS: [char; 6] = [' ', ':', '=', ',', '\'', '"'];

@@ -5,7 +5,7 @@
 
 use super::keys::{Form, Key, NAME_BYTES_MAX, RESERVED, SCHEMA, SECTIONS_MAX, TOP};
 use serde_json::{Map, Value, json};
-use squall_engine::scenario::{self, KnownNames};
+use squall_scenario::scenario::{self, KnownNames};
 
 /// Returns the schema. `known` has the settings of `[system]`.
 pub(crate) fn json_schema(known: &KnownNames) -> Value {

@@ -338,7 +338,7 @@ fn the_manual_has_exactly_the_declared_keys() {
 /// All that follows from a system file follows from the values that its reader has collected.
 #[test]
 fn every_key_is_read_from_an_override_as_from_the_file() {
-    use squall_engine::scenario::keys;
+    use squall_scenario::scenario::keys;
     let paths: Vec<String> = keys(&KNOWN).into_iter().map(|key| key.path).collect();
     let mut compared = 0;
     for path in paths.iter().filter(|path| path.split('.').count() == 2) {

@@ -4,10 +4,10 @@ use crate::endings::{place_on, summarize};
 use simulator::{Endpoint, Time};
 use squall_base::names::MUST_NOT_HAPPEN;
 use squall_base::plain;
-use squall_engine::scenario::Scenario;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::add_lines;
 use squall_linux::JobId;
+use squall_scenario::scenario::Scenario;
+use squall_run::verdict::{Failure, FailureKind};
 
 /// How many further lines are shown. They usually have the stack of an exception.
 const FURTHER_LINES_MAX: usize = 20;

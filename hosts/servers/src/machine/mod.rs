@@ -11,11 +11,7 @@ use crate::settings::is_durable;
 use crate::setup::Setup;
 use crate::{loops, races};
 use output::{EventOwner, Job};
-use simulator::delays::Delays;
-use simulator::volume::VOLUME_BYTES_MAX;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
-use squall_engine::machine::Identity;
-use squall_engine::verdict::Failure;
 use squall_fs::{Directory, FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
 use squall_hosting::hosted::MachineContext;
@@ -28,6 +24,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
+use simulator::internal::delays::Delays;
+use simulator::internal::volume::VOLUME_BYTES_MAX;
+use squall_engine::internal::machine::Identity;
+use squall_run::verdict::Failure;
 
 /// What a sync of an ideal disk takes, in nanoseconds. Without any time, a program that only syncs would stop the
 /// clock.

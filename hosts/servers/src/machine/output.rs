@@ -13,9 +13,6 @@ use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Endpoint, Stream};
 use squall_base::{log_lines, plain};
-use squall_engine::account::NOT_EXERCISED;
-use squall_engine::system::binding;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
@@ -25,6 +22,9 @@ use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::rc::Rc;
+use squall_engine::internal::account::NOT_EXERCISED;
+use squall_run::binding;
+use squall_run::verdict::{Failure, FailureKind};
 
 /// Beyond this, a line is taken without waiting for its end. A reply may hold a whole set.
 const LINE_BYTES_MAX: usize = 8 << 20;
@@ -253,7 +253,7 @@ impl Owner for EventOwner<'_> {
     }
 
     fn note_refusal(&mut self, path: &str) {
-        squall_engine::real_files::warn_of_hidden(path, "the system file");
+        squall_engine::internal::real_files::warn_of_hidden(path, "the system file");
     }
 
     fn take_output(&mut self, id: JobId, channel: Channel, bytes: &[u8]) -> bool {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
-use squall_engine::run::activity::{Activity, Counter};
+use squall_run::run::activity::{Activity, Counter};
 
 const DURABLE: &str = "system.durable = true\n";
 const CLUSTER: &str = "cluster.nodes = 3\n";

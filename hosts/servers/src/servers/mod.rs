@@ -25,8 +25,6 @@ use judge::Verdict;
 use reports::Moment;
 use simulator::{Duration, Endpoint, LocalTime, NodeId};
 use squall_base::names::intern;
-use squall_engine::prelude::Obstacle;
-use squall_engine::verdict::Failure;
 use squall_fs::Volume;
 use squall_hosting::GRACE;
 use squall_hosting::endings::describe_exit;
@@ -37,6 +35,8 @@ use squall_net::sockets::LinkCopies;
 use state::{History, Life, State};
 use std::io;
 use std::rc::Rc;
+use squall_run::prelude::Obstacle;
+use squall_run::verdict::Failure;
 
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);

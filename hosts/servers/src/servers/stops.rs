@@ -7,15 +7,15 @@ use super::judge::Ending;
 use super::state::{State, Step};
 use super::{Servers, Slot};
 use crate::machine::Machine;
-use simulator::supervisor::{Order, Restart, Shutdown, StopSignal};
 use simulator::{Duration, LocalTime, Topic};
 use squall_hosting::hosted::MachineContext;
+use simulator::internal::supervisor::{Order, Restart, Shutdown, StopSignal};
 
 /// How long a process may take to shut down. Docker gives it as long.
 pub(super) const GRACE_PERIOD: Duration = Duration::from_millis(10_000);
 
 impl Servers {
-    /// See [`Supervisor::list_victims`](simulator::supervisor::Supervisor::list_victims).
+    /// See [`Supervisor::list_victims`](simulator::internal::supervisor::Supervisor::list_victims).
     pub(crate) fn list_victims(&self, order: &Order) -> Vec<&'static str> {
         let victims = self.slots.iter().filter(|slot| slot.is_hit_by(order, &self.machine));
         victims.map(|slot| slot.process.name.as_str()).collect()

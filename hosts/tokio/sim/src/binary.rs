@@ -3,9 +3,9 @@
 use super::error::Error;
 use super::message::{Message, is_guest, tell};
 use serde_json::Value;
-use squall_engine::scenario::NamedChoices;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 use squall_linux::is_in_system_folder;
+use squall_scenario::scenario::NamedChoices;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, Write};

@@ -4,10 +4,10 @@
 
 use serde_json::{Value, json};
 use squall_engine::checker::history::{Clock, History, Op, Output, Value as Atom};
-use squall_engine::parameters::Parameters;
-use squall_engine::prelude::{ClientId, Duration, NodeId, Operation, Reply, Stream};
-use squall_engine::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
-use squall_engine::verdict::Failure;
+use squall_run::prelude::{ClientId, Duration, NodeId, Operation, Reply, Stream};
+use squall_run::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
+use squall_run::verdict::Failure;
+use squall_scenario::parameters::Parameters;
 
 pub(crate) struct Calls;
 

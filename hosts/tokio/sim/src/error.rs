@@ -11,7 +11,7 @@ pub(crate) fn format_error(error: &dyn std::error::Error) -> String {
     for cause in std::iter::successors(error.source(), |cause| cause.source()) {
         text += &format!(": {cause}");
     }
-    squall_engine::plain::line(&text).to_string()
+    squall_base::plain::line(&text).to_string()
 }
 
 /// Returns a hint if a failure's text has this error, which names no path.

@@ -11,17 +11,17 @@ use super::script::Plan;
 use super::settings;
 use crate::machine::packet::KINDS;
 use squall_engine::Registered;
-use squall_engine::logbook::Logbook;
-use squall_engine::prelude::*;
-use squall_engine::run::activity::Activity;
-use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
-use squall_engine::system::GENERIC_SHARES;
-use squall_engine::system::hooks::{HostHooks, TestScript};
-use squall_engine::system::own_workload::OwnWorkload;
-use squall_engine::system::runnable::{Description, Inspector, Runnable, has_primary};
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_hosting::{RESTART_AFTER, network};
+use squall_run::logbook::Logbook;
+use squall_run::prelude::*;
+use squall_run::run::activity::Activity;
+use squall_run::system::GENERIC_SHARES;
+use squall_run::system::hooks::{HostHooks, TestScript};
+use squall_run::system::own_workload::OwnWorkload;
+use squall_run::system::runnable::{Description, Inspector, Runnable, has_primary};
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::{FOR_ANY_SYSTEM, Scenario};
 use std::sync::Arc;
 
 /// What makes two runs differ although the C library is interposed.

@@ -6,7 +6,7 @@ use crate::terminal::options::Global;
 use crate::terminal::{output, progress};
 use indicatif::ProgressBar;
 use squall_base::text::grouped;
-use squall_engine::shrink::Options;
+use squall_engine::internal::shrink::Options;
 use squall_report::sweep::stored::SavedFailure;
 use squall_search::error::LoadError;
 use squall_search::findings::retry::RetryResult;

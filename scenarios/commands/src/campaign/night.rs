@@ -14,7 +14,7 @@ use clap::Args;
 use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::parse_seed;
-use squall_engine::judge::{Judgement, Policy};
+use squall_engine::internal::judge::{Judgement, Policy};
 use squall_report::campaign::night::{NightResult, head};
 use squall_report::campaign::page::{self, CampaignReport};
 use squall_report::cut::UnfinishedRow;

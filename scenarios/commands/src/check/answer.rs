@@ -3,16 +3,17 @@
 use crate::check::args::Consistency;
 use crate::check::question::{KAFKA, Question};
 use crate::error::CliError;
-use checker::consistency::{SequentialOutcome, decide_sequential_history};
 use checker::history::{History, OwnedValue};
-use checker::linearizability::{
-    CheckError, Guide, Report, Spent, Verdict, Witness, WitnessError, check_history_guided, has_answers, verify_history,
-};
-use checker::models::{Model, ModelError, Transactions};
-use checker::recorded::blanks::has_only_blanks;
-use checker::recorded::unseen;
+use checker::internal::consistency::{SequentialOutcome, decide_sequential_history};
+use checker::internal::kafka;
+use checker::internal::linearizability::{CheckError, Guide, check_history_guided, has_answers, verify_history};
+use checker::internal::models::{ModelError, Transactions};
+use checker::internal::recorded::blanks::has_only_blanks;
+use checker::internal::recorded::unseen;
+use checker::linearizability::{Report, Spent, Verdict, Witness, WitnessError};
+use checker::models::Model;
 use checker::transactions::{IsolationReport, IsolationVerdict, Level, check_isolation};
-use checker::{eventual, findings, kafka};
+use checker::{eventual, findings};
 use checker_readings::readings::Outcome;
 use squall_report::check::Conclusion;
 

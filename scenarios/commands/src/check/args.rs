@@ -1,8 +1,8 @@
 //! The arguments of `squall check`.
 
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
+use checker::internal::recorded::test_directory::FoundHistory;
 use checker::linearizability::Options;
-use checker::recorded::test_directory::FoundHistory;
 use checker::transactions::Level;
 use checker_readings::mapping::{self, Condition, Meaning, Rule};
 use checker_readings::names::Unused;

@@ -9,7 +9,7 @@ use crate::check::reading::{self, Source};
 use crate::check::start::{self, Part, Started};
 use crate::error::CliError;
 use checker::history::{History, HistoryError, Note, Output};
-use checker::recorded::blanks::has_one_written_value;
+use checker::internal::recorded::blanks::has_one_written_value;
 use checker_readings::mapping::Remedy;
 use checker_readings::names::Unused;
 use checker_readings::readings::{self, Weighed};

@@ -22,7 +22,10 @@ pub(super) fn decide(
             value,
         });
     }
-    if variation.lacks_real_time && args.consistency != Consistency::Eventual && !checker::kafka::is_kafka(reading) {
+    if variation.lacks_real_time
+        && args.consistency != Consistency::Eventual
+        && !checker::internal::kafka::is_kafka(reading)
+    {
         args.consistency = Consistency::Sequential;
     }
     // A reading may need an operation that the named model lacks, as a conditional write does.

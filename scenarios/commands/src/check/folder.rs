@@ -4,7 +4,7 @@ use crate::check::args::CheckArgs;
 use crate::check::attempt::Session;
 use crate::error::CliError;
 use checker::history::Note;
-use checker::recorded::test_directory::{self, FoundHistory, HISTORIES};
+use checker::internal::recorded::test_directory::{self, FoundHistory, HISTORIES};
 use squall_report::check::Conclusion;
 use std::path::Path;
 

@@ -4,11 +4,12 @@
 use crate::check::args::{AUTO, Bound, CheckArgs, Consistency, HistoryTimeUnit, Initial};
 use crate::check::reading::Source;
 use crate::error::CliError;
-use checker::consistency::with_stale_reads;
 use checker::history::{Atom, Clock, Format, History, Note, Output, OwnedValue, Value};
-use checker::linearizability::{Options, check_history};
-use checker::recorded::balances;
-use checker::{kafka, models};
+use checker::internal::consistency::with_stale_reads;
+use checker::internal::linearizability::check_history;
+use checker::internal::recorded::balances;
+use checker::internal::{kafka, models};
+use checker::linearizability::Options;
 use squall_base::file_error::FileError;
 use squall_base::text::counted;
 use std::borrow::Cow;

@@ -305,11 +305,11 @@ impl Search<'_> {
         let is_weaker =
             had_times && (!args.read_options().needs_real_time || newly_ignored.any(|name| names::may_be_time(name)));
         // Two ways may find the same options in another order.
-        let words = checker::sort::distinct(command.split(" --"));
+        let words = checker::internal::sort::distinct(command.split(" --"));
         if self
             .offers
             .iter()
-            .all(|offer| checker::sort::distinct(offer.command.split(" --")) != words)
+            .all(|offer| checker::internal::sort::distinct(offer.command.split(" --")) != words)
         {
             self.offers.push(Offer {
                 added: added.to_owned(),

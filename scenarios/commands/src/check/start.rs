@@ -4,10 +4,10 @@ use crate::check::answer::Answer;
 use crate::check::args::{Consistency, Initial};
 use crate::check::question::Question;
 use crate::error::CliError;
-use checker::consistency::SequentialOutcome;
 use checker::history::{History, Note};
-use checker::linearizability::{CheckError, Guide};
-use checker::recorded::start::{self, Guarantee, StartValue};
+use checker::internal::consistency::SequentialOutcome;
+use checker::internal::linearizability::{CheckError, Guide};
+use checker::internal::recorded::start::{self, Guarantee, StartValue};
 use checker::transactions::IsolationReport;
 use checker_readings::readings::{LITERAL, Outcome};
 use squall_search::store::history::read_witness;
@@ -181,7 +181,7 @@ fn count_unwritten(findings: &IsolationReport) -> usize {
 /// another key, or from a write that failed.
 fn has_stranger(history: &History, values: &[StartValue]) -> bool {
     let operations = history.operations().chain(history.import().failed.iter().copied());
-    let written = checker::sort::distinct(operations.filter_map(|operation| operation.op.arguments().last()));
+    let written = checker::internal::sort::distinct(operations.filter_map(|operation| operation.op.arguments().last()));
     let mut shown = values.iter().filter(|start| !start.is_arbitrary);
     shown.any(|start| {
         history

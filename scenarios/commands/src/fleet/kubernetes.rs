@@ -7,13 +7,13 @@ use crate::fleet::sharding::{JOB_TIME, ShardingArgs, short_hash};
 use crate::shared::args::MEMORY_LEAST;
 use crate::terminal::options::Global;
 use crate::terminal::output;
-use checker::sort;
+use checker::internal::sort;
 use clap::Args;
 use serde_json::{Value, json};
 use squall_base::shell::quote;
 use squall_base::text::counted;
 use squall_base::{exit, program};
-use squall_engine::verdict::FailureKind;
+use squall_run::verdict::FailureKind;
 use squall_search::sweep::isolate::Limits;
 
 const EXAMPLES: &str = "\

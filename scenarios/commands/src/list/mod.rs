@@ -7,9 +7,9 @@ use crate::list::pairs::PairsArgs;
 use crate::shared::publish;
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout};
-use checker::models::MODELS;
+use checker::internal::models::MODELS;
+use checker::internal::sort;
 use checker::properties::{PROPERTIES, PropertyInfo};
-use checker::sort;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use simulator::FaultClass;
@@ -17,13 +17,12 @@ use squall_base::exit;
 use squall_base::program;
 use squall_base::text::table::Table;
 use squall_base::text::wrapped;
-use squall_engine::expectation::tags;
-use squall_engine::knobs::knobs;
-use squall_engine::recovery::RECOVERS;
-use squall_engine::run::LINEARIZABLE;
-use squall_engine::scenario::{self, SchemaKey, Setting};
-use squall_engine::system;
+use squall_engine::internal::expectation::tags;
 use squall_report::operations;
+use squall_run::recovery::RECOVERS;
+use squall_run::run::{LINEARIZABLE, registry};
+use squall_scenario::knobs::knobs;
+use squall_scenario::scenario::{self, SchemaKey, Setting};
 use squall_search::subject::Loader;
 use std::collections::BTreeMap;
 
@@ -136,7 +135,7 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
             .known
             .situations
             .iter()
-            .filter_map(|name| squall_engine::situations::Situation::from_name(name))
+            .filter_map(|name| squall_run::situations::Situation::from_name(name))
             .map(|situation| Item::new(situation.name(), situation.about()))
             .collect(),
         ListTopic::Bugs => return publish::publish_bug_list(global),
@@ -205,7 +204,7 @@ fn list_tags(global: &Global) -> Result<Vec<Item>, CliError> {
 
 /// Lists the systems, default first.
 fn systems() -> Vec<Item> {
-    let said = |system: &'static system::Info| {
+    let said = |system: &'static registry::Info| {
         let models: Vec<&'static str> = system.models.iter().map(|model| model.name()).collect();
         let bugs = match system.bugs.iter().filter(|bug| bug.is_harmful()).count() {
             0 => String::new(),
@@ -222,13 +221,13 @@ fn systems() -> Vec<Item> {
             ..Item::new(system.name, about.trim_start_matches("; "))
         }
     };
-    system::all().into_iter().map(said).collect()
+    registry::all().into_iter().map(said).collect()
 }
 
 /// Describes each key of a scenario. With `fold`, keys that all kinds of fault share appear once, as `fault.*.KEY`.
 fn list_settings(global: &Global, fold: bool) -> Vec<Item> {
     let mut keys = scenario::keys(&global.system().known);
-    if let Some(file) = system::binding::find_declaration(global.system().name) {
+    if let Some(file) = squall_run::binding::find_declaration(global.system().name) {
         for key in &mut keys {
             if let Some((_, value)) = file.defaults.iter().find(|(path, _)| *path == key.path) {
                 key.default = value.trim_matches('"').to_owned();

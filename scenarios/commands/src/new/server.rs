@@ -9,10 +9,8 @@ use clap::Args;
 use serde_json::json;
 use squall_base::file_error::FileError;
 use squall_base::{exit, plain, program};
-use squall_engine::system::{
-    self,
-    binding::{COMPOSE_CONVERTER, DECLARATION_SCHEMA},
-};
+use squall_run::binding::{COMPOSE_CONVERTER, DECLARATION_SCHEMA};
+use squall_run::run::registry;
 use squall_search::input::Input;
 use std::path::{Path, PathBuf};
 
@@ -47,7 +45,7 @@ pub(super) struct ServerArgs {
 /// Runs `squall new server`.
 pub(super) fn write_starter(ServerArgs { name, from }: &ServerArgs, global: &Global) -> Done {
     let name = name.as_deref().unwrap_or(NAME);
-    if !is_kebab_case(name) || name.len() > NAME_MAX || system::find(name).is_ok() {
+    if !is_kebab_case(name) || name.len() > NAME_MAX || registry::find(name).is_ok() {
         return Err(CliError::Usage(format!(
             "\"{}\" cannot be the name of a system: begin with a letter, use at most {NAME_MAX} lower-case letters, \
              digits and single hyphens, and take none from `{} list systems`",

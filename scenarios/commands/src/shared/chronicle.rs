@@ -3,8 +3,8 @@
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
-use squall_engine::judge::judge_trace;
-use squall_engine::run::RunOptions;
+use squall_engine::internal::judge::judge_trace;
+use squall_run::run::RunOptions;
 use squall_search::error::LoadError;
 use squall_search::input::Input;
 use squall_search::store::trace::{Length, TraceReader};

@@ -7,9 +7,9 @@ use crate::terminal::output::{self, layout};
 use crate::terminal::progress;
 use crate::terminal::signals::{self, interruption};
 use squall_base::program;
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{self, Cut, PoolOptions};
 use squall_report::cut::CutRunResult;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::watchdog::{self, Cut, PoolOptions};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 

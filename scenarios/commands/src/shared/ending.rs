@@ -10,7 +10,7 @@ use crate::terminal::signals::{self, interruption};
 use squall_base::program;
 use squall_base::shell::quote;
 use squall_base::text::counted;
-use squall_engine::judge::{Doubt, Judgement};
+use squall_engine::internal::judge::{Doubt, Judgement};
 use squall_report::sweep::circumstances::Circumstances;
 use squall_report::sweep::document::SweepResult;
 use squall_report::sweep::stored::SavedFailure;
@@ -119,7 +119,7 @@ pub(crate) fn remind_of_open_findings(global: &Global, out: &Path) {
     if out != Path::new(OUT_DEFAULT) {
         command += &format!(" --out {}", quote(&out.display().to_string()));
     }
-    if let Some(file) = squall_engine::system::binding::find_declaration(global.system().name) {
+    if let Some(file) = squall_run::binding::find_declaration(global.system().name) {
         command += &format!(" --system {}", quote(&file.path));
     }
     let failures = counted(count, "earlier failure");

@@ -140,7 +140,7 @@ fn ask(
     let mut command = Command::new(std::env::current_exe()?);
     command
         .args(["worker", "keep"])
-        .args(squall_engine::system::binding::pass_on())
+        .args(squall_run::binding::pass_on())
         .envs(order.limits.and_then(Limits::bound_arenas))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped());

@@ -3,8 +3,8 @@
 //! A state machine gets through all of them in a second. Real servers may have time for a few, so those must be the
 //! ones that find most, and must differ from each other.
 
-use checker::sort;
-use squall_engine::run::find_sandbox;
+use checker::internal::sort;
+use squall_run::run::find_sandbox;
 use squall_search::subject::Subject;
 
 /// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.

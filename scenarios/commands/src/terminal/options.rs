@@ -4,7 +4,9 @@ use crate::parse;
 use clap::{Args, ValueEnum};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault::Injected;
-use squall_engine::system::{self, Info, binding, shorthands};
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
+use squall_run::{binding, shorthands};
 use std::time::Duration;
 
 #[derive(Args, Debug)]
@@ -108,7 +110,7 @@ impl Global {
     /// Returns the system to use when a file names none: that of `--system` or of an option of its own, or else the
     /// program's first.
     pub(crate) fn system(&self) -> &'static Info {
-        let find = |name| system::find(name).expect("--system is checked before a command starts");
+        let find = |name| registry::find(name).expect("--system is checked before a command starts");
         let given = self.system.as_deref();
         given
             .map(|given| binding::find_declared_in(given).unwrap_or_else(|| find(given)))
@@ -118,7 +120,7 @@ impl Global {
                     .and(shorthands::find_declared())
                     .map(|it| find(it.system))
             })
-            .unwrap_or_else(system::default)
+            .unwrap_or_else(registry::default)
     }
 
     /// Forwards `--inject` to a child process.

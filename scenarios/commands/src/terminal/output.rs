@@ -15,7 +15,7 @@ use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::style::{BAD, CAUTION};
-use squall_engine::system;
+use squall_run::run::registry;
 use squall_search::findings::retry::RetryResult;
 use squall_search::subject::Subject;
 use std::fmt::Display;
@@ -179,8 +179,8 @@ pub(crate) fn print_aside(text: &str) {
 }
 
 /// Prints the backtrace of a failure that is a panic, if `RUST_BACKTRACE` asks for one.
-pub(crate) fn print_backtrace(failure: &squall_engine::verdict::Failure) {
-    if let Some(backtrace) = squall_engine::panics::find_backtrace(failure) {
+pub(crate) fn print_backtrace(failure: &squall_run::verdict::Failure) {
+    if let Some(backtrace) = squall_run::panics::find_backtrace(failure) {
         print_aside(&backtrace);
     }
 }
@@ -223,7 +223,7 @@ impl Notices for Global {
 pub(crate) fn print_warnings(_: &Global, subject: &Subject) {
     static SAID: Mutex<Vec<String>> = Mutex::new(Vec::new());
     let mut said = SAID.lock().unwrap_or_else(PoisonError::into_inner);
-    let is_built_in = system::of(&subject.scenario).scenario(&subject.name).is_ok();
+    let is_built_in = registry::of(&subject.scenario).scenario(&subject.name).is_ok();
     for warning in &subject.warnings {
         // What is wrong with a system is so in each built-in scenario, and the user can mend it in none of them.
         let first_line = warning.lines().next().unwrap_or_default();

@@ -1,9 +1,9 @@
 //! Names the runs under way and ends the process, from any thread and without waiting for a run.
 
-use checker::sort;
+use checker::internal::sort;
 use squall_base::seed::format_seed;
 use squall_base::{atomic_file, deadlines, plain};
-use squall_engine::watchdog::{self, RunUnderWay};
+use squall_run::watchdog::{self, RunUnderWay};
 use std::io::Write as _;
 use std::sync::mpsc::sync_channel;
 use std::thread::Builder;

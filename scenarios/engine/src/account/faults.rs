@@ -1,11 +1,11 @@
 //! Names the kinds of fault that had no effect in any run. A pass says nothing about them.
 
 use crate::tally::Tally;
+use simulator::Domain;
 use simulator::FaultClass::{
     self, BitRot, DiskFull, Duplicate, Loss, LostWrite, LyingSync, MisdirectedWrite, OneWayPartition, Partition, Pause,
     Reorder, Replay, Restart, SyncError, TornWrite, UnreadableSector, Wipe,
 };
-use simulator::exposure::Domain;
 use squall_run::run::activity::Counter;
 
 /// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.

@@ -32,7 +32,6 @@ impl ProgressCount {
 
     /// Like [`of`](Self::of), for `expect.catch_up`. A run has tested that if a follower has lagged under load, and
     /// then caught up or missed the bound.
-    #[doc(hidden)]
     pub fn of_catching_up(counts: &Activity) -> Option<Self> {
         Self::of_demand(counts, CATCH_UP)
     }

@@ -7,15 +7,16 @@
 
 use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan, system_text};
 use crate::real_files::{RealFile, RealView};
-use crate::system::{self, UnknownBug};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use simulator::decision::DECISIONS_MAX;
+use simulator::internal::decision::DECISIONS_MAX;
 use simulator::{FaultError, Topic};
 use squall_base::program;
 use squall_run::operation::Operation;
 use squall_run::operation::objects::Call;
+use squall_run::run::registry;
 use squall_run::setup::Parameters;
+use squall_run::system::UnknownBug;
 use squall_run::workloads::script::Script;
 use squall_scenario::harness::{ScenarioSource, parse_of_capsule};
 use squall_scenario::scenario::{Flip, Flips, Model, Scenario, ScenarioError};
@@ -121,7 +122,7 @@ impl Capsule {
         }
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
-        let mut scenario = parse_of_capsule(&name, &file.scenario, &system::default().known)?;
+        let mut scenario = parse_of_capsule(&name, &file.scenario, &registry::default().known)?;
         let mut source = file.source;
         if system_text::replace_by_hash(&mut scenario) {
             // The source has that text too. One that this build cannot read is of no use to a retry either.
@@ -137,7 +138,7 @@ impl Capsule {
             bug: file
                 .bug
                 .as_deref()
-                .map(|bug| system::of(&scenario).bug(bug))
+                .map(|bug| registry::of(&scenario).bug(bug))
                 .transpose()?,
             scenario,
             run_plan: file.run_plan,

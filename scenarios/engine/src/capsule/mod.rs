@@ -27,12 +27,12 @@ pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recor
 pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 
 use crate::real_files::{RealFile, RealView};
-use crate::system::PlantedBug;
 use serde::{Deserialize, Serialize};
 use simulator::{DecisionSource, TraceSink};
 use squall_base::signatures;
 use squall_run::run::{RunOptions, RunReport, RunRequest, guarded};
 use squall_run::setup::Parameters;
+use squall_run::system::PlantedBug;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::{binding, panics};
 use squall_scenario::harness::{ScenarioSource, to_source};
@@ -396,7 +396,6 @@ fn find_statement(text: &str) -> Option<&str> {
 
 /// Returns whether two hexadecimal digests stand for the same events. A run that failed before its first event has
 /// only zeros, whose number depends on the version that recorded it.
-#[doc(hidden)]
 pub fn is_same_digest(one: &str, other: &str) -> bool {
     let is_blank = |digest: &str| !digest.is_empty() && digest.bytes().all(|digit| digit == b'0');
     one == other || is_blank(one) && is_blank(other)
@@ -408,7 +407,6 @@ fn signature(report: &RunReport) -> Option<&str> {
 }
 
 /// Fixes all random choices in a scenario and drops its coverage expectations, since a capsule records its own outcome.
-#[doc(hidden)]
 pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
     scenario.retain_faults(|_, _| false);

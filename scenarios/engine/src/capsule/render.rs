@@ -2,7 +2,7 @@
 //! is escaped in comments, which a control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
-use simulator::supervisor::Stop;
+use simulator::Stop;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
@@ -216,8 +216,8 @@ pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
     let library = to_identifier(capsule.scenario.known.system);
     format!(
         "//! Shrunk from `{}`, seed {}.\n\n\
-         use squall::capsule::Capsule;\n\
-         use squall::run::RunOptions;\n\n\
+         use squall_engine::internal::capsule::Capsule;\n\
+         use squall_run::run::RunOptions;\n\n\
          #[test]\nfn {name}_is_gone() {{\n    \
              // Registers the system. If your crate has no such function, call `squall::register(YourSystem)`.\n    \
              let _ = {library}::system();\n    \

@@ -153,7 +153,6 @@ impl Capsule {
     ///
     /// # Errors
     /// Fails if the run does not pass, or does not repeat.
-    #[doc(hidden)]
     pub fn mark_fixed(&mut self) -> Result<(), String> {
         let before = self.outcome.clone();
         self.seal()?;

@@ -2,11 +2,12 @@
 
 use super::{Check, describe};
 use crate::capsule::{Capsule, is_same_digest};
+use crate::real_files;
 use crate::retry::{Attempt, EndedAttempt, Finding, Hit, retry};
-use crate::{real_files, system};
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use squall_base::recorded_scenario::RecordedScenario;
+use squall_run::run::registry;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{Cut, PROCESS};
 use squall_scenario::harness::to_source;
@@ -131,7 +132,7 @@ impl Check {
             .filter(|name| *name != self.scenario.known.system)
         {
             // If the system was renamed, no test replays the capsule any more, and the user should know.
-            if system::find(other).is_err() {
+            if registry::find(other).is_err() {
                 let path = path.display();
                 let _ = writeln!(
                     std::io::stderr(),

@@ -34,13 +34,13 @@ use crate::Registered;
 use crate::capsule::Capsule;
 use crate::judge::{Evidence, Judgement, Policy, judge, list_omissions};
 use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
-use crate::system::{self, PlantedBug};
 use crate::tally::Tally;
 use crate::{account, divergence, expectation};
 use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
 use squall_run::optimisation;
-use squall_run::run::{Conformance, RunOptions, RunReport, screen};
+use squall_run::run::{Conformance, RunOptions, RunReport, registry, screen};
+use squall_run::system::PlantedBug;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{self, Cut, PoolOptions};
 use squall_scenario::scenario::{self, Scenario};
@@ -167,7 +167,7 @@ impl Check {
     #[must_use]
     pub fn with_bug(mut self, name: &str) -> Self {
         self.bug = Some(
-            system::of(&self.scenario)
+            registry::of(&self.scenario)
                 .bug(name)
                 .unwrap_or_else(|error| panic!("{error}")),
         );

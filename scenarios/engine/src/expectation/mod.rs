@@ -134,7 +134,6 @@ const UNFIRED: &str = "fault-never-fired";
 const UNREACHED: &str = "situation-never-reached";
 
 /// Returns the path of the scenario key that a failure is about, if it is an unmet expectation.
-#[doc(hidden)]
 pub fn key_of(failure: &Failure) -> Option<String> {
     match failure.signature.split_once('/')? {
         (UNREACHED, _) => Some("expect.reach".to_owned()),

@@ -1,7 +1,7 @@
 //! Tags for selecting scenarios by topic.
 
 use super::goals::{Goal, list_goals};
-use simulator::exposure::Domain;
+use simulator::Domain;
 use squall_scenario::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 

@@ -7,7 +7,7 @@
 #[cfg(test)]
 mod tests;
 
-use checker::sort;
+use checker::internal::sort;
 use serde::{Deserialize, Serialize};
 use squall_run::run::RunReport;
 use squall_scenario::scenario::Scenario;

@@ -2,10 +2,10 @@
 
 use crate::capsule::Capsule;
 use crate::shrink::NearbyRun;
-use crate::system::PlantedBug;
 use crate::tally::Tally;
 use crate::{divergence, expectation};
 use squall_run::run::{RunOptions, RunReport, guarded};
+use squall_run::system::PlantedBug;
 use squall_run::verdict::Failure;
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;

@@ -52,7 +52,6 @@ impl Measure {
 }
 
 /// Returns whether `one` is the smaller of two capsules of one system.
-#[doc(hidden)]
 pub fn is_smaller(one: &Capsule, other: &Capsule) -> bool {
     match Measure::for_system_of(one) {
         Measure::Events => one.outcome.events < other.outcome.events,

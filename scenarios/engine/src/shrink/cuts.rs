@@ -13,7 +13,7 @@ use super::change::{
 use super::remix::FEW_NODES;
 use super::settings;
 use crate::capsule::{Capsule, ScheduledFault};
-use checker::sort;
+use checker::internal::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
 use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_run::setup::Parameters;

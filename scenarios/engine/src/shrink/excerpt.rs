@@ -7,7 +7,7 @@
 use super::change::{CHAOS_MIN, Edit, changed, edit_each, guess_pace, with_only_client};
 use super::cost::scale_events;
 use crate::capsule::{Capsule, ends_a_fault};
-use checker::sort;
+use checker::internal::sort;
 
 /// An excerpt begins with one of this many last faults.
 const LAST_FAULTS: usize = 5;

@@ -5,7 +5,7 @@
 //! least common go first: a run that fails without them shows a bug that ext4 would bring out too.
 
 use crate::capsule::{Capsule, is_same_failure};
-use simulator::volume::FileRule;
+use simulator::internal::volume::FileRule;
 use simulator::{DiskFault, FaultAction, Ratio};
 use squall_run::binding::traits_of;
 use squall_run::run::{RunOptions, RunReport, describe_file_rule};

@@ -55,7 +55,6 @@ use squall_run::verdict::{Failure, UNDECIDED};
 use squall_run::watchdog::{self, Cut, PoolOptions};
 
 /// Single edits of a capsule, for this crate's tests, which need a system and therefore stand outside it.
-#[doc(hidden)]
 pub mod edits {
     pub use super::change::without_node;
     pub use super::excerpt::excerpt;

@@ -35,7 +35,6 @@ const SCALES: [u64; 10] = [50, 70, 85, 100, 100, 125, 150, 150, 200, 300];
 const WORKLOADS: u64 = 2;
 
 /// A run that resembles a capsule's.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct NearbyRun {
@@ -119,7 +118,6 @@ impl Workload {
 /// Lists the runs near a capsule, the most promising first. `original` is the scenario from which its seed was drawn.
 ///
 /// If that has a swarm, this may run the code under test, as the original seed does before it draws.
-#[doc(hidden)]
 pub fn list_nearby(capsule: &Capsule, original: Option<&Scenario>) -> impl Iterator<Item = NearbyRun> + use<> {
     let property = capsule.signature().and_then(|signature| signature.split('/').next());
     let count = if property == Some(squall_base::names::THRESHOLD) {

@@ -12,7 +12,7 @@ use super::change::{CHAOS_MIN, changed, cut_id_mut, guess_pace, rename_action, s
 use super::limits::{Limits, Reach};
 use super::periods::{find_end, sort_of_action};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
-use checker::sort;
+use checker::internal::sort;
 use simulator::{CutId, Duration, Endpoint, FaultAction, NodeId, Stream, Target, Time};
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@ use super::script::{Script, carried, decode_command};
 use checker::history::{Clock, History, Op, Output, Value};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use simulator::trace::events::{HistoryChecked, HistoryVerdict};
+use simulator::internal::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientId, Stream};
 use squall_run::operation::{Operation, Reply};
 use squall_run::panics::caught;

@@ -3,14 +3,14 @@
 use crate::load_builtin;
 use simulator::DecisionSource;
 use simulator::TraceEvent;
-use squall_engine::capsule::*;
+use squall_engine::internal::capsule::*;
 use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario::{self, Scenario};
-use squall_engine::setup::Parameters;
 use squall_engine::swarm;
 use squall_engine::system::PlantedBug;
 use squall_engine::verdict::Failure;
 use squall_engine::verdict::FailureKind;
+use squall_run::setup::Parameters;
 use std::sync::Arc;
 
 fn signature(report: &RunReport) -> Option<&str> {
@@ -153,7 +153,7 @@ fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
     for builtin in raft_kv::builtin() {
         let scenario = load_builtin(builtin.name, &[]);
         let drawn = |scenario: &Scenario, seed| Parameters {
-            damageable: squall_engine::budget::Damageable::default(),
+            damageable: squall_scenario::budget::Damageable::default(),
             ..Parameters::new(scenario, seed)
         };
         let first = drawn(&scenario, 0);

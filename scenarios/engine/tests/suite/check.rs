@@ -1,7 +1,7 @@
 //! Tests that share a folder of capsules keep out of each other's way.
 
-use squall_engine::capsule::Capsule;
 use squall_engine::check::Check;
+use squall_engine::internal::capsule::Capsule;
 use squall_engine::scenario::{self, Scenario};
 use std::fs;
 use std::path::{Path, PathBuf};

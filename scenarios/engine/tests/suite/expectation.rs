@@ -1,11 +1,11 @@
 //! How `[expect]` judges a run and the coverage of a sweep.
 
 use crate::load_builtin;
-use squall_engine::expectation::*;
+use squall_engine::internal::expectation::*;
+use squall_engine::internal::tally::Tally;
 use squall_engine::scenario::Scenario;
 use squall_engine::scenario::parse;
 use squall_engine::situations::Situation;
-use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, FailureKind};
 
 fn scenario(overrides: &[(&str, &str)]) -> Scenario {

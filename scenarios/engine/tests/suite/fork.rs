@@ -3,11 +3,11 @@
 use crate::load_builtin;
 use simulator::Time;
 use squall_engine::run::run;
-use squall_engine::run::*;
 use squall_engine::scenario::Scenario;
-use squall_engine::setup::Parameters;
 use squall_engine::swarm;
 use squall_engine::system::PlantedBug;
+use squall_run::run::*;
+use squall_run::setup::Parameters;
 
 const SEED: u64 = 1;
 

@@ -1,11 +1,11 @@
 //! Every kind of evidence under every policy. A cell differs from the sweep's only where its policy says so.
 
-use squall_engine::judge::{CutOff, Doubt, Evidence, Judgement, Policy, judge};
-use squall_engine::run::activity::Counter;
+use squall_engine::internal::judge::{CutOff, Doubt, Evidence, Judgement, Policy, judge};
+use squall_engine::internal::tally::Tally;
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::simulator::{Exposure, FaultClass};
-use squall_engine::tally::Tally;
 use squall_engine::verdict::FailureKind;
+use squall_run::run::activity::Counter;
 
 use Judgement::{Failed, Inconclusive, Interrupted, NotReproduced, Passed};
 use Policy::{Particular, Script, Search, Shard, Sweep};

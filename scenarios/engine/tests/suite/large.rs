@@ -1,11 +1,11 @@
 //! Clusters of up to 64 nodes run, replay and shrink.
 
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::shrink::{Options, shrink};
 use squall_engine::operation::Operation;
-use squall_engine::recovery::keeps_majority;
 use squall_engine::run::{RunOptions, run};
 use squall_engine::scenario::{Scenario, parse};
-use squall_engine::shrink::{Options, shrink};
+use squall_run::recovery::keeps_majority;
 use std::sync::atomic::AtomicBool;
 
 fn read(body: &str) -> Scenario {

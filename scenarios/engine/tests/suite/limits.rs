@@ -6,11 +6,12 @@
 use proptest::prelude::*;
 use proptest::sample::{Index, select, subsequence};
 use simulator::{DecisionScope, DecisionSource, Endpoint, FaultAction, FaultClass, Topic};
-use squall_engine::capsule::{Capsule, RunPlan};
+use squall_engine::internal::capsule::{Capsule, RunPlan};
+use squall_engine::internal::shrink::edits::{Limits, sample_candidates};
+use squall_engine::internal::shrink::{Options, list_nearby, shrink};
 use squall_engine::run::{RunOptions, RunReport};
-use squall_engine::scenario::{self, Form, Scenario, parse};
-use squall_engine::shrink::edits::{Limits, sample_candidates};
-use squall_engine::shrink::{Options, list_nearby, shrink};
+use squall_engine::scenario::{Scenario, parse};
+use squall_scenario::scenario::{self, Form};
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 

@@ -1,9 +1,9 @@
 //! Tests that the runs near a shrunk capsule find its bug again after the timeouts have changed, and only then.
 
-use squall_engine::capsule::{Capsule, Outcome, compare};
+use squall_engine::internal::capsule::{Capsule, Outcome, compare};
+use squall_engine::internal::shrink::{Options, list_nearby, shrink};
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::{Scenario, parse};
-use squall_engine::shrink::{Options, list_nearby, shrink};
 use std::sync::atomic::AtomicBool;
 
 /// Makes the election timeout longer by a half.

@@ -1,9 +1,9 @@
 //! Tests that plans are complete and determined by the seed.
 
 use simulator::{Duration, FaultAction, PlannedFault, Time};
-use squall_engine::nemesis::*;
 use squall_engine::scenario;
-use squall_engine::setup::Parameters;
+use squall_run::nemesis::*;
+use squall_run::setup::Parameters;
 
 fn plan_of(faults: &str, seed: u64) -> Vec<PlannedFault> {
     let text = format!("schema = \"squall-scenario/1\"\nname = \"test\"\n[cluster]\nnodes = 5\n{faults}");

@@ -1,10 +1,10 @@
 //! What a retry tries, and what it concludes. The runner stands in for changed code, by choosing which runs fail.
 
-use squall_engine::capsule::Capsule;
-use squall_engine::retry::{Attempt, EndedAttempt, Finding, Outcome, Retry, retry};
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::retry::{Attempt, EndedAttempt, Finding, Outcome, Retry, retry};
 use squall_engine::scenario;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{Cut, Position};
+use squall_run::watchdog::{Cut, Position};
 
 const SCENARIO: &str = "schema = 'squall-scenario/1'\nname = 'short'\ntime.chaos = '600ms'\nworkload.clients = 1";
 

@@ -1,9 +1,10 @@
 //! A screened run ends as the full run of its seed does, unless only a skipped conformance check would fail.
 
 use crate::load_builtin;
-use squall_engine::parameters::Parameters;
-use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
+use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario::Scenario;
+use squall_run::run::{Conformance, screen};
+use squall_scenario::parameters::Parameters;
 use std::borrow::Cow;
 
 fn with_bug(id: &str) -> RunOptions {

@@ -2,9 +2,9 @@
 
 use crate::load_builtin;
 use raft_kv::find;
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::shrink::*;
 use squall_engine::scenario::parse;
-use squall_engine::shrink::*;
 use std::sync::atomic::AtomicBool;
 
 fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
@@ -146,7 +146,7 @@ fn what_passes_or_has_become_stale_is_not_shrunk() {
 
 #[test]
 fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
-    use squall_engine::capsule::{Outcome, compare};
+    use squall_engine::internal::capsule::{Outcome, compare};
     let now = failing("gusts", 1, "S5");
     let edited = |from: &str, to: &str| {
         let mut old = now.clone();
@@ -171,7 +171,7 @@ fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
 fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
     use simulator::{FaultAction, NodeId, Target};
     let mut capsule = failing("slow-links", 0, "Q1");
-    let strike = |target: u16| squall_engine::capsule::ScheduledFault {
+    let strike = |target: u16| squall_engine::internal::capsule::ScheduledFault {
         at: simulator::Time(5),
         after: 0,
         action: FaultAction::Crash {
@@ -196,7 +196,7 @@ fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
 #[test]
 fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
     use simulator::{FaultAction, NodeId, Time};
-    use squall_engine::capsule::ScheduledFault;
+    use squall_engine::internal::capsule::ScheduledFault;
     const MS: u64 = 1_000_000;
     let fault = |(ms, node)| ScheduledFault {
         at: Time(ms * MS),
@@ -218,7 +218,7 @@ fn the_end_of_a_fault_that_was_removed_does_not_stay() {
     let node = NodeId(0);
     let ends = [FaultAction::Restart { node }, FaultAction::Resume { node }];
     for action in ends.clone() {
-        let end = squall_engine::capsule::ScheduledFault {
+        let end = squall_engine::internal::capsule::ScheduledFault {
             at: Time(1),
             after: 0,
             action,
@@ -259,7 +259,7 @@ fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_i
         after.events * 20 < before.events && after.faults <= 3,
         "{before:?} {after:?}"
     );
-    let is_at_disk = |strike: &squall_engine::capsule::ScheduledFault| {
+    let is_at_disk = |strike: &squall_engine::internal::capsule::ScheduledFault| {
         matches!(strike.action, simulator::FaultAction::CrashAtDisk { .. })
     };
     assert!(shrunk.capsule.run_plan.faults.iter().any(is_at_disk));

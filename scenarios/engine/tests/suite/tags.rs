@@ -1,6 +1,6 @@
 //! The tags that select scenarios.
 
-use squall_engine::expectation::*;
+use squall_engine::internal::expectation::*;
 
 #[test]
 fn a_scenario_is_tagged_with_what_it_does() {

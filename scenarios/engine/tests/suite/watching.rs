@@ -152,7 +152,7 @@ fn its_witnesses_are_traced_as_the_schema_describes_them() {
     let violation = report.trace.iter().find(|event| event.kind == "violation").unwrap();
     let witnesses = &violation.fields.to_map()["witnesses"];
     assert_eq!(witnesses[0]["about"], "n0 starts");
-    let schema = simulator::trace::json_schema();
+    let schema = simulator::internal::trace::json_schema();
     let mut kinds = schema["$defs"]["event"]["allOf"].as_array().unwrap().iter();
     let form = kinds.find(|form| form["if"]["properties"]["kind"]["const"] == "violation");
     validate(witnesses, &form.unwrap()["then"]["properties"]["witnesses"]);

@@ -2,9 +2,9 @@
 
 use crate::server::{Flaw, describe, describe_shop, draw, run};
 use crate::shop::Shop;
-use squall_engine::capsule::{Capsule, compare};
+use squall_engine::internal::capsule::{Capsule, compare};
+use squall_engine::internal::shrink::{Options, ShrinkObserver, ShrinkProgress, shrink};
 use squall_engine::run::RunOptions;
-use squall_engine::shrink::{Options, ShrinkObserver, ShrinkProgress, shrink};
 use squall_engine::workload::Commands;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

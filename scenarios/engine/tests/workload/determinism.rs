@@ -3,7 +3,7 @@
 use crate::server::{Flaw, describe, run};
 use crate::shop::{Command, Outcome, Shop};
 use serde::{Deserialize, Serialize};
-use squall_engine::divergence::compare_reports;
+use squall_engine::internal::divergence::compare_reports;
 use squall_engine::workload::Commands;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 

@@ -2,9 +2,9 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use squall_engine::operation::own::OwnCommand;
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::workload::{command, reply};
+use squall_run::operation::own::OwnCommand;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Debug;
 

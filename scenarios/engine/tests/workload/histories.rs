@@ -2,7 +2,7 @@
 
 use crate::server::{Flaw, describe, describe_shop, draw, run};
 use crate::shop::{Command, Outcome, Shop};
-use checker::history::jsonl;
+use checker::internal::history::jsonl;
 use squall_engine::workload::{Call, Commands, Verdict, read_calls};
 use std::error::Error;
 

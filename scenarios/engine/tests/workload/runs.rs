@@ -3,10 +3,10 @@
 use crate::server::{Flaw, describe, describe_shop, draw, register, run};
 use crate::shop::{Command, Outcome, Shop};
 use serde_json::{Value, json};
-use squall_engine::account::find_omissions;
+use squall_engine::internal::account::find_omissions;
+use squall_engine::internal::tally::Tally;
 use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario;
-use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::workload::{Commands, Workload};
 

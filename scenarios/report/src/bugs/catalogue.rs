@@ -5,7 +5,8 @@ use squall_base::program;
 use squall_base::text::layout::Layout;
 use squall_base::text::table::Table;
 use squall_base::text::wrapped;
-use squall_engine::system::{Info, NotPlanted, PlantedBug};
+use squall_run::run::registry::Info;
+use squall_run::system::{NotPlanted, PlantedBug};
 use std::fmt::Write as _;
 
 /// One element of the JSON array that `squall bugs list` prints.

@@ -7,7 +7,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::table::Table;
 use squall_base::text::{counted, span, wrapped};
 use squall_base::{TOOL, exit};
-use squall_engine::scenario::Scenario;
+use squall_scenario::scenario::Scenario;
 use squall_search::bugs::{BugReport, Quantile, median_of_medians};
 use squall_search::store::trials;
 use std::fmt::Write as _;

@@ -110,8 +110,8 @@ impl BugsResult {
             tool: TOOL,
             exit_code: match signal {
                 Some(code) => code,
-                None if bugs.iter().any(fooled) => squall_engine::verdict::FailureKind::Safety.exit_code(),
-                None if bugs.iter().any(missed) => squall_engine::verdict::FailureKind::Inconclusive.exit_code(),
+                None if bugs.iter().any(fooled) => squall_run::verdict::FailureKind::Safety.exit_code(),
+                None if bugs.iter().any(missed) => squall_run::verdict::FailureKind::Inconclusive.exit_code(),
                 None => exit::PASSED,
             },
             interrupted: signal.is_some(),

@@ -7,7 +7,7 @@ use crate::sweep::document::SweepResult;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
-use squall_engine::judge::Judgement;
+use squall_engine::internal::judge::Judgement;
 use squall_search::campaign::{FailureStatus, Night};
 use squall_search::commit;
 use squall_search::findings::retry::RetryResult;

@@ -3,7 +3,7 @@
 use crate::campaign;
 use crate::html::{STYLE, escape, pair_map};
 use crate::retried::describe_status;
-use checker::sort;
+use checker::internal::sort;
 use serde::Serialize;
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
@@ -13,7 +13,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, plural, span};
-use squall_engine::pairs::Pairs;
+use squall_engine::internal::pairs::Pairs;
 use squall_search::campaign::{FailureStatus, Ledger, NightSummary};
 use squall_search::commit;
 use squall_search::error::LoadError;

@@ -5,14 +5,14 @@ pub mod findings;
 pub mod isolation;
 
 use checker::history::{History, Import, Note};
-use checker::recorded::test_directory::FoundHistory;
+use checker::internal::recorded::test_directory::FoundHistory;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::plural;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::{exit, plain};
-use squall_engine::verdict::FailureKind;
+use squall_run::verdict::FailureKind;
 use std::path::PathBuf;
 
 /// What a check has shown.

@@ -1,8 +1,8 @@
 //! What a sweep is judged by, apart from the runs that have ended.
 
 use crate::cut::UnfinishedRow;
-use squall_engine::judge::{Evidence, Policy};
-use squall_engine::scenario::Scenario;
+use squall_engine::internal::judge::{Evidence, Policy};
+use squall_scenario::scenario::Scenario;
 use squall_search::code::Code;
 use squall_search::findings::retry::RetryResult;
 use squall_search::store::header::Header;

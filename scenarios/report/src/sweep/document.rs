@@ -14,14 +14,13 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::{TOOL, plain};
-use squall_engine::account::{self, AssertionCount, Extent, Omission, OperationCount, ProgressCount};
-use squall_engine::expectation::{self, Goal};
-use squall_engine::judge::{Judgement, Policy, judge, list_omissions};
-use squall_engine::pairs::Pairs;
-use squall_engine::scenario::Scenario;
-use squall_engine::tally::Recoveries;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::account::{self, AssertionCount, Extent, Omission, OperationCount, ProgressCount};
+use squall_engine::internal::expectation::{self, Goal};
+use squall_engine::internal::judge::{Judgement, Policy, judge, list_omissions};
+use squall_engine::internal::pairs::Pairs;
+use squall_engine::internal::tally::{Recoveries, Tally};
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::Scenario;
 use squall_search::campaign::KnownFailure;
 use squall_search::code::Code;
 use squall_search::findings::record::ReplaySpec;
@@ -351,10 +350,10 @@ impl SweepResult {
             figures: Vec::new(),
             has_logs: subjects
                 .iter()
-                .any(|subject| squall_engine::system::binding::traits_of(subject.scenario.known.system).has_logs),
+                .any(|subject| squall_run::binding::traits_of(subject.scenario.known.system).has_logs),
             has_own_workload: subjects
                 .iter()
-                .any(|subject| squall_engine::run::find_own_workload(&subject.scenario).is_some()),
+                .any(|subject| squall_run::run::find_own_workload(&subject.scenario).is_some()),
             has_elections: subjects
                 .iter()
                 .all(|subject| subject.scenario.known.properties.contains(&"election-safety")),

@@ -6,8 +6,8 @@
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
-use squall_engine::run::{RunOptions, find_own_workload, find_sandbox, guarded};
-use squall_engine::system::own_workload::Figures;
+use squall_run::run::{RunOptions, find_own_workload, find_sandbox, guarded};
+use squall_run::system::own_workload::Figures;
 use squall_search::subject::Subject;
 
 /// The figures of one run.

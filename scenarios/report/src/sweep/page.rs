@@ -6,9 +6,9 @@ use crate::html::{STYLE, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, span};
-use squall_engine::judge::Judgement;
-use squall_engine::recovery::Milestone;
-use squall_engine::tally::{RECOVERY_BOUNDS, Recoveries};
+use squall_engine::internal::judge::Judgement;
+use squall_engine::internal::tally::{RECOVERY_BOUNDS, Recoveries};
+use squall_run::recovery::Milestone;
 use squall_search::store::failures;
 use squall_story::view::hash_of;
 use std::fmt::Write as _;
@@ -353,8 +353,8 @@ fn left_out(all: usize, shown: usize, what: &str) -> String {
 mod tests {
     use super::*;
     use squall_base::text::layout::Layout;
-    use squall_engine::situations::{Situation, Situations};
-    use squall_engine::tally::Tally;
+    use squall_engine::internal::tally::Tally;
+    use squall_run::situations::{Situation, Situations};
     use squall_search::subject::Loader;
     use squall_search::sweep::SweepReport;
 
@@ -363,7 +363,7 @@ mod tests {
     fn scenarios_may_list_different_situations() {
         raft_kv::known();
         let names = ["calm", "storm"].map(str::to_owned);
-        let subjects = Loader::new(squall_engine::system::default())
+        let subjects = Loader::new(squall_run::run::registry::default())
             .load_all(&names)
             .unwrap_or_else(|_| panic!("they are built in"));
         let tally = |situation| {
@@ -384,7 +384,7 @@ mod tests {
             &subjects,
             &report,
             Vec::new(),
-            crate::sweep::circumstances::Circumstances::new(squall_engine::judge::Policy::Particular, 1),
+            crate::sweep::circumstances::Circumstances::new(squall_engine::internal::judge::Policy::Particular, 1),
         );
         let page = result.page(Path::new("nowhere"));
         let row = |name: &str| {

@@ -4,7 +4,7 @@ use crate::artifacts::PageStory;
 use crate::shrink::ShrinkSummary;
 use serde::Deserialize;
 use squall_base::notices::{Notices, attempt};
-use squall_engine::capsule::system_text;
+use squall_engine::internal::capsule::system_text;
 use squall_search::shard_folders::ShardOutput;
 use squall_search::store::{failures, files};
 use squall_search::sweep::Group;

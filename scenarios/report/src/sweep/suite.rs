@@ -5,7 +5,7 @@ use crate::sweep::document::SweepResult;
 use squall_base::program;
 use squall_base::text::style::strip_str;
 use squall_base::text::{counted, grouped};
-use squall_engine::judge::Judgement;
+use squall_engine::internal::judge::Judgement;
 use squall_search::subject::Subject;
 
 impl SweepResult {

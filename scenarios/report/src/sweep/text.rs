@@ -13,7 +13,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, DIM};
 use squall_base::text::table::Table;
 use squall_base::text::{compact, counted, grouped, indented, span, wrapped};
-use squall_engine::judge::{Doubt, Judgement};
+use squall_engine::internal::judge::{Doubt, Judgement};
 use squall_search::store::failures;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, indented, wrapped};
-use squall_engine::scenario::Scenario;
+use squall_scenario::scenario::Scenario;
 use squall_search::sweep::SweepReport;
 
 /// The maximum number of scenarios listed individually.
@@ -44,8 +44,8 @@ impl ScenarioGaps {
         let rows = scenarios.zip(&report.thin).zip(&report.scenarios);
         let thin = rows.filter(|((_, thin), _)| !thin.is_empty());
         let of = |((scenario, thin), tally): (
-            (&'a Scenario, &Vec<squall_engine::expectation::MissedGoal>),
-            &squall_engine::tally::Tally,
+            (&'a Scenario, &Vec<squall_engine::internal::expectation::MissedGoal>),
+            &squall_engine::internal::tally::Tally,
         )| Self {
             scenario: scenario.name.clone(),
             runs: tally.runs,

@@ -1,7 +1,8 @@
 //! A node's log in memory, as far as it was reported. The node's own snapshots do not shorten it.
 
 use checker::properties::EntryMark;
-use simulator::trace::events::{LogMark, RetainedLog};
+use simulator::internal::trace::events::RetainedLog;
+use simulator::trace::events::LogMark;
 use std::collections::VecDeque;
 
 #[derive(Clone, Debug)]

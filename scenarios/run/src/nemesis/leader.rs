@@ -4,7 +4,8 @@
 //! again soon after a majority has answered. The guess only aims faults and requests: no verdict depends on it, and a
 //! wrong one merely gives another legal run.
 
-use simulator::{Duration, NodeId, Step, StepKind, Time, Traffic};
+use simulator::internal::Traffic;
+use simulator::{Duration, NodeId, Step, StepKind, Time};
 
 /// After so many answered broadcasts, a node leads however slowly they have come. A candidate is seldom
 /// refused that often.

@@ -26,9 +26,9 @@ pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub(crate) use leader::LeaderGuess;
 pub use trigger::{PendingAction, Triggers};
 
-use checker::sort;
+use checker::internal::sort;
 use lasting::Lasting;
-use simulator::exposure::Domain;
+use simulator::Domain;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 use squall_scenario::harness::HostedProcess;
 use squall_scenario::parameters::Parameters;

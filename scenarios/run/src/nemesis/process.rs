@@ -1,7 +1,7 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, translate_target};
-use simulator::supervisor::{Stop, StopSignal, ThreadHold};
+use simulator::internal::supervisor::{Stop, StopSignal, ThreadHold};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 use squall_scenario::scenario::{self, DurationRange, FaultKind, Identity};
 

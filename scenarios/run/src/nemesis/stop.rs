@@ -1,7 +1,7 @@
 //! Faults of the processes of a system file: which process a `stop` hits, and which nodes an upgrade does.
 
 use super::{Planner, translate_target};
-use simulator::supervisor::Stop;
+use simulator::Stop;
 use simulator::{FaultAction, NodeId, Time};
 use squall_scenario::harness::HostedProcess;
 use squall_scenario::scenario::{DurationRange, Signalling, Target};

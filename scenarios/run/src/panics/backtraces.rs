@@ -55,7 +55,6 @@ pub(super) fn capture(place: &str, message: &str) {
 
 /// Returns the whole backtrace of a failure, if this process has captured it and is to pass it on to its parent. A
 /// forked process inherits the copies that its parent has, so symbols are looked up once for each place.
-#[doc(hidden)]
 pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
     // Only a panic has a file and a text.
     file_and_text(&failure.signature, &failure.message)?;
@@ -65,7 +64,6 @@ pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
 }
 
 /// Keeps what [`find_new_backtrace`] has returned in the process that made a run.
-#[doc(hidden)]
 pub fn add_backtrace(failure: &Failure, backtrace: String) {
     let mut by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
     by_place.entry(failure.rule().to_owned()).or_default().push(Captured {
@@ -240,7 +238,7 @@ mod tests {
              7: resume\n at {root}/scenarios/run/src/run/phases.rs:6\n8: main\n at /vsr/src/main.rs:7\n"
         );
         let with_names = "2: core::panicking::panic_fmt\n3: vsr::handle\n4: squall_run::kit::apply\n\
-                          5: <vsr::Node as simulator::Process>::on_message\n6: simulator::world::World<P>::step\n\
+                          5: <vsr::Node as simulator::Process>::on_message\n6: simulator::World<P>::step\n\
                           7: squall_run::run::execute\n8: vsr::main\n";
         let kept = |frames: &str| -> String {
             let trimmed = trim(&format!("{machinery}{frames}"));

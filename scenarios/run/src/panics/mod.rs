@@ -80,13 +80,11 @@ fn install_hook() {
 }
 
 /// Ends a run from within one of its events: unwinds to [`caught`], which returns `failure`.
-#[doc(hidden)]
 pub fn raise(failure: Failure) -> ! {
     std::panic::resume_unwind(Box::new(failure))
 }
 
 /// Keeps the first panic of some threads, even if they catch it. Later ones usually follow from it.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct FirstPanic(Arc<KeptPanic>);
 
@@ -134,7 +132,6 @@ pub struct Swallowed((String, String));
 
 impl Swallowed {
     /// Stands for a panic that the hook has not seen, because the code under test has replaced it.
-    #[doc(hidden)]
     pub fn unseen(message: String, near: Option<&Location<'_>>) -> Self {
         Self((message, near.map_or_else(|| "unknown".to_owned(), place)))
     }
@@ -145,7 +142,6 @@ impl Swallowed {
     }
 
     /// Returns the panic's message, and its file and line.
-    #[doc(hidden)]
     pub fn message_and_place(&self) -> &(String, String) {
         &self.0
     }
@@ -178,7 +174,6 @@ fn failure_at(place: &str, message: &str) -> Failure {
 
 /// Returns the file and the text of a panic, given its failure's signature and message. Unlike the line, they survive
 /// unrelated edits. Returns `None` for other failures.
-#[doc(hidden)]
 pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a str, &'a str)> {
     let (PANIC | HARNESS, place) = signature.split_once('/')? else {
         return None;
@@ -195,11 +190,11 @@ pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a st
 /// a git dependency and a package alike, and a project under test may use the same directory names.
 fn is_ours(place: &str) -> bool {
     let mut libraries = [
-        simulator::SOURCE,
-        simulator::TRACE_SOURCE,
-        checker::SOURCE,
-        checker::CORE_SOURCE,
-        checker::HISTORY_SOURCE,
+        simulator::internal::SOURCE,
+        simulator::internal::TRACE_SOURCE,
+        checker::internal::SOURCE,
+        checker::internal::CORE_SOURCE,
+        checker::internal::HISTORY_SOURCE,
     ]
     .into_iter()
     .filter_map(crate_folder);

@@ -4,7 +4,7 @@ use crate::operation::Operation;
 use crate::system::quorums::Quorums;
 use crate::system::{Inspector, Runnable, Survivors};
 use crate::workloads::WorldOf;
-use checker::sort;
+use checker::internal::sort;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
 use squall_scenario::scenario::{Assumptions, PermanentLoss};
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@
 use super::Run;
 use crate::situations::Situation;
 use crate::system::Runnable;
-use simulator::volume::FileRule;
+use simulator::internal::volume::FileRule;
 use simulator::{DiskEffect, NodeId};
 
 /// For each effect that loses something: what happened to the nodes, what they have to do about it, and what else a

@@ -7,7 +7,6 @@ use simulator::Process;
 /// A method of a system's [`Process`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct Handler {
     /// The kinds of the events at a node for which it is called.
     pub kinds: &'static [&'static str],

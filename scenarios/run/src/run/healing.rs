@@ -5,7 +5,7 @@
 use super::{Checked, Run};
 use crate::situations::bit;
 use crate::system::Runnable;
-use checker::sort;
+use checker::internal::sort;
 use simulator::{CutId, NodeId, Stream};
 
 /// The first ID for what is left of the cuts, between those of triggered faults and of permanent losses.

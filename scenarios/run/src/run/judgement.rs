@@ -7,10 +7,10 @@ use super::LINEARIZABLE;
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::history::{self, ClientHistory};
 use checker::history::OperationId;
+use checker::internal::unwritten;
 use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict};
 use checker::models::ModelMismatch;
-use checker::unwritten;
-use simulator::trace::events::{HistoryChecked, HistoryVerdict};
+use simulator::internal::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 use squall_scenario::scenario::Model;
 

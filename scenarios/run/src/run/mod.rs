@@ -63,7 +63,6 @@ mod steady_warnings;
 mod tested;
 mod watch;
 
-#[doc(hidden)]
 pub use crate::timetable::Timetable;
 pub use allowance::SizeLimit;
 pub use branch::Branch;

@@ -10,7 +10,7 @@ use crate::system::own_workload::{FinishedRun, OperationRecord, OrderClue, OwnWo
 use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use crate::workloads::client::Client;
 use crate::workloads::history::{ClientHistory, EffectIndexes};
-use checker::sort;
+use checker::internal::sort;
 use simulator::{ClientId, Step};
 use std::hint::cold_path;
 

@@ -11,7 +11,7 @@ use crate::system::hooks::{HostHooks, TestScript};
 use crate::system::{Cluster, Inspector, Runnable, Survivors};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
-use simulator::pulse::Stage;
+use simulator::internal::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
 use squall_scenario::harness::find_aim;
 use squall_scenario::scenario::PermanentLoss;

@@ -8,8 +8,8 @@ use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{Loss, OperationRecord, OwnWorkload};
 use crate::verdict::Failure;
 use crate::workloads::history;
-use checker::sort;
-use simulator::supervisor::{Restart, Shutdown};
+use checker::internal::sort;
+use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, FaultAction, FaultClass, NodeId, Target, Time};
 
 /// The subject under which a report counts a [`Loss::Allowed`].

@@ -16,7 +16,6 @@ use std::borrow::Cow;
 /// Whether a screened run makes the system's [conformance](crate::system::OwnProperty::conformance) checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub enum Conformance {
     /// The report is that of [`guarded`](super::guarded).
     Checked,
@@ -25,7 +24,6 @@ pub enum Conformance {
 }
 
 /// Like [`guarded`](super::guarded), but faster if the run passes and slower if it fails.
-#[doc(hidden)]
 pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> RunReport {
     super::heap::keep_freed_memory();
     let in_full = RunRequest::new(scenario, seed, options);

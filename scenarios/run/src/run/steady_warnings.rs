@@ -10,7 +10,6 @@ const SEEDS: u64 = 16;
 
 /// Warns of what `expect.steady` leaves unchecked. Unless the scenario `is_chosen` by the user, a system need not
 /// promise anything.
-#[doc(hidden)]
 pub fn find_steady_warnings(scenario: &Scenario, is_chosen: bool) -> Vec<Warning> {
     if !scenario.expect.is_steady {
         return Vec::new();

@@ -3,7 +3,7 @@
 //! The counts are in `squall-engine`. This part is needed after every run, so it lies in a crate that is optimised.
 
 use super::RunReport;
-use checker::sort;
+use checker::internal::sort;
 use squall_scenario::features::Feature;
 use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;

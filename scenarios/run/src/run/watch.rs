@@ -14,8 +14,8 @@ use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
-use simulator::pulse::Stage;
-use simulator::trace::events::{StatusChanged, Verdict, Violated};
+use simulator::internal::pulse::Stage;
+use simulator::internal::trace::events::{StatusChanged, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
 use std::hint::cold_path;
 use std::num::NonZeroU64;
@@ -388,7 +388,7 @@ impl<S: Runnable> Run<'_, S> {
         }
         let one_state = self.system.inspector().state(one_process);
         let other_state = self.system.inspector().state(other_process);
-        let differing: Vec<&String> = checker::sort::distinct(one_state.keys().chain(other_state.keys()))
+        let differing: Vec<&String> = checker::internal::sort::distinct(one_state.keys().chain(other_state.keys()))
             .into_iter()
             .filter(|name| one_state.get(*name) != other_state.get(*name))
             .collect();

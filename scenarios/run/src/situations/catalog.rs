@@ -129,7 +129,6 @@ pub struct Sometimes {
 static DECLARED: [OnceLock<Sometimes>; SITUATIONS_MAX - Situation::ALL.len()] = [const { OnceLock::new() }; _];
 
 /// The maximum number of situations in a program.
-#[doc(hidden)]
 pub const SITUATIONS_MAX: usize = 128;
 
 impl Situation {

@@ -8,7 +8,7 @@ pub use super::traits::{Declaration, Traits};
 use super::own_workload::FinishedRun;
 use crate::activity::Activity;
 use crate::verdict::Failure;
-use simulator::supervisor::Restart;
+use simulator::internal::supervisor::Restart;
 use simulator::{ClientOf, Duration, Exposure, FaultAction, NodeId, Process, Time, World};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;

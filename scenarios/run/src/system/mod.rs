@@ -30,7 +30,6 @@ pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 pub(crate) use runnable::{Inspector, Runnable};
 pub use squall_scenario::scenario::{Assumptions, DataLoss, SystemShape};
-#[doc(hidden)]
 pub use state_machine::StateMachine;
 pub use steadiness::Steadiness;
 pub use survivors::{NodeProgress, Obstacle, Survivors};
@@ -53,7 +52,6 @@ pub type ResponseOf<S> = <<S as System>::Process as Process>::Response;
 pub type ConfigOf<S> = <<S as System>::Process as Process>::Config;
 
 /// The default of [`System::shares`].
-#[doc(hidden)]
 pub const GENERIC_SHARES: &[(&str, u32)] = include!("shares.in");
 
 /// The largest of a system's [shares](System::shares). A larger one counts as this.

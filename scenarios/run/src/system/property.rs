@@ -8,7 +8,7 @@ use super::Cluster;
 use super::survivors::Nodes;
 use super::watched::{UNSEEN, Watched};
 use crate::verdict::FailureKind;
-pub(crate) use simulator::trace::events::Witness;
+pub(crate) use simulator::internal::trace::events::Witness;
 use simulator::{NodeId, Process, Step, Time};
 use std::rc::Rc;
 

@@ -35,7 +35,6 @@ impl Quorums {
 }
 
 /// Returns whether a majority is left in every set of voters that `commands` can produce from `voters`, in any order.
-#[doc(hidden)]
 pub fn keeps_majority(voters: &[u16], commands: &[Operation], is_gone: &dyn Fn(u16) -> bool) -> bool {
     survives_single_changes(voters, commands, is_gone)
         && commands.iter().all(|command| match command {

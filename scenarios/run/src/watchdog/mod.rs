@@ -19,7 +19,7 @@ pub use progress::{RunUnderWay, WatchedRun, is_abandoned, left_behind, under_way
 use crate::verdict::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};
 use simulator::Endpoint;
-use simulator::pulse::{Beat, Stage};
+use simulator::internal::pulse::{Beat, Stage};
 use squall_scenario::scenario::{Scenario, Setting, SettingValue};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};

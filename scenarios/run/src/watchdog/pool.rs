@@ -206,7 +206,6 @@ impl<J, T: Send + 'static> Worker<J, T> {
 
     /// Like [`send`](Self::send), but the caller sees the result only when it next wakes, within a moment. Waking it
     /// for each result would add much to the cost of short jobs.
-    #[doc(hidden)]
     pub fn send_quietly(&self, result: T) {
         self.sender.send_quietly(Message::Done(Box::new(result)));
     }

@@ -1,7 +1,7 @@
 //! What each thread shows of the run that it is making, and the list of all such threads in the process.
 
 use super::{Awaited, Position};
-use simulator::pulse::{Beat, Pulse, Stage};
+use simulator::internal::pulse::{Beat, Pulse, Stage};
 use squall_base::clock::{BusyMeter, ThreadHandle};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
@@ -140,7 +140,6 @@ impl WatchedRun {
     }
 
     /// Shows how far `delegate` has come, which makes the run while this thread waits. The watchdog measures its time.
-    #[doc(hidden)]
     pub fn follow(&self, delegate: &ThreadHandle, beat: Beat) {
         let mut state = lock(&self.0.state);
         // One event may have many delegates in turn, whose total times have nothing to do with each other.

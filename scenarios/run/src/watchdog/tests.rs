@@ -1,7 +1,7 @@
 //! The pool with made-up jobs. Real runs are watched in the tests of the command line and of `check!`.
 
 use super::*;
-use simulator::pulse::Pulse;
+use simulator::internal::pulse::Pulse;
 use squall_base::clock::ThreadStopwatch;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

@@ -23,7 +23,7 @@ use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
 use crate::system::{Answer, Attempt, Runnable};
 use serde_json::Value;
-use simulator::trace::events::{Invoke, Return};
+use simulator::internal::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 use std::hint::cold_path;
 

@@ -8,13 +8,12 @@ use crate::operation::objects::{
 };
 use crate::operation::{Key, Operation, Reply};
 use checker::history::{Clock, History, Op, OperationId, Output, OwnedValue, Value};
-use checker::linearizability::precompiled::Precompiled;
-use checker::linearizability::{Guide, Options, Report, check_guided};
-use checker::models::{
-    AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, ModelMismatch, Orders, Set, Transactions,
-};
+use checker::internal::linearizability::{Guide, Precompiled, check_guided};
+use checker::internal::models::{EventLog, Orders, Transactions};
+use checker::internal::sort;
+use checker::linearizability::{Options, Report};
+use checker::models::{AppendList, Bank, Collection, Counter, KeyValue, Lock, ModelMismatch, Set};
 use checker::properties::Observation;
-use checker::sort;
 use squall_scenario::scenario::Model;
 use std::borrow::Cow;
 use std::sync::LazyLock;

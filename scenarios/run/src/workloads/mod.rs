@@ -27,7 +27,7 @@ use crate::system::{Answer, Attempt, Runnable};
 use client::Client;
 use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
-use simulator::process::Polled;
+use simulator::internal::process::Polled;
 use simulator::{ClientContext, Duration, NodeId, Process, Time, World};
 use squall_scenario::scenario::ScriptedOrder;
 use std::ops::{Deref, DerefMut};

@@ -105,7 +105,7 @@ impl Shown {
     /// Returns the first offsets below the end whose records nobody has seen.
     fn list_gaps(&self) -> Vec<u64> {
         const GAPS_MAX: usize = 1 << 16;
-        let taken = checker::sort::distinct(self.offsets.values().copied());
+        let taken = checker::internal::sort::distinct(self.offsets.values().copied());
         let all = 0..taken.last().copied().unwrap_or(0);
         all.filter(|offset| taken.binary_search(offset).is_err())
             .take(GAPS_MAX)

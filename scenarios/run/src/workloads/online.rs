@@ -9,10 +9,12 @@ use super::boxed_model::BoxedModel;
 use super::client::{Client, OperationRecord};
 use super::history::{CheckerOp, bank, is_query, output, owned_value};
 use checker::history::{History, Op, Output, Value};
-use checker::linearizability::{CallId, InOrder, OnlineCheck, OnlineVerdict, Steps};
-use checker::models::{AppendList, Collection, Counter, EventLog, KeyValue, Lock, Model, Orders, Set, Transactions};
+use checker::internal::linearizability::InOrder;
+use checker::internal::models::{EventLog, Orders, Transactions};
+use checker::internal::sort;
+use checker::linearizability::{CallId, OnlineCheck, OnlineVerdict, Steps};
+use checker::models::{AppendList, Collection, Counter, KeyValue, Lock, Model, Set};
 use checker::properties::Observation;
-use checker::sort;
 use squall_scenario::scenario;
 
 /// The maximum number of configurations kept per key when checking without the log order. A configuration is a state

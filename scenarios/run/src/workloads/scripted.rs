@@ -5,7 +5,7 @@ use super::client::{operation_to_json, reply_to_json};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
 use crate::system::{Answer, Attempt, Runnable};
-use simulator::trace::events;
+use simulator::internal::trace::events;
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 use squall_scenario::scenario::{Order, ScriptedOrder};
 

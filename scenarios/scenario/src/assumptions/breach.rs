@@ -12,7 +12,7 @@ use crate::spec::sections::Damage;
 use crate::syntax::quantity::{duration, ratio};
 use crate::syntax::units::WHOLE;
 use crate::syntax::warning::Warning;
-use simulator::fault::Hazard;
+use simulator::internal::fault::Hazard;
 use simulator::{Exposure, FaultAction, FaultClass};
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use crate::assumptions::shape::SystemShape;
 use crate::spec::fault::FaultKind;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
-use simulator::exposure::Domain;
+use simulator::Domain;
 
 impl SystemShape {
     /// Takes out or redirects the faults from number `first` on. If one node may restart, it is `victim`.

@@ -9,7 +9,6 @@ use std::sync::{Mutex, PoisonError};
 
 /// Something that happens in any system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Cue {
     /// `sent:…`: a node sends such a message to other nodes. The sender is observed, once for each event.
     Sent(Kinds),

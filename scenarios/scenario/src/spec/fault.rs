@@ -15,8 +15,8 @@ use crate::spec::range::DurationRange;
 use crate::spec::rate::Rate;
 use crate::spec::target::Target;
 use description::{DownLimit, Field};
-use simulator::exposure::Domain;
-use simulator::fault::Hazard;
+use simulator::Domain;
+use simulator::internal::fault::Hazard;
 
 /// One `[[fault]]` section. Faults fire only during `time.chaos`, and all of them heal when it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

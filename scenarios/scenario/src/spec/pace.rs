@@ -46,7 +46,6 @@ impl Pace {
     }
 
     /// Like [`of_scenario`](Self::of_scenario), for a system with its own election timeout.
-    #[doc(hidden)]
     pub fn with_election(scenario: &Scenario, election: DurationRange) -> Self {
         let cluster = Cluster {
             election,

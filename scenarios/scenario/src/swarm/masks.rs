@@ -10,7 +10,7 @@ use crate::spec::sections::{Cluster, Order, PermanentLoss};
 use crate::spec::setting::SettingValue;
 use crate::swarm::draws::{Draws, SwarmMask};
 use crate::syntax::units::MILLISECOND;
-use simulator::exposure::Domain;
+use simulator::Domain;
 
 /// The size of a large value, in bytes.
 pub(super) const LARGE: u64 = 16 << 10;

@@ -40,7 +40,6 @@ pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
 }
 
 /// Returns only the warnings about the system's assumptions. A scenario that expects a violation means to break them.
-#[doc(hidden)]
 pub fn find_breach_warnings(scenario: &Scenario) -> Vec<Warning> {
     let variants: Vec<Scenario> = list_variants(scenario).collect();
     warn_of_breaches(scenario, &variants)

@@ -1,7 +1,7 @@
 //! Finds the scripted faults (those with `at`) that other scripted faults may keep from happening as written.
 //!
 //! This is a forecast from the file alone. Faults that repeat or wait for a situation can be in the way too, which only
-//! a run shows: see `squall::run::Deviation`.
+//! a run shows: see `squall_run::run::Deviation`.
 
 use crate::spec::fault::description::NodeState;
 use crate::spec::fault::{Fault, FaultKind, When};

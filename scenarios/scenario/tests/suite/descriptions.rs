@@ -1,7 +1,8 @@
 //! Every key is described.
 
 use raft_kv::known;
-use squall_engine::scenario::{CLUSTER_KEYS, Model, keys, parse};
+use squall_engine::scenario::{Model, parse};
+use squall_scenario::scenario::{CLUSTER_KEYS, keys};
 
 #[test]
 fn every_key_has_a_sentence() {

@@ -1,7 +1,7 @@
 //! Tests that ineffective settings are reported with their location, and that effective ones are not.
 
 use squall_engine::scenario::parse;
-use squall_engine::scenario::*;
+use squall_scenario::scenario::*;
 
 fn idle_in(text: &str) -> Vec<(String, String)> {
     let text = format!("schema = \"squall-scenario/1\"\nname = \"idle\"\n{text}");

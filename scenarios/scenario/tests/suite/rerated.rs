@@ -1,7 +1,7 @@
 //! The rates that a swarm is expected to reach follow its overrides.
 
 use squall_engine::scenario::parse;
-use squall_engine::scenario::*;
+use squall_scenario::scenario::*;
 
 const FILE: &str = "schema = \"squall-scenario/1\"\nname = \"few\"\n[swarm]\nshare = \"20%\"\n[expect]\n\
                         fired = [{ name = \"crash\", rate = \"1/4\" }, \"loss\"]\n\

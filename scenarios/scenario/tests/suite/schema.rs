@@ -2,7 +2,7 @@
 
 use raft_kv::builtin;
 use serde_json::Value;
-use squall_engine::scenario::*;
+use squall_scenario::scenario::*;
 
 /// Checks a value against the few keywords that our schemas use. This is not a general validator.
 fn fits(schema: &Value, value: &Value) -> bool {

@@ -1,10 +1,10 @@
 //! Tests that drawn scenarios are valid, determined by the seed, varied and overridable.
 
 use raft_kv::find;
-use squall_engine::scenario::{self, FaultKind, Flip, Operator, Scenario, SettingValue, log};
-use squall_engine::scenario::{Choice, parse};
-use squall_engine::swarm::*;
-use squall_engine::verdict::RECOVERS;
+use squall_run::verdict::RECOVERS;
+use squall_scenario::scenario::{self, FaultKind, Flip, Operator, Scenario, SettingValue, log};
+use squall_scenario::scenario::{Choice, parse};
+use squall_scenario::swarm::*;
 
 fn swarm(overrides: &[(&str, &str)]) -> Scenario {
     builtin("swarm", overrides)
@@ -197,8 +197,10 @@ fn every_two_ingredients_that_do_not_conflict_meet_in_a_few_rounds() {
     let mut met = vec![vec![false; all.len()]; all.len()];
     for seed in 0..1_000 {
         let drawn = drawn(&scenario, seed);
-        let features =
-            squall_engine::features::Feature::of_run(&drawn, &squall_engine::parameters::Parameters::new(&drawn, seed));
+        let features = squall_scenario::features::Feature::of_run(
+            &drawn,
+            &squall_scenario::parameters::Parameters::new(&drawn, seed),
+        );
         let chosen = ingredients::choose(&all, swarm, seed, &[]);
         // A feature counts only if the drawn scenario really has it.
         let is_on = |at: &usize| match all[*at].feature {

@@ -4,12 +4,12 @@
 //! an ordinary, smaller scenario.
 
 use serde::{Serialize, Serializer};
+use simulator::Domain;
 use simulator::FaultClass;
-use simulator::exposure::Domain;
-use squall_engine::recovery::RECOVERS;
-use squall_engine::run::LINEARIZABLE;
-use squall_engine::scenario::{Choice, DurationRange, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};
-use squall_engine::swarm;
+use squall_run::recovery::RECOVERS;
+use squall_run::run::LINEARIZABLE;
+use squall_scenario::scenario::{Choice, DurationRange, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};
+use squall_scenario::swarm;
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -181,7 +181,7 @@ fn reset_to_defaults(scenario: &mut Scenario) {
 mod tests {
     use super::*;
     use raft_kv::builtin;
-    use squall_engine::scenario::parse;
+    use squall_scenario::scenario::parse;
 
     /// Every ablation of every scenario survives a round trip through text, and is idempotent.
     #[test]

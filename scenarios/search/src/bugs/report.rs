@@ -4,10 +4,10 @@
 
 use super::{Finding, Trial};
 use serde::Serialize;
-use squall_engine::checker::sort;
-use squall_engine::recovery::RECOVERS;
-use squall_engine::run::LINEARIZABLE;
-use squall_engine::system::PlantedBug;
+use squall_engine::checker::internal::sort;
+use squall_run::recovery::RECOVERS;
+use squall_run::run::LINEARIZABLE;
+use squall_run::system::PlantedBug;
 
 /// The trials of one bug, in the order of their ranges.
 #[derive(Clone, Debug, Serialize)]

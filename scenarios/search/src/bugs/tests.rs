@@ -1,8 +1,8 @@
 use super::*;
 use raft_kv::find;
 use squall_base::deadlines::NEVER;
-use squall_engine::run::RunOptions;
-use squall_engine::scenario::parse;
+use squall_run::run::RunOptions;
+use squall_scenario::scenario::parse;
 use std::sync::atomic::AtomicBool;
 
 fn scenario(name: &str) -> Scenario {
@@ -108,7 +108,7 @@ fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss()
         bug: Some(hidden),
         ..RunOptions::default()
     };
-    let mut failures = (0..3).filter_map(|seed| squall_engine::run::run(&blind, seed, options).failure);
+    let mut failures = (0..3).filter_map(|seed| squall_run::run::run(&blind, seed, options).failure);
     assert!(failures.any(|failure| failure.property == RECOVERS));
     let report = &measured_in("follower-reads", &[hidden], 3, 1)[0];
     assert_eq!(report.times_found(), 1, "{report:?}");
@@ -135,7 +135,7 @@ fn gated_bugs_that_share_their_runs_are_found_by_the_same_run_as_alone() {
 #[test]
 fn a_bug_of_the_ladder_changes_nothing_before_its_gate_opens() {
     let digest = |bug| {
-        squall_engine::run::run(
+        squall_run::run::run(
             &scenario("gusts"),
             1,
             RunOptions {
@@ -157,7 +157,7 @@ fn a_run_that_fails_without_the_bug_too_is_told_and_does_not_find_it() {
         [[fault]]\nkind = \"wipe\"\nidentity = \"old\"\ntarget = \"n0\"\nat = \"500ms\"\nfor = \"100ms\"";
     let wiped = parse("wiped", text, &[], &raft_kv::known()).unwrap();
     let plan = Plan {
-        bugs: &[squall_engine::system::of(&wiped).bug("L2").unwrap()],
+        bugs: &[squall_run::run::registry::of(&wiped).bug("L2").unwrap()],
         scenarios: std::slice::from_ref(&wiped),
         budget: NEVER,
         blind_budget: Duration::ZERO,

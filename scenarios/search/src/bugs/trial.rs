@@ -11,12 +11,12 @@
 use super::{Finding, Plan, RANGE, Trial, TrialKey};
 use crate::explore::{Batch, Candidate, CandidateOutcome, Search, Strategy};
 use squall_base::clock::ThreadStopwatch;
-use squall_engine::recovery::RECOVERS;
-use squall_engine::run::RunOptions;
-use squall_engine::scenario::Scenario;
-use squall_engine::situations::Situation;
-use squall_engine::verdict::FailureKind;
-use squall_engine::watchdog::{PROCESS, TIMEOUT, Worker};
+use squall_run::recovery::RECOVERS;
+use squall_run::run::RunOptions;
+use squall_run::situations::Situation;
+use squall_run::verdict::FailureKind;
+use squall_run::watchdog::{PROCESS, TIMEOUT, Worker};
+use squall_scenario::scenario::Scenario;
 use std::time::Duration;
 
 /// What a search tells its measurement.

@@ -5,7 +5,7 @@
 //! *situations*: named states of the cluster, such as a split vote.
 
 use super::Ledger;
-use squall_engine::tally::Tally;
+use squall_engine::internal::tally::Tally;
 
 /// The number of nights that count as recent.
 const RECENT_NIGHTS: usize = 3;

@@ -15,8 +15,8 @@ use crate::sweep::SweepState;
 use crate::sweep::journal::{Record, Took};
 use serde::{Deserialize, Serialize};
 use squall_base::signatures::was_once;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::tally::Tally;
+use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
 /// One line of a campaign's ledger.

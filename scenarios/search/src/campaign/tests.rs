@@ -2,7 +2,7 @@ use super::choice::{Reason, Share, next, reasons};
 use super::*;
 use crate::sweep::{Group, SweepReport};
 use simulator::FaultClass;
-use squall_engine::verdict::FailureKind;
+use squall_run::verdict::FailureKind;
 
 fn night(build: &str) -> Entry {
     Entry::Night(Night {

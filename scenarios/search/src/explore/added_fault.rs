@@ -4,11 +4,11 @@
 //! is a named event that a run can reach, such as the start of an election.
 
 use simulator::{Stream, Time};
-use squall_engine::scenario::{
+use squall_run::situations::Situation;
+use squall_scenario::scenario::{
     Direction, DurationRange, Fault, FaultKind, Scenario, Side, Split, Target, Trigger, When,
 };
-use squall_engine::situations::Situation;
-use squall_engine::swarm::scales::{Scales, around, within};
+use squall_scenario::swarm::scales::{Scales, around, within};
 
 /// How often an added fault may fire in one run.
 const FIRINGS_MAX: u32 = 4;

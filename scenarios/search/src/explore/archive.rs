@@ -14,7 +14,7 @@
 use super::candidate::{Candidate, CandidateOutcome};
 use super::draw_weighted;
 use simulator::{Ratio, Stream, Time};
-use squall_engine::situations::{ClusterShape, Landmark, SITUATIONS_MAX, Situation};
+use squall_run::situations::{ClusterShape, Landmark, SITUATIONS_MAX, Situation};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

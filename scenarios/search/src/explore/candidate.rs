@@ -8,16 +8,17 @@
 
 use super::added_fault::AddedFault;
 use simulator::{Duration, Time};
-use squall_engine::capsule::ProposedRun;
-use squall_engine::recovery::Milestone;
-use squall_engine::run::{self, Branch, RunOptions, RunReport};
-use squall_engine::scenario::{Choice, Scenario, Timing, Verdict};
-use squall_engine::setup::Parameters;
-use squall_engine::situations::{Landmark, Sighting, Situation};
-use squall_engine::swarm::{self, scales::Scales};
-use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
-use squall_engine::{divergence, expectation};
+use squall_engine::internal::capsule::ProposedRun;
+use squall_engine::internal::tally::Tally;
+use squall_engine::internal::{divergence, expectation};
+use squall_run::recovery::Milestone;
+use squall_run::run::{self, Branch, RunOptions, RunReport};
+use squall_run::setup::Parameters;
+use squall_run::situations::{Landmark, Sighting, Situation};
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::{Choice, Scenario, Timing, Verdict};
+use squall_scenario::swarm;
+use squall_scenario::swarm::scales::Scales;
 
 /// Faults go on for this many elections after a run's last branch.
 const HORIZON: u64 = 6;

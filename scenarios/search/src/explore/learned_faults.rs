@@ -4,7 +4,7 @@
 use super::added_fault::AddedFault;
 use super::candidate::{BranchPoint, CandidateOutcome};
 use simulator::Stream;
-use squall_engine::situations::{SITUATIONS_MAX, Situation};
+use squall_run::situations::{SITUATIONS_MAX, Situation};
 use std::collections::{BTreeMap, VecDeque};
 
 /// For each situation, the latest added faults that came shortly before it.

@@ -8,7 +8,7 @@
 
 use super::draw_weighted;
 use simulator::Stream;
-use squall_engine::situations::Situation;
+use squall_run::situations::Situation;
 use std::collections::BTreeMap;
 
 /// The most situations that one run is equipped for. With more, the ingredients keep each other from having an effect.

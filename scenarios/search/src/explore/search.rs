@@ -17,9 +17,9 @@ use super::warm_up::WarmUp;
 use crate::sweep::schedule::{Job, Schedule, look_up_shares};
 use serde::{Deserialize, Serialize};
 use simulator::{Ratio, Stream, Time};
-use squall_engine::scenario::Scenario;
-use squall_engine::situations::Situation;
-use squall_engine::swarm;
+use squall_run::situations::Situation;
+use squall_scenario::scenario::Scenario;
+use squall_scenario::swarm;
 use std::collections::BTreeMap;
 
 /// The part of the later batches that are plain seeds too.

@@ -3,9 +3,9 @@ use super::needs::Needs;
 use super::*;
 use raft_kv::find;
 use simulator::Time;
-use squall_engine::capsule::Capsule;
-use squall_engine::scenario::parse;
-use squall_engine::situations::{Landmark, Sighting, Situation};
+use squall_engine::internal::capsule::Capsule;
+use squall_run::situations::{Landmark, Sighting, Situation};
+use squall_scenario::scenario::parse;
 
 fn scenario(name: &str) -> Scenario {
     parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap()
@@ -155,7 +155,7 @@ fn a_branch_keeps_late_commands_and_an_expected_failure_is_not_branched() {
     assert!(candidate.resolve(&written).time.chaos_ns > late);
 
     let mut failing = scenario("gusts");
-    failing.expect.verdict = squall_engine::scenario::Verdict::LivenessViolation;
+    failing.expect.verdict = squall_scenario::scenario::Verdict::LivenessViolation;
     let outcomes = Batch::of(Candidate::of_seed(0, 0)).run(&failing, sighted());
     assert_eq!(outcomes[0].branchable_until, Time(0));
 }

@@ -12,8 +12,8 @@ use serde_json::Value;
 use squall_base::file_error::FileError;
 use squall_base::plain;
 use squall_base::seed::parse_seed;
-use squall_engine::capsule::BYTES_MAX;
-use squall_engine::verdict::FailureKind;
+use squall_engine::internal::capsule::BYTES_MAX;
+use squall_run::verdict::FailureKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -21,8 +21,8 @@ use squall_base::atomic_file::{self, FolderLock};
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
 use squall_base::signatures::was_once;
-use squall_engine::capsule::Capsule;
-use squall_engine::checker::sort;
+use squall_engine::checker::internal::sort;
+use squall_engine::internal::capsule::Capsule;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -139,7 +139,7 @@ impl<'a> Findings<'a> {
     fn has_under_older_signature(self, record: &Record) -> bool {
         // Only signatures that name a process have changed, and there may be many records to read.
         let system = record.run.system.as_deref();
-        if !system.is_some_and(|system| squall_engine::system::binding::traits_of(system).processes.is_some()) {
+        if !system.is_some_and(|system| squall_run::binding::traits_of(system).processes.is_some()) {
             return false;
         }
         self.list_open().unwrap_or_default().iter().any(|stored| {
@@ -170,7 +170,7 @@ impl<'a> Findings<'a> {
     fn copy_capsule(self, record: &Record, from: Option<&Path>) -> Result<(), FileError> {
         let Some(from) = from else { return Ok(()) };
         // Copied as text: this build may lack the system or the planted bug that it names.
-        let text = Input::open(from)?.read_whole("a capsule", squall_engine::capsule::BYTES_MAX)?;
+        let text = Input::open(from)?.read_whole("a capsule", squall_engine::internal::capsule::BYTES_MAX)?;
         self.write(&self.capsule_of(record), &text)
     }
 

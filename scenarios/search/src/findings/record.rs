@@ -11,12 +11,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_engine::capsule::system_text;
-use squall_engine::scenario::{self, Scenario};
-use squall_engine::system::binding::{self, Origin};
-use squall_engine::system::{self, Info};
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog;
+use squall_engine::internal::capsule::system_text;
+use squall_run::binding::{self, Origin};
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::watchdog;
+use squall_scenario::scenario::{self, Scenario};
 use std::time::Duration;
 use toml::Table;
 
@@ -68,7 +69,7 @@ impl ReplaySpec {
 
     /// Returns the system that is named, or else `usual`.
     fn find_system(&self, usual: &'static Info) -> Result<&'static Info, LoadError> {
-        let named = self.system.as_deref().map(system::find).transpose();
+        let named = self.system.as_deref().map(registry::find).transpose();
         let named = named.map_err(|error| LoadError::Usage(error.to_string()))?;
         Ok(named.unwrap_or(usual))
     }
@@ -307,7 +308,7 @@ impl Record {
         // The text has the overrides already. They are passed again because they must also win over what a swarm draws.
         let mut scenario = scenario::parse_stored(&self.run.scenario, toml, &self.run.set, known)?;
         binding::bind(&mut scenario, Origin::StoredRun).map_err(LoadError::Unbound)?;
-        let bug = self.run.bug.as_deref().map(|bug| system::of(&scenario).bug(bug));
+        let bug = self.run.bug.as_deref().map(|bug| registry::of(&scenario).bug(bug));
         Ok(Subject {
             name: self.run.scenario.clone(),
             bug: bug.transpose()?,

@@ -1,5 +1,5 @@
 //! Retries a stored finding under the limits that it was found with, and records the result. `sweep --failed` and a
-//! campaign's night both do that here. The search itself is `squall_engine::retry`.
+//! campaign's night both do that here. The search itself is `squall_engine::internal::retry`.
 
 use super::record::Record;
 use super::{Findings, StoredFinding, capsule_beside};
@@ -14,15 +14,15 @@ use serde::Serialize;
 use squall_base::clock::Stopwatch;
 use squall_base::notices::{Notices, attempt};
 use squall_base::signatures;
-use squall_engine::capsule::{Capsule, Expectation};
-use squall_engine::judge::Evidence;
-use squall_engine::retry::{self, Attempt, EndedAttempt, Finding, Hit, Outcome, Retry};
-use squall_engine::scenario::Scenario;
-use squall_engine::system::Info;
-use squall_engine::system::binding;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{self, Cut, PoolOptions, Position};
+use squall_engine::internal::capsule::{Capsule, Expectation};
+use squall_engine::internal::judge::Evidence;
+use squall_engine::internal::retry::{self, Attempt, EndedAttempt, Finding, Hit, Outcome, Retry};
+use squall_engine::internal::tally::Tally;
+use squall_run::binding;
+use squall_run::run::registry::Info;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::watchdog::{self, Cut, PoolOptions, Position};
+use squall_scenario::scenario::Scenario;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

@@ -9,7 +9,7 @@ use serde::Serialize;
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
 use squall_base::shell::quote;
-use squall_engine::verdict::FailureKind;
+use squall_run::verdict::FailureKind;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -8,8 +8,8 @@ use crate::findings::retry::RetryResult;
 use crate::subject::Subject;
 use crate::sweep::SweepReport;
 use crate::sweep::merge::in_turn;
-use squall_engine::checker::sort;
-use squall_engine::scenario::Scenario;
+use squall_engine::checker::internal::sort;
+use squall_scenario::scenario::Scenario;
 
 /// Returns the subjects that ran, and the merged report of their batches. Each batch has its subject's index.
 pub fn merge_batches(

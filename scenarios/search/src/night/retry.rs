@@ -11,8 +11,8 @@ use crate::store::failures;
 use crate::sweep::Group;
 use crate::sweep::isolate::{NOT_STARTED, PROCESS};
 use squall_base::plain;
-use squall_engine::system::binding;
-use squall_engine::watchdog::TIMEOUT;
+use squall_run::binding;
+use squall_run::watchdog::TIMEOUT;
 
 impl NightRunner<'_> {
     /// Retries every failure of the campaign, including fixed ones, which may regress.

@@ -8,7 +8,7 @@ use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
 use squall_base::originals;
 use squall_base::zstd::Compressor;
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 

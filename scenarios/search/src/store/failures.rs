@@ -11,8 +11,8 @@ use simulator::trace::format::TraceHeader;
 use squall_base::atomic_file::{self, FolderLock};
 use squall_base::file_error::FileError;
 use squall_base::originals;
-use squall_engine::capsule::Capsule;
-use squall_engine::checker::sort;
+use squall_engine::checker::internal::sort;
+use squall_engine::internal::capsule::Capsule;
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 

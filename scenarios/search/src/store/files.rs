@@ -5,8 +5,8 @@ use crate::input::{self, Input, Kind};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_base::json_log::LogReader;
-use squall_engine::capsule::{BYTES_MAX, Capsule};
-use squall_engine::system::binding::{self, Origin};
+use squall_engine::internal::capsule::{BYTES_MAX, Capsule};
+use squall_run::binding::{self, Origin};
 
 use std::path::{Path, PathBuf};
 

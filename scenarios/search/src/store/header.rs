@@ -20,10 +20,11 @@ use serde::{Deserialize, Serialize};
 use squall_base::names::is_conformance;
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
-use squall_engine::capsule::system_text;
-use squall_engine::scenario::{self, Scenario};
-use squall_engine::system::binding::{self, Origin};
-use squall_engine::system::{self, Info};
+use squall_engine::internal::capsule::system_text;
+use squall_run::binding::{self, Origin};
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
+use squall_scenario::scenario::{self, Scenario};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The schema of the first line.
@@ -275,7 +276,7 @@ impl Header {
             let bug = self
                 .bug
                 .as_deref()
-                .map(|bug| system::of(&scenario).bug(bug))
+                .map(|bug| registry::of(&scenario).bug(bug))
                 .transpose()?;
             subjects.push(Subject {
                 name: swept.name.clone(),
@@ -283,7 +284,7 @@ impl Header {
                 set: swept.set.clone(),
                 bug,
                 isolated: self.isolated,
-                stuck_after: squall_engine::watchdog::limit(),
+                stuck_after: squall_run::watchdog::limit(),
                 warnings: Vec::new(),
             });
         }

@@ -3,7 +3,8 @@
 
 use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
-use checker::history::{History, jsonl};
+use checker::history::History;
+use checker::internal::history::jsonl;
 use checker::linearizability::Witness;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;

@@ -8,12 +8,13 @@ use crate::store::files;
 use crate::store::rerun::{open_run, record_capsule};
 use crate::store::trace::{Length, TraceReader};
 use simulator::TraceEvent;
-use simulator::trace::events::{Append, TypedEvent as _};
-use simulator::trace::format::Trace;
+use simulator::internal::trace::events::Append;
+use simulator::internal::trace::format::Trace;
+use simulator::trace::events::TypedEvent as _;
 use squall_base::names;
 use squall_base::recorded_scenario::RecordedScenario;
-use squall_engine::checker::sort;
-use squall_engine::run::RunOptions;
+use squall_engine::checker::internal::sort;
+use squall_run::run::RunOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 

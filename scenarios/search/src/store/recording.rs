@@ -2,8 +2,9 @@
 
 use crate::store::draft::{Draft, DraftWriter};
 use crate::store::trace::Length;
+use simulator::internal::trace::format;
 use simulator::trace::HeldLines;
-use simulator::trace::format::{self, TraceFooter, TraceHeader};
+use simulator::trace::format::{TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use squall_base::file_error::FileError;
 use std::io::{self, Write as _};

@@ -13,23 +13,24 @@ use crate::store::trace::{Length, TraceBuffer, TraceReader};
 use crate::subject::{self, Subject};
 use serde::{Deserialize, Serialize};
 use simulator::Digest;
-use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
+use simulator::internal::trace::format::Trace;
+use simulator::trace::format::{TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
 use squall_base::originals;
 use squall_base::program;
 use squall_base::seed::format_seed;
-use squall_engine::capsule::{Capsule, Expectation, is_same_digest};
-use squall_engine::divergence;
-use squall_engine::judge::judge_trace;
-use squall_engine::run::{RunOptions, RunRequest};
-use squall_engine::scenario::{self, Scenario};
-use squall_engine::setup::Parameters;
-use squall_engine::situations::Situation;
-use squall_engine::swarm;
-use squall_engine::system::binding::{self, Origin};
-use squall_engine::system::{self, Info};
+use squall_engine::internal::capsule::{Capsule, Expectation, is_same_digest};
+use squall_engine::internal::divergence;
+use squall_engine::internal::judge::judge_trace;
+use squall_run::binding::{self, Origin};
+use squall_run::run::registry::Info;
+use squall_run::run::{RunOptions, RunRequest, registry};
+use squall_run::setup::Parameters;
+use squall_run::situations::Situation;
+use squall_scenario::scenario::{self, Scenario};
+use squall_scenario::swarm;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -301,7 +302,7 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
     let bug = run
         .bug
         .as_deref()
-        .map(|bug| system::of(&scenario).bug(bug))
+        .map(|bug| registry::of(&scenario).bug(bug))
         .transpose()?;
     let subject = Subject {
         name: run.name,
@@ -309,7 +310,7 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         set: run.set,
         bug,
         isolated: None,
-        stuck_after: squall_engine::watchdog::limit(),
+        stuck_after: squall_run::watchdog::limit(),
         warnings: Vec::new(),
     };
     // Binding finds what the run needs from outside, such as the program under test.
@@ -320,7 +321,7 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
 /// scenario may name only those that its system declares, but the faults that a seed has drawn may name others.
 fn parse_with_all_situations(source: &str, run: &RunDescription, default: &Info) -> Option<Scenario> {
     let mut known = match &run.system {
-        Some(name) => system::find(name).ok()?.known,
+        Some(name) => registry::find(name).ok()?.known,
         None => default.known,
     };
     let names = Situation::all()

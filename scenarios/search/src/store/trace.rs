@@ -3,7 +3,8 @@
 use crate::error::LoadError;
 use crate::input::{Input, Kind};
 use simulator::TraceEvent;
-use simulator::trace::format::{self, Trace, TraceError, TraceFooter, TraceHeader};
+use simulator::internal::trace::format::{self, Trace};
+use simulator::trace::format::{TraceError, TraceFooter, TraceHeader};
 use squall_base::file_error::FileError;
 use squall_base::program;
 use std::io::BufRead;

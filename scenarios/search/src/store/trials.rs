@@ -17,7 +17,7 @@ use squall_base::file_error::FileError;
 use squall_base::json_log::{Durability, JsonLog, line_of};
 use squall_base::notices::Notices;
 use squall_base::{TOOL, atomic_file, program};
-use squall_engine::scenario::find_successor;
+use squall_scenario::scenario::find_successor;
 use std::io;
 use std::path::Path;
 use std::time::Duration;

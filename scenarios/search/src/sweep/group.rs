@@ -3,8 +3,8 @@
 use super::variants::{Variant, Variants};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_engine::account::Omission;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::account::Omission;
+use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
 /// The failures that share a signature.

@@ -6,7 +6,7 @@ use super::isolate::{Isolated, Isolation, Limits};
 use super::jobs::Jobs;
 use super::{JobOutcome, Sweep, SweepState};
 use squall_base::clock::WallWatch;
-use squall_engine::watchdog::{self, Worker};
+use squall_run::watchdog::{self, Worker};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;

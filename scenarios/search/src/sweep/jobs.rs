@@ -2,16 +2,15 @@
 
 use super::schedule::{Job, Schedule};
 use super::{JobOutcome, Sample, Seeds, Sweep, SweepState};
-use squall_engine::divergence;
-use squall_engine::expectation;
-use squall_engine::pairs::Pairs;
-use squall_engine::run::{Conformance, RunOptions, RunReport, find_sandbox, guarded, sandbox, screen};
-use squall_engine::scenario::Scenario;
-use squall_engine::setup::Parameters;
-use squall_engine::system::PlantedBug;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::{Failure, RECOVERS};
-use squall_engine::watchdog;
+use squall_engine::internal::pairs::Pairs;
+use squall_engine::internal::tally::Tally;
+use squall_engine::internal::{divergence, expectation};
+use squall_run::run::{Conformance, RunOptions, RunReport, find_sandbox, guarded, sandbox, screen};
+use squall_run::setup::Parameters;
+use squall_run::system::PlantedBug;
+use squall_run::verdict::{Failure, RECOVERS};
+use squall_run::watchdog;
+use squall_scenario::scenario::Scenario;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -172,7 +171,7 @@ impl Jobs {
                 && sandbox::from_nothing(run_again).digest == again.digest
             {
                 sandbox::distrust_copies();
-                squall_engine::system::binding::warn_once(WRONG_COPY);
+                squall_run::binding::warn_once(WRONG_COPY);
                 report = again;
             } else {
                 difference = divergence::compare_reports(scenario, self.bug, &report, &again);

@@ -13,11 +13,10 @@ use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
-use squall_engine::pairs::Pairs;
-use squall_engine::situations::{Situation, Situations};
-use squall_engine::tally::Recoveries;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
+use squall_engine::internal::pairs::Pairs;
+use squall_engine::internal::tally::{Recoveries, Tally};
+use squall_run::situations::{Situation, Situations};
+use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
 /// One line of a journal.
@@ -415,7 +414,7 @@ mod tests {
     use super::*;
     use crate::sweep::{Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, resume, sweep};
     use raft_kv::find;
-    use squall_engine::scenario::{Scenario, parse};
+    use squall_scenario::scenario::{Scenario, parse};
     use std::sync::atomic::{AtomicBool, Ordering};
 
     /// Saves records as text and interrupts the sweep after a given number of them.
@@ -506,7 +505,7 @@ mod tests {
             isolation: None,
         };
         // This failure is made up, so it can only come from the record.
-        let failure = Failure::new(squall_engine::verdict::FailureKind::Safety, "p", "q", String::new());
+        let failure = Failure::new(squall_run::verdict::FailureKind::Safety, "p", "q", String::new());
         let outcome = JobOutcome {
             tally: Tally {
                 runs: 1,

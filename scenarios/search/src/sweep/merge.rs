@@ -6,8 +6,8 @@
 use super::journal::Took;
 use super::schedule::Job;
 use super::{Group, Seeds, SweepReport, SweepState, build_report};
-use squall_engine::judge::Policy;
-use squall_engine::scenario::Scenario;
+use squall_engine::internal::judge::Policy;
+use squall_scenario::scenario::Scenario;
 use std::time::Duration;
 
 /// One of the sweeps to merge.
@@ -164,7 +164,7 @@ impl SweepState {
 mod tests {
     use super::*;
     use crate::sweep::{JobOutcome, Tally};
-    use squall_engine::verdict::{Failure, FailureKind};
+    use squall_run::verdict::{Failure, FailureKind};
 
     #[test]
     fn a_failure_that_a_killed_part_printed_ahead_of_its_turn_is_not_lost() {

@@ -20,15 +20,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
 use squall_base::signatures::covers;
-pub use squall_engine::divergence;
-use squall_engine::expectation::{self, MissedGoal};
-use squall_engine::judge::{self, Evidence, Policy};
-use squall_engine::scenario::Scenario;
-use squall_engine::system;
-use squall_engine::system::PlantedBug;
-use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
-use squall_engine::watchdog::Position;
+pub use squall_engine::internal::divergence;
+use squall_engine::internal::expectation::{self, MissedGoal};
+use squall_engine::internal::judge::{self, Evidence, Policy};
+use squall_engine::internal::tally::Tally;
+use squall_run::run::registry;
+use squall_run::system::PlantedBug;
+use squall_run::verdict::Failure;
+use squall_run::watchdog::Position;
+use squall_scenario::scenario::Scenario;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -297,8 +297,7 @@ pub struct SweepProgress {
 }
 
 impl SweepReport {
-    /// Returns what the runs show, for the [judge](squall_engine::judge). `scenarios` are those of the sweep.
-    #[doc(hidden)]
+    /// Returns what the runs show, for the [judge](squall_engine::internal::judge). `scenarios` are those of the sweep.
     pub fn to_evidence<'a>(&'a self, scenarios: &'a [Scenario]) -> Evidence<'a> {
         let mut evidence = Evidence::of(scenarios, &self.scenarios);
         for group in self.groups.iter().filter(|group| group.seed.is_some()) {
@@ -381,7 +380,7 @@ fn build_report(scenarios: &[Scenario], mut tallies: Vec<Tally>, groups: Vec<Gro
         // Tallies from a journal or another process list only the situations (named states of the cluster) that were
         // reached. Mark all that the system can reach, so that the others show with a count of 0.
         for situations in [&mut tally.situations, &mut tally.runs_with_situation] {
-            situations.admit(&system::of(scenario).situations);
+            situations.admit(&registry::of(scenario).situations);
         }
         thin.push(expectation::coverage(scenario, tally).thin);
     }

@@ -3,9 +3,9 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use simulator::{Duration, Time};
-use squall_engine::run::activity::Counter;
-use squall_engine::run::outage::Outage;
-use squall_engine::tally::Tally;
+use squall_engine::internal::tally::Tally;
+use squall_run::run::activity::Counter;
+use squall_run::run::outage::Outage;
 use std::collections::BTreeMap;
 
 const REQUESTS: [&str; 2] = ["late-requests", "duplicated-requests"];

@@ -3,9 +3,10 @@
 //! Jobs come in *rounds*. A scenario's *share* is the number of its *turns* in each round, which run consecutive seeds
 //! and are spread evenly over the round. With equal shares, the order is seed by seed through all scenarios.
 
-use squall_engine::checker::sort;
-use squall_engine::scenario::Scenario;
-use squall_engine::system::{self, SHARE_MAX};
+use squall_engine::checker::internal::sort;
+use squall_run::run::registry;
+use squall_run::system::SHARE_MAX;
+use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 /// How many seeds of an early scenario come first.
@@ -41,7 +42,7 @@ pub(crate) struct Job {
 pub(crate) fn look_up_shares(scenarios: &[Scenario]) -> Vec<u32> {
     scenarios
         .iter()
-        .map(|scenario| system::of(scenario).share_of(&scenario.name))
+        .map(|scenario| registry::of(scenario).share_of(&scenario.name))
         .collect()
 }
 

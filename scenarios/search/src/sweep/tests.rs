@@ -2,9 +2,9 @@ use super::*;
 use proptest::prelude::*;
 use raft_kv::find;
 use simulator::{TraceEvent, TraceSink};
-use squall_engine::run::{RunOptions, RunRequest, guarded};
-use squall_engine::scenario::parse;
-use squall_engine::verdict::FailureKind;
+use squall_run::run::{RunOptions, RunRequest, guarded};
+use squall_run::verdict::FailureKind;
+use squall_scenario::scenario::parse;
 
 pub(super) fn calm() -> Scenario {
     let short = [("time.chaos".to_owned(), "200ms".to_owned())];

@@ -6,8 +6,8 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_engine::checker::sort;
-use squall_engine::verdict::Failure;
+use squall_engine::checker::internal::sort;
+use squall_run::verdict::Failure;
 
 /// Only so many numbers of a line count.
 const NUMBERS_MAX: usize = 8;
@@ -111,7 +111,7 @@ fn list_small_numbers(line: &str) -> Vec<(&str, i8)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_engine::verdict::FailureKind;
+    use squall_run::verdict::FailureKind;
 
     fn list_lines(runs: impl IntoIterator<Item = (u64, String)>) -> Vec<(u64, String)> {
         let mut variants = Variants::default();

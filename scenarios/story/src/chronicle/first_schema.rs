@@ -2,7 +2,7 @@
 
 use super::Chronicle;
 use super::basics::Row;
-use simulator::trace::events::Violated;
+use simulator::internal::trace::events::Violated;
 
 /// Returns the first event of the step (a trigger and its immediate effects) after which a property was found violated.
 /// Such a trace has the violation right after that step, without a cause.

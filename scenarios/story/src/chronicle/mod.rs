@@ -21,10 +21,11 @@ pub(crate) use event::Event;
 use crate::lookup::LookupMap;
 use basics::Row;
 use boot::BootFilter;
-use checker::sort;
+use checker::internal::sort;
 use event::Packer;
-use simulator::trace::events::Violated;
-use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
+use simulator::internal::trace::events::Violated;
+use simulator::internal::trace::format::Trace;
+use simulator::trace::format::{TraceFooter, TraceHeader};
 use simulator::{ClientId, Endpoint, NodeId, TraceEvent};
 use squall_base::recorded_scenario::RecordedScenario;
 

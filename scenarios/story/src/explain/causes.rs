@@ -10,7 +10,7 @@ use super::selection::{Rank, Selection};
 use super::takeovers;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use std::collections::BTreeSet;
 
 /// The most steps that are ranked before each origin, which bounds the time and memory that a long trace takes.

@@ -6,7 +6,7 @@
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
 use crate::values;
-use checker::sort;
+use checker::internal::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::StateChange;

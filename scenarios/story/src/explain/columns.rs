@@ -9,11 +9,11 @@ use super::{FEW_NODES, Row, Scene};
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
-use checker::sort;
+use checker::internal::sort;
 use litemap::LiteMap;
 use serde::Serialize;
 use simulator::NodeId;
-use simulator::trace::events::TracedRole;
+use simulator::internal::trace::events::TracedRole;
 use std::collections::BTreeSet;
 
 /// The marks and their meanings.

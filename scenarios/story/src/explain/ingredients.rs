@@ -7,7 +7,7 @@
 use crate::chronicle::Chronicle;
 use crate::timeline::state::ReportedState;
 use serde_json::Value;
-use simulator::trace::events::Violated;
+use simulator::internal::trace::events::Violated;
 
 /// An aspect of a run that a reader needs in order to understand some failures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

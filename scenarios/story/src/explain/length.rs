@@ -7,7 +7,7 @@ use super::selection::{Fact, Form, Rank, Selection};
 use super::sentence::Sentence;
 use super::telling::{Telling, find_step};
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

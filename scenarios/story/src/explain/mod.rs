@@ -68,7 +68,7 @@ use crate::timeline::state::{self, NodeState, ReportedState};
 use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
-use simulator::trace::events::Violated;
+use simulator::internal::trace::events::Violated;
 use squall_base::names;
 use steps::Steps;
 use witnesses::Witnesses;

@@ -10,7 +10,7 @@ use super::past::Past;
 use super::phrases::SERIALS;
 use crate::lookup::{LookupMap, LookupSet};
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use squall_base::names::DISTURBANCE;
 use std::cmp::Ordering;

@@ -9,8 +9,8 @@ use super::past::{Evidence, Past};
 use super::phrases;
 use super::steps::listed;
 use crate::timeline::Row;
-use checker::sort;
-use simulator::trace::events::Recovered;
+use checker::internal::sort;
+use simulator::internal::trace::events::Recovered;
 
 /// Follows the snapshot from which a node last restored its state, if it did.
 pub(crate) fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {

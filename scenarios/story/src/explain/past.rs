@@ -8,7 +8,7 @@ use super::steps::is_from_leader;
 use crate::chronicle::Event;
 use crate::timeline::Row;
 use crate::timeline::state::NodeState;
-use simulator::fault::{Description, Hazard};
+use simulator::internal::fault::{Description, Hazard};
 use std::ops::Range;
 
 /// A trace up to and including one event.

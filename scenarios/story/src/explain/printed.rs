@@ -7,7 +7,7 @@
 use super::past::Past;
 use crate::lookup::LookupMap;
 use crate::timeline::{Row, faults};
-use checker::sort;
+use checker::internal::sort;
 use simulator::trace::LogLevel;
 use squall_base::log_lines::{is_warning, to_pattern};
 use squall_base::text::grouped;

@@ -6,7 +6,7 @@ use super::past::{Evidence, Past};
 use super::phrases::{ROUND, carried, is_message, span};
 use super::steps::listed;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 
 /// Returns the event that reported a node's current lease, and the lease's end by the node's own clock.
 pub(crate) fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {

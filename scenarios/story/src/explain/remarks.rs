@@ -11,7 +11,7 @@ use super::{Row, Scene};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{ActiveMembers, RoleName};
 use crate::timeline::{faults, first_schema};
-use checker::sort;
+use checker::internal::sort;
 use litemap::LiteMap;
 
 /// The most names of roles that are compared. A trace is untrusted, and may have any number.

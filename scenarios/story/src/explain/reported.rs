@@ -10,7 +10,7 @@ use super::{Explanation, phrases};
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
 use crate::values;
-use checker::sort;
+use checker::internal::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::{LogLevel, LogRecord, OwnEvent};

@@ -13,7 +13,7 @@ use crate::chronicle::Event;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use litemap::LiteMap;
-use simulator::trace::events::{Install, Recovered};
+use simulator::internal::trace::events::{Install, Recovered};
 use squall_base::text::{counted, grouped};
 use std::collections::BTreeSet;
 

@@ -10,7 +10,7 @@ use super::selection::{Rank, Selection};
 use super::steps::listed;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use squall_base::text::{counted, grouped};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -12,7 +12,7 @@ use super::sentence::Sentence;
 use super::steps::listed;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use litemap::LiteMap;
 use squall_base::text::grouped;
 use std::collections::{BTreeMap, BTreeSet};

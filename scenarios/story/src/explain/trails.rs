@@ -10,7 +10,7 @@ use super::witnesses::{self, Witnesses};
 use crate::lookup::LookupSet;
 use crate::timeline::Row;
 use crate::values::has_text;
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use squall_base::ranges::ranged;
 use std::collections::{BTreeMap, BTreeSet};

@@ -10,7 +10,7 @@ use crate::lookup::LookupSet;
 use crate::timeline::Row;
 use crate::timeline::operations::{OperationStatus, RefusalRole, TracedOperation, is_refusal};
 use crate::values::has_text;
-use checker::sort;
+use checker::internal::sort;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use simulator::{Endpoint, NodeId};

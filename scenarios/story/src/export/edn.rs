@@ -28,7 +28,6 @@ pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Writ
 
 /// Writes a history while its trace is read. It holds only the lines since the oldest call that is in flight, because
 /// that call is left out if it is refused.
-#[doc(hidden)]
 pub struct EdnWriter<'w> {
     out: &'w mut dyn Write,
     wanted: Option<&'w str>,

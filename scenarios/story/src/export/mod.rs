@@ -11,7 +11,7 @@ mod perfetto;
 mod shiviz;
 
 use crate::chronicle::Chronicle;
-use simulator::trace::format::{self, Trace};
+use simulator::internal::trace::format::{self, Trace};
 use std::io::{self, Write};
 
 /// A format that a trace can be exported to.

@@ -414,7 +414,7 @@ pub(crate) fn name_cut(chronicle: &Chronicle, row: Row) -> String {
         let lanes = read_side(&event, side)
             .into_iter()
             .filter_map(|end| chronicle.lane(end));
-        chronicle.name_lanes(&checker::sort::distinct(lanes))
+        chronicle.name_lanes(&checker::internal::sort::distinct(lanes))
     });
     if event.fields.get("one_way") == Some(&Value::Bool(true)) {
         format!("one way, from {from} to {to}")

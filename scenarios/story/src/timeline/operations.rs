@@ -8,10 +8,10 @@ use crate::chronicle::{Chronicle, Event};
 use crate::lookup::LookupMap;
 use crate::values::operations::{answered, asked};
 use checker::history::{self, Op, Output};
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use simulator::TraceEvent;
-use simulator::trace::events::{HistoryChecked, HistoryVerdict};
+use simulator::internal::trace::events::{HistoryChecked, HistoryVerdict};
 use squall_base::text::plural;
 
 /// The status of an operation at the end of the trace.

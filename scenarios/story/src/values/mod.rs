@@ -6,7 +6,7 @@
 
 pub(crate) mod operations;
 
-use checker::sort;
+use checker::internal::sort;
 use serde_json::{Map, Value};
 use squall_base::text::counted;
 

@@ -16,7 +16,7 @@ use super::streamed::stream;
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::Row;
 use crate::timeline::operations::OperationStatus;
-use checker::sort;
+use checker::internal::sort;
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -196,7 +196,6 @@ fn filled(template: &str, parts: &[(&str, &str)]) -> String {
 }
 
 /// Returns the hash that identifies a script or style in a content security policy.
-#[doc(hidden)]
 pub fn hash_of(text: &str) -> String {
     STANDARD.encode(Sha256::digest(text))
 }

@@ -9,7 +9,8 @@ use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState};
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::{Value, json};
-use simulator::trace::events::{LogMark, RetainedLog, TracedRole};
+use simulator::internal::trace::events::{RetainedLog, TracedRole};
+use simulator::trace::events::LogMark;
 
 /// A node's state changes as columns. If several precede the same kept event, the last one wins.
 pub(super) struct LifeColumns<'d, 'a> {

@@ -27,7 +27,7 @@ pub use html::hash_of;
 
 use crate::chronicle::Chronicle;
 use contents::Contents;
-use simulator::trace::format::Trace;
+use simulator::internal::trace::format::Trace;
 
 /// The default size limit of a page, in bytes.
 pub const SIZE_MAX: usize = 5_000_000;

@@ -16,7 +16,7 @@ use squall_story::explain::*;
 
 const QUESTION: Question = Question { at: None, last: 6 };
 
-fn explained(trace: &simulator::trace::format::Trace) -> Explanation {
+fn explained(trace: &simulator::internal::trace::format::Trace) -> Explanation {
     Chronicle::new(trace).explain(QUESTION).unwrap()
 }
 

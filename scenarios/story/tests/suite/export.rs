@@ -1,9 +1,10 @@
 use crate::fixtures::{REMARKED, traced, written};
 use crate::timeline::STALE;
 use checker::history::History;
-use checker::linearizability::{Options, check_history};
+use checker::internal::linearizability::check_history;
+use checker::linearizability::Options;
 use serde_json::Value;
-use simulator::trace::format::{self, Trace};
+use simulator::internal::trace::format::{self, Trace};
 use squall_story::export::*;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -18,7 +18,7 @@ pub(crate) const STALE: [&str; 8] = [
 
 #[test]
 fn the_schema_of_traces_describes_all_that_runs_tell() {
-    let schema = simulator::trace::json_schema();
+    let schema = simulator::internal::trace::json_schema();
     let kinds = schema["$defs"]["event"]["allOf"].as_array().unwrap();
     let said = |kind: &str| {
         kinds

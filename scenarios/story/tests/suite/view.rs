@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-use simulator::trace::format::Trace;
+use simulator::internal::trace::format::Trace;
 use squall_story::view::*;
 use std::io::Read as _;
 
@@ -374,7 +374,7 @@ fn what_an_event_says_of_time_is_in_seconds() {
 fn two_traces_of_which_one_is_cut_short_are_not_said_to_be_the_same_or_to_differ() {
     let (whole, _) = traced("calm", 1, None);
     let mut text = Vec::new();
-    simulator::trace::format::write(&mut text, &whole.header, &whole.events[..200], &whole.footer).unwrap();
+    simulator::internal::trace::format::write(&mut text, &whole.header, &whole.events[..200], &whole.footer).unwrap();
     let end = text.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').unwrap();
     let mut reader = simulator::trace::format::Reader::new(&text[..end])
         .unwrap()

@@ -9,7 +9,7 @@ use super::image::{Image, Layout, index};
 use super::ranges::{Ranges, intersect, list_blocks, widen};
 use super::{Number, SECTOR_BYTES};
 use crate::{FileError, PAGE_BYTES, Result};
-use simulator::volume::{Drive, Settling};
+use simulator::internal::volume::{Drive, Settling};
 use std::collections::VecDeque;
 use std::ops::Range;
 

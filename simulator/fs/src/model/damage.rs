@@ -11,7 +11,7 @@ use super::image::index;
 use super::ranges::{Ranges, intersect, widen};
 use super::{FileSystem, SECTOR_BYTES, is_lower};
 use crate::{Inode, PAGE_BYTES};
-use simulator::volume::{Damage, Drive};
+use simulator::internal::volume::{Damage, Drive};
 use simulator::{DiskFault, FaultAim, FaultClass, Stream, Topic};
 use std::ops::Range;
 

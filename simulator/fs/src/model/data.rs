@@ -8,7 +8,7 @@ use super::transaction::InodeChange;
 use super::{FileSystem, Layout, UNSYNCED_WRITES_MAX};
 use crate::{FILE_BYTES_MAX, FileError, Inode, PAGE_BYTES, Result};
 use serde_json::json;
-use simulator::volume::{Drive, FileRule};
+use simulator::internal::volume::{Drive, FileRule};
 use simulator::{FaultClass, Ratio};
 use std::ops::Range;
 

@@ -9,7 +9,7 @@ use super::image::Layout;
 use super::ranges::{Ranges, intersect, list_blocks};
 use super::{Number, SECTOR_BYTES};
 use crate::PAGE_BYTES;
-use simulator::volume::Drive;
+use simulator::internal::volume::Drive;
 use simulator::{Ratio, Stream, Topic};
 use std::collections::BTreeSet;
 use std::iter;

@@ -9,7 +9,7 @@ use super::fate::draw_written_back;
 use super::{FileSystem, Number, Place};
 use crate::Inode;
 use serde_json::{Value, json};
-use simulator::volume::{Drive, FileRule};
+use simulator::internal::volume::{Drive, FileRule};
 use simulator::{DiskEffect, FaultClass, Ratio, Topic};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -40,7 +40,7 @@ pub use lower::{LowerBody, LowerFile, LowerNode, LowerTree};
 use crate::{Directory, Inode};
 use content::Content;
 use journal::Journal;
-use simulator::volume::{Drive, FileRule};
+use simulator::internal::volume::{Drive, FileRule};
 use simulator::{LocalTime, SyncToken, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -48,7 +48,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use syncs::PendingSync;
 use tree::Node;
 
-const SECTOR_BYTES: u64 = simulator::disk::SECTOR_BYTES;
+const SECTOR_BYTES: u64 = simulator::internal::disk::SECTOR_BYTES;
 
 /// Linux writes data back when too much of it is dirty. These are the most that wait for a sync here: bytes of a node,
 /// and writes to one file. The same number of bytes may be in files whose removal is not durable.
@@ -116,7 +116,7 @@ impl Volume {
     }
 
     /// Returns it in the form in which the world holds it.
-    pub fn share(&self) -> simulator::volume::SharedVolume {
+    pub fn share(&self) -> simulator::internal::volume::SharedVolume {
         self.0.clone()
     }
 }

@@ -5,7 +5,7 @@ use super::fate::{LostChanges, Outcome};
 use super::{FileSystem, Number};
 use crate::{Directory, Inode, PAGE_BYTES};
 use serde_json::json;
-use simulator::volume::{Damage, Drive, FileRule, SyncEnding, Volume};
+use simulator::internal::volume::{Damage, Drive, FileRule, SyncEnding, Volume};
 use simulator::{DiskEffect, DiskFault, FaultAim, FaultClass, SyncToken};
 use std::sync::Arc;
 

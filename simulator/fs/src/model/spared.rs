@@ -6,7 +6,7 @@
 use super::{FileSystem, Number, is_lower};
 use crate::{Directory, Inode};
 use simulator::Ratio;
-use simulator::volume::Drive;
+use simulator::internal::volume::Drive;
 use std::collections::BTreeSet;
 
 impl FileSystem {

@@ -7,7 +7,7 @@ use super::ranges::{intersect, list_blocks, widen};
 use super::{FileSystem, Number};
 use crate::{Directory, Entry, Extent, FileError, Handle, Inode, PAGE_BYTES, Result};
 use serde_json::{Value, json};
-use simulator::volume::{Drive, FileRule, SyncEnding};
+use simulator::internal::volume::{Drive, FileRule, SyncEnding};
 use simulator::{DiskEffect, DiskError, FaultAim, FaultClass, SyncToken};
 use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;

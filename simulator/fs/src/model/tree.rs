@@ -9,7 +9,7 @@ use crate::{
     DIRECTORY, Description, Directory, Entry, FileError, FileTime, Handle, Inode, KIND, LINK, Listed, PAGE_BYTES,
     Result, Status,
 };
-use simulator::volume::{Drive, FileRule};
+use simulator::internal::volume::{Drive, FileRule};
 use simulator::{LocalTime, Stream, Topic};
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, NODE, append, keep, open, rename, sync, sync_file};
 use proptest::prelude::*;
-use simulator::volume::FileRule;
+use simulator::internal::volume::FileRule;
 use simulator::{Duration, FaultAction, Target};
 use squall_fs::Extent;
 use std::collections::BTreeSet;

@@ -2,7 +2,7 @@
 
 use crate::lab::{Disk, Lab, NODE, ROOT, append, keep, open, rename, sync};
 use proptest::prelude::*;
-use simulator::volume::FileRule;
+use simulator::internal::volume::FileRule;
 use squall_fs::{Directory, Entry, Extent, Files, Renaming};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Which syncs save an earlier rename. The first two tests have the cases that were measured on ext4.
 
 use crate::lab::{Disk, Lab, NODE, ROOT, append, keep, open, rename, sync};
-use simulator::volume::FileRule;
+use simulator::internal::volume::FileRule;
 use squall_fs::{Entry, Extent, FileTime, Files, Handle, PAGE_BYTES};
 
 const PAGE: usize = PAGE_BYTES as usize;

@@ -10,7 +10,7 @@ use crate::host::{End, Limit};
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
-use simulator::volume::VOLUME_BYTES_MAX;
+use simulator::internal::volume::VOLUME_BYTES_MAX;
 use squall_fs::{Directory, Entry, Files, Handle, LowerFile, Opening};
 use std::fs::{self, Metadata};
 use std::rc::Rc;

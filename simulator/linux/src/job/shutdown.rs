@@ -13,7 +13,7 @@ use crate::fd::{File, OpenFile};
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::process::Pid;
-use simulator::supervisor::StopSignal;
+use simulator::StopSignal;
 use std::cell::RefCell;
 use std::rc::Rc;
 

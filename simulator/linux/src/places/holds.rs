@@ -12,7 +12,7 @@ use crate::process::Pid;
 use crate::thread::ThreadId;
 use serde_json::json;
 use simulator::Stream;
-use simulator::delays::decide_hold;
+use simulator::internal::delays::decide_hold;
 use squall_base::names::DISTURBANCE;
 use squall_base::text::span;
 use std::collections::BTreeMap;

@@ -9,7 +9,7 @@ use crate::kernel::Kernel;
 use crate::syscall::table::name_call;
 use crate::thread::ThreadId;
 use simulator::Stream;
-use simulator::delays::decide_slow_site;
+use simulator::internal::delays::decide_slow_site;
 use squall_base::text::span;
 use std::collections::BTreeSet;
 use std::time::Duration;

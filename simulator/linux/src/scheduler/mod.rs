@@ -18,7 +18,7 @@ use crate::fd::OpenFile;
 use crate::host::{Host, disturb};
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
-use simulator::delays::{Delay, Delays, Moment};
+use simulator::internal::delays::{Delay, Delays, Moment};
 use squall_base::clock::add_delegated_time;
 use squall_base::plain;
 use squall_base::text::span;

@@ -13,7 +13,7 @@ use crate::signal::delivery::Signals;
 use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
-use simulator::delays::Moment;
+use simulator::internal::delays::Moment;
 use squall_tracer::{Call, Stop};
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;

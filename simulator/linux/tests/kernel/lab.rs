@@ -1,7 +1,7 @@
 //! Compiles the programs, and runs one on each node of a simulated world.
 
 use serde_json::Value;
-use simulator::delays::Delays;
+use simulator::internal::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
 use squall_fs::{Controller, Device, Volume, VolumeCopy};

@@ -3,8 +3,7 @@
 use super::{RELEASES, frozen};
 use raft_core::wire::{Decoder, Frame, Limits};
 use raft_core::{Body, Configuration, Content, Entry, EntryId, HardState, Message, NodeId, RequestStamp, Snapshot};
-use raft_kv::log_file::LogFile;
-use raft_kv::store::{Command, Store};
+use raft_kv::internal::{Command, LogFile, Store};
 use simulator::DiskImage;
 
 const LAST: EntryId = EntryId { term: 3, index: 9 };

@@ -2,7 +2,7 @@
 
 use super::{FIRST, RELEASES, SECOND, SIGNATURE, Stored, assert_trace_replays};
 use serde_json::json;
-use simulator::trace::format::{self, Trace};
+use simulator::internal::trace::format::{self, Trace};
 use squall_story::chronicle::Chronicle;
 use squall_story::timeline::state;
 

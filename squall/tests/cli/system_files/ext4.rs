@@ -40,7 +40,7 @@ fn a_stored_text_keeps_the_disk_that_it_ran_with() {
     let text = today.to_toml();
     let old = text.replace("phantom = \"70%\"\n", "");
     for (stored, phantom_ppm) in [(text, 700_000), (old, 0)] {
-        let scenario = squall::scenario::parse_stored("own", &stored, &[], &known).unwrap();
+        let scenario = squall_scenario::scenario::parse_stored("own", &stored, &[], &known).unwrap();
         assert_eq!(scenario.disk.model.phantom.ppm(), phantom_ppm);
         // It keeps that when it is stored again.
         assert_eq!(parse(&scenario.to_toml()), scenario);

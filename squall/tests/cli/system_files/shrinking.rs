@@ -3,7 +3,7 @@
 use super::{CLIENT, Lab, SERVER, assert_ends};
 use serde_json::Value;
 use simulator::Decisions;
-use simulator::delays::find_hold_interval;
+use simulator::internal::delays::find_hold_interval;
 
 /// A long run with a busy server, holds, and faults of several sorts. Only a crash is needed to lose a write.
 const EVERYTHING: &str = "

@@ -3,7 +3,7 @@
 use super::{CLIENT, HEAD, Lab, SERVER};
 use squall_engine::run::{RunOptions, guarded};
 use squall_engine::scenario;
-use squall_engine::system::binding::{self, DECLARATION_READER, Origin};
+use squall_run::binding::{self, DECLARATION_READER, Origin};
 
 #[test]
 fn each_of_two_system_files_in_one_process_has_its_own_runs() {

@@ -8,10 +8,10 @@ mod turns;
 use squall::check::Check;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, find_warnings, parse};
-use squall::sweep::{Seeds, Sweep, SweepReport};
 use squall::system::Info;
-use squall::tally::Tally;
-use squall_engine::account;
+use squall_engine::internal::account;
+use squall_engine::internal::tally::Tally;
+use squall_search::sweep::{Seeds, Sweep, SweepReport};
 use std::sync::atomic::AtomicBool;
 use systems::Kind;
 
@@ -47,7 +47,7 @@ fn plan(scenarios: &[Scenario], count: u64) -> Sweep<'_> {
 }
 
 fn carry_out(plan: &Sweep<'_>) -> SweepReport {
-    squall::sweep::sweep(plan, &AtomicBool::new(false), &mut ())
+    squall_search::sweep::sweep(plan, &AtomicBool::new(false), &mut ())
 }
 
 fn sweep(scenario: Scenario, seeds: u64) -> SweepReport {
@@ -91,7 +91,7 @@ fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
 fn only_a_system_that_claims_progress_is_held_to_it() {
     assert!(register(Kind::Cache).scenario("healed-majority").is_err());
     let scenario = load(Kind::Quorum, "healed-majority", &[]);
-    assert!(squall::run::runs_by_default(&scenario));
+    assert!(squall_run::run::runs_by_default(&scenario));
     let report = sweep(scenario, 5);
     assert_eq!(report.groups, []);
     let count = account::ProgressCount::of(&report.scenarios[0].activity).unwrap();
@@ -266,7 +266,7 @@ fn the_swarm_has_late_requests_and_empty_values_and_their_capsules_replay() {
         let report = sweep(swarm.clone(), 100);
         assert_eq!(signatures(&report), ["linearizable/kv"], "{kind:?}");
         let seed = report.groups[0].seed.unwrap();
-        let capsule = squall::capsule::Capsule::of_seed("swarm", &swarm, seed, None).unwrap();
+        let capsule = squall_engine::internal::capsule::Capsule::of_seed("swarm", &swarm, seed, None).unwrap();
         assert_eq!(capsule.signature(), Some("linearizable/kv"));
         assert_eq!(
             guarded(&load(kind, "swarm", &[(key, "0%")]), seed, RunOptions::default()).failure,

@@ -38,7 +38,7 @@ fn no_swarm_gives_a_volatile_system_a_failing_disk() {
                     || it
                         .faults
                         .iter()
-                        .any(|it| it.kind.describe().domain == simulator::exposure::Domain::Disk)
+                        .any(|it| it.kind.describe().domain == simulator::Domain::Disk)
             })
             .count()
     });

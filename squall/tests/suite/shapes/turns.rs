@@ -4,9 +4,9 @@ use super::systems::Kind;
 use super::{HEAD, register, signatures, sweep};
 use squall::prelude::Operation;
 use squall::run::{RunOptions, guarded};
-use squall::run_plan::RunPlan;
 use squall::scenario::{Scenario, parse};
 use squall::simulator::FaultAction;
+use squall_run::run_plan::RunPlan;
 
 fn write(kind: Kind, text: &str) -> Scenario {
     parse("mine", &format!("{HEAD}{text}"), &[], &register(kind).known).unwrap()

@@ -1,17 +1,16 @@
 //! The register survives storms, each of its planted bugs is found, and a failure shrinks to a tiny case.
 
-#[path = "../../../../squall/tests/support/systems.rs"]
-mod systems;
 mod told;
 
 use abd_register::{AbdRegister, info};
-use squall::capsule::Capsule;
 use squall::check::Check;
 use squall::run::{RunOptions, run};
 use squall::scenario;
-use squall::shrink::{Options, shrink};
 use squall::situations::Situation;
-use squall::system;
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::shrink::{Options, shrink};
+use squall_run::run::registry;
+use squall_test_support::systems;
 use std::sync::atomic::AtomicBool;
 
 squall::check! {
@@ -49,7 +48,7 @@ fn its_own_words_are_counted_drawn_and_shrunk() {
     let of_leaders =
         |report: &squall::run::RunReport| report.situations.iter().any(|(of, _)| of.name().contains("leader"));
     assert!(!reports.iter().any(of_leaders), "a register has no leaders");
-    let bug = system::of(&storm).bug("half-quorum").unwrap();
+    let bug = registry::of(&storm).bug("half-quorum").unwrap();
     let fails = |seed: &u64| {
         let options = RunOptions {
             bug: Some(bug),

@@ -6,9 +6,11 @@ use abd_register::AbdRegister;
 use abd_register::protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;
 use squall::run::{RunOptions, RunReport, run};
-use squall::simulator::trace::events::{StatusChanged, TypedEvent};
+use squall::scenario;
+use squall::simulator::internal::trace::events::StatusChanged;
+use squall::simulator::trace::events::TypedEvent;
 use squall::system::NodeStatus;
-use squall::{scenario, system};
+use squall_run::run::registry;
 use std::collections::BTreeMap;
 
 /// The same register, with replicas that report a role based on the first register's tag number.
@@ -61,7 +63,7 @@ impl System for Standing {
 
 fn ran(trace: bool) -> RunReport {
     let known = squall::register(Standing).known;
-    let builtin = system::find(known.system).unwrap().scenario("crashes").unwrap();
+    let builtin = registry::find(known.system).unwrap().scenario("crashes").unwrap();
     let scenario = scenario::parse(builtin.name, builtin.text, &[], &known).unwrap();
     let options = RunOptions {
         trace,

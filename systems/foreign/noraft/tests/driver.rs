@@ -1,7 +1,5 @@
 //! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
-#[path = "../../checks.rs"]
-mod checks;
 
 use noraft_kv::register;
 

@@ -1,8 +1,6 @@
 //! Tests that the service is correct and deterministic with all features, and that the capsules of the library's
 //! defects still fail.
 
-#[path = "../../checks.rs"]
-mod checks;
 
 /// The hash maps in the library's cache must not affect the run.
 #[test]

@@ -1,12 +1,11 @@
 //! Tests that the runtime meets openraft's contract, that runs are deterministic, and that planted bugs are found.
 
-#[path = "../../checks.rs"]
-mod checks;
 
 use openraft_kv::{Runtime, register};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
-use squall::simulator::trace::events::{Commit, RoleChanged, TypedEvent};
+use squall::simulator::internal::trace::events::{Commit, RoleChanged};
+use squall::simulator::trace::events::TypedEvent;
 
 /// The `operator` scenario, shortened because this crate is built without optimisation.
 fn scenario() -> Scenario {

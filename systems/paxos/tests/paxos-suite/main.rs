@@ -1,10 +1,9 @@
 //! Paxos survives storms, and each of its planted bugs is found.
 
-#[path = "../../../../squall/tests/support/systems.rs"]
-mod systems;
 mod told;
 
 use paxos::{Paxos, info};
+use squall_test_support::systems;
 
 squall::check! {
     /// Whatever happens, clients see one copy of the data.

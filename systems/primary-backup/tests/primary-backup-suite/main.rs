@@ -1,10 +1,9 @@
 //! Primary-backup survives storms, and each of its planted bugs is found.
 
-#[path = "../../../../squall/tests/support/systems.rs"]
-mod systems;
 mod told;
 
 use primary_backup::{PrimaryBackup, info};
+use squall_test_support::systems;
 
 squall::check! {
     /// Whatever happens, clients see one copy of the data.

@@ -6,7 +6,7 @@
 use super::catalogue::CATALOGUE;
 use super::{Mutation, Planted};
 use raft_core::Bug;
-use squall::system::PlantedBug;
+use squall_run::system::PlantedBug;
 use std::sync::LazyLock;
 
 /// Each rung's ID, its bug and its gate. The missing IDs belonged to candidates that were too easy, or never found.

@@ -5,7 +5,7 @@ use super::Verdict;
 use super::words::Words;
 use raft_core::{Answer, Index, Outcome, Refusal};
 use simulator::{Duration, LocalTime};
-use squall::operation::{Operation, Reply};
+use squall_run::operation::{Operation, Reply};
 
 /// The driver at the end of an event.
 #[derive(Clone, Copy, Debug, Default)]

@@ -11,7 +11,7 @@ use super::Verdict;
 use super::refusals::size;
 use raft_core::{Persist, Raft, WriteId};
 use simulator::{LocalTime, SyncToken};
-use squall::system::Broken;
+use squall_run::system::Broken;
 use std::collections::VecDeque;
 use std::ops::Range;
 

@@ -6,8 +6,8 @@ use super::super::limits;
 use super::turn::reach;
 use super::{Applied, Verdict};
 use raft_core::Index;
-use squall::operation::Reply;
-use squall::situations::Sometimes;
+use squall_run::operation::Reply;
+use squall_run::situations::Sometimes;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@
 use super::super::store::{Store, code};
 use super::{Applied, Verdict};
 use raft_core::Index;
-use squall::operation::{Key, Value};
+use squall_run::operation::{Key, Value};
 use std::collections::BTreeMap;
 
 /// The whole store is read at this entry, and whenever the log has doubled. An error in the hash stays in it.

@@ -3,7 +3,7 @@
 use raft_core::{
     Answer, Body, Config, Input, Message, NodeId, Outcome, Output, Persist, Raft, RequestId, Role, Status,
 };
-use squall::situations::Sometimes;
+use squall_run::situations::Sometimes;
 use std::cell::RefCell;
 
 /// A copy of an input. The entries of an `AppendEntries` are only counted.

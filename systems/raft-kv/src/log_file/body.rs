@@ -123,7 +123,7 @@ mod tests {
                 first: numbers[1],
                 entries: contents.iter().map(entry).collect(),
             };
-            let mut bytes = squall::kit::encode(&record);
+            let mut bytes = squall_run::kit::encode(&record);
             prop_assert_eq!(&bytes, &postcard::to_allocvec(&record).unwrap());
             prop_assert_eq!(decode(&bytes), Some(record));
             let length = bytes.len();

@@ -8,7 +8,7 @@ use super::record::FileBytes;
 use super::{Position, Reader, Rewritten};
 use crate::bugs::Mutation;
 use raft_core::DurableState;
-use simulator::disk::SavedImage;
+use simulator::internal::disk::SavedImage;
 use std::cell::RefCell;
 
 /// The beginning of a file, and the result of reading it.

@@ -172,7 +172,7 @@ impl<'a> Body<BorrowedEntries<'a>> {
         buffer.reserve(snapshot_bytes + USUAL_BYTES);
         buffer.resize(HEADER_BYTES, 0);
         let mut bytes = std::mem::take(buffer);
-        squall::kit::encode_into(self, &mut bytes);
+        squall_run::kit::encode_into(self, &mut bytes);
         let body = bytes.len() - HEADER_BYTES;
         assert!(
             body <= BODY_BYTES_MAX,

@@ -6,7 +6,7 @@ use super::super::members::node_index;
 use super::{Note, Observer};
 use checker::properties::{Fact, ProposalOutcome};
 use raft_core::{Answer, Body, Config, Message, Outcome, Persist, RequestId, Term};
-use squall::operation::Reply;
+use squall_run::operation::Reply;
 
 impl Observer {
     #[inline(always)]

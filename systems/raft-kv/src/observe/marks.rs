@@ -27,6 +27,6 @@ fn hash_content(entry: &Entry) -> u64 {
 fn hash_configuration(configuration: &Configuration) -> u64 {
     // Room for a few dozen members, so that the list seldom grows.
     let mut bytes = Vec::with_capacity(64);
-    squall::kit::encode_into(configuration, &mut bytes);
+    squall_run::kit::encode_into(configuration, &mut bytes);
     XxHash3_64::oneshot_with_seed(2, &bytes)
 }

@@ -8,7 +8,7 @@ use super::KvNode;
 use crate::observe::OnDisk;
 use raft_core::{HardState, Index};
 use simulator::{NodeId, StepKind};
-use squall::system::{Broken, Cluster, Moment, Property};
+use squall_run::system::{Broken, Cluster, Moment, Property};
 use std::fmt;
 
 #[derive(Clone)]

@@ -5,8 +5,8 @@ mod no_spinning;
 
 use super::contract;
 use super::node::KvNode;
-use squall::scenario::{Fault, Scenario, When};
-use squall::system::{Broken, Cluster, Moment, OwnProperty, Property};
+use squall_run::system::{Broken, Cluster, Moment, OwnProperty, Property};
+use squall_scenario::scenario::{Fault, Scenario, When};
 
 const CONTRACT: &str = "contract";
 

@@ -3,7 +3,7 @@
 
 use super::KvNode;
 use simulator::{NodeId, StepKind};
-use squall::system::{Broken, Moment, Property};
+use squall_run::system::{Broken, Moment, Property};
 
 /// The most timers that all nodes together may fire in one millisecond, which is the shortest heartbeat interval.
 const TIMERS_MAX: u32 = 900;

@@ -3,10 +3,10 @@
 use super::super::RaftKv;
 use super::{Elector, can_elect, window};
 use raft_core::{Configuration, EntryId, NodeId};
-use squall::parameters::Parameters;
 use squall::register;
-use squall::scenario::{Flips, parse};
-use squall::system::Cluster;
+use squall_run::system::Cluster;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{Flips, parse};
 
 fn ids(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()

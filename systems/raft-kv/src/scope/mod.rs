@@ -9,7 +9,7 @@ mod act;
 mod node;
 mod phrases;
 
-pub use act::{Act, NodeSet};
+pub use act::Act;
 pub use node::{Node, Notes};
 pub use phrases::sentences;
 
@@ -18,7 +18,7 @@ use super::mutant::restore_core;
 use checker::properties::{PROPERTIES, Properties, Timing, Violation};
 use exhaust::{QUOTAS, Quota, Step, System};
 use raft_core::{Config, DurableState, Message, NodeId, Options, Raft, Time};
-use squall::system::PlantedBug;
+use squall_run::system::PlantedBug;
 
 /// The bounds on the size of a cluster and on the events in one run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,10 +9,10 @@ use raft_core::{
     Content, DurableState, Entry, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, RequestId, Role,
     Snapshot, Time,
 };
-use squall::panics::caught;
-use squall::situations::ServiceSignal;
-use squall::system::Reporter;
-use squall::verdict::Failure;
+use squall_run::panics::caught;
+use squall_run::situations::ServiceSignal;
+use squall_run::system::Reporter;
+use squall_run::verdict::Failure;
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::hash::{Hash, Hasher};

@@ -4,9 +4,9 @@ use crate::pool::{self, Command, Pool, Query, system};
 use crate::terms::{Cache, IS_MENDED, Terms, terms};
 use crate::{assert_says, fail, read_scenario, run_in};
 use raft_machine::{Request, Simulation};
-use squall::capsule::Capsule;
+use squall::internal::capsule::Capsule;
+use squall::internal::shrink::{Options, shrink};
 use squall::run::RunOptions;
-use squall::shrink::{Options, shrink};
 use std::sync::atomic::AtomicBool;
 
 fn sending(name: &'static str, request: Request<Pool>) -> squall::Registered {

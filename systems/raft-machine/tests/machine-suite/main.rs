@@ -3,8 +3,6 @@
 // `claims` knows the engine by the name of its package.
 extern crate squall as squall_engine;
 
-#[path = "../../../../squall/tests/support/claims.rs"]
-mod claims;
 mod encoding;
 mod pool;
 mod terms;
@@ -15,6 +13,7 @@ use squall::Registered;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::Scenario;
 use squall::verdict::{Failure, FailureKind};
+use squall_test_support::claims;
 
 fn read_scenario(system: Registered, name: &str) -> Scenario {
     let info = system.info();

@@ -1,7 +1,7 @@
 //! What is closed stays the same from run to run, and the double run points at what is not.
 
 use crate::lab::*;
-use squall_engine::divergence::compare_reports;
+use squall_engine::internal::divergence::compare_reports;
 use squall_engine::scenario::Scenario;
 use squall_tokio::net::UdpSocket;
 use squall_tokio::sim::Error;

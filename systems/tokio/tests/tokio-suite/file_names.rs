@@ -1,7 +1,7 @@
 //! A story calls a service's files by their paths.
 
 use crate::lab::*;
-use simulator::trace::format::Trace;
+use simulator::internal::trace::format::Trace;
 use squall_engine::run::{RunOptions, guarded};
 use squall_story::chronicle::Chronicle;
 use squall_tokio::fs::{self, File};

@@ -1,7 +1,7 @@
 //! Files keep what was synced, and may lose the rest.
 
 use crate::lab::*;
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
 use squall_engine::run::RunOptions;
 use squall_tokio::fs::{self, File};
 use squall_tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
@@ -126,8 +126,7 @@ fn a_node_that_stops_after_a_failed_sync_is_restarted() {
     let report = pass(&scenario, 1);
     assert_eq!(said(&report), [0, 1, 0]);
     assert_eq!(
-        squall_engine::run::activity::Counter::Excused
-            .get(&report.activity, "n0 stopped or panicked after a disk error"),
+        squall_run::run::activity::Counter::Excused.get(&report.activity, "n0 stopped or panicked after a disk error"),
         1
     );
 }

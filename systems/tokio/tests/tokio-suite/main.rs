@@ -8,8 +8,6 @@
 
 mod blocking;
 mod budget;
-#[path = "../../../../squall/tests/support/claims.rs"]
-mod claims;
 mod clients;
 mod commands;
 mod crashes;
@@ -38,3 +36,5 @@ mod shapes;
 mod tcp;
 mod time;
 mod udp;
+
+use squall_test_support::claims;

@@ -1,7 +1,7 @@
 //! Races between the tasks of one process are found by default, and only through the seed's delays.
 
 use crate::lab::*;
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
 use squall_tokio::io::{AsyncReadExt, AsyncWriteExt};
 use squall_tokio::net::TcpStream;
 use squall_tokio::sim::{Error, Sim};

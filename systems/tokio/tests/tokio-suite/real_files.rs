@@ -2,8 +2,8 @@
 
 use crate::lab::*;
 use crate::sandbox::forked;
-use squall_engine::capsule::Capsule;
-use squall_engine::real_files::{note, note_hidden};
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::real_files::{note, note_hidden};
 use squall_tokio::sim::Sim;
 use std::fs;
 use std::path::PathBuf;

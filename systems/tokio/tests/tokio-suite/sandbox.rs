@@ -122,7 +122,7 @@ fn a_lock_that_was_held_during_the_fork_only_costs_another_fork() {
         });
         release.send(()).unwrap();
         let sink = Box::new(Releasing(Some((release, holder)), 0));
-        let report = squall_engine::run::RunRequest::new(&scenario, 1, RunOptions::default())
+        let report = squall_run::run::RunRequest::new(&scenario, 1, RunOptions::default())
             .with_sink(Some(sink))
             .execute_guarded();
         report.failure.map_or(Ok(()), |failure| Err(failure.message))

@@ -1,11 +1,11 @@
 //! Correct services of unusual shape pass, and a pass is earned.
 
 use crate::lab::*;
+use squall_engine::internal::tally::Tally;
+use squall_engine::internal::{account, expectation};
 use squall_engine::prelude::*;
 use squall_engine::run::{RunOptions, guarded};
 use squall_engine::scenario::{self, Scenario};
-use squall_engine::tally::Tally;
-use squall_engine::{account, expectation};
 use squall_tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use squall_tokio::net::{TcpStream, UdpSocket};
 use squall_tokio::sim::{Error, Host, Node, Service};

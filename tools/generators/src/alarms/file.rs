@@ -3,8 +3,9 @@
 
 use super::rules::{self, Value};
 use simulator::Stream;
-use squall::scenario::{Cue, Form, KnownNames, SCHEMA, Scenario, SchemaKey, keys, parse};
+use squall::scenario::{KnownNames, Scenario, parse};
 use squall::system::Info;
+use squall_scenario::scenario::{Cue, Form, SCHEMA, SchemaKey, keys};
 use std::collections::BTreeSet;
 
 /// How often a fault or a command is drawn before it is left out.

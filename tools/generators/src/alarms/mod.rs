@@ -13,11 +13,13 @@ mod rules;
 pub use file::{Generated, Generator};
 
 use simulator::{DecisionSource, TraceEvent};
-use squall::capsule::fix_choices;
-use squall::run::{MUST_NOT_HAPPEN, RunOptions, RunReport, RunRequest, guarded};
-use squall::scenario::{Scenario, Verdict, find_breach_warnings};
+use squall::run::{RunOptions, RunReport, guarded};
+use squall::scenario::{Scenario, Verdict};
 use squall::system::Info;
 use squall::verdict::{Failure, FailureKind};
+use squall_engine::internal::capsule::fix_choices;
+use squall_run::run::{MUST_NOT_HAPPEN, RunRequest};
+use squall_scenario::scenario::find_breach_warnings;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -26,7 +28,7 @@ const COMPARED_EVERY: u64 = 9;
 
 /// Registers `raft-kv`, which thus stays the default, Paxos and the register.
 pub fn register_systems() -> [&'static Info; 3] {
-    let raft_kv = squall::system::find(raft_kv::known().system).expect("it was just registered");
+    let raft_kv = squall_run::run::registry::find(raft_kv::known().system).expect("it was just registered");
     [raft_kv, paxos::info(), abd_register::info()]
 }
 

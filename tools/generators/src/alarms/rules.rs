@@ -5,7 +5,7 @@
 //! events.
 
 use Value::{Amount, Count, OfSchema, OneOf, Rarely, Span, Word};
-use squall::scenario::{Form, SchemaKey};
+use squall_scenario::scenario::{Form, SchemaKey};
 
 /// A way to draw a value. Numbers are log-uniform between their bounds.
 #[derive(Clone, Copy, Debug)]

@@ -10,10 +10,12 @@ mod fate;
 mod listed;
 mod taken;
 
-use crate::history::{Atom, History, OPERATIONS, Op, Operation, OperationId, Output, TextId, Value};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output, TextId, Value};
+use crate::internal::models;
 use crate::linearizability::core::excerpt::Cut;
-use crate::models::{self, KeyValue, Kind, Model};
+use crate::models::{KeyValue, Kind, Model};
 use crate::sort;
+use checker_core::history::OPERATIONS;
 use checker_core::internal::{Access, accesses};
 use checker_core::linearizability::search::erased::AnyModel;
 

@@ -8,7 +8,8 @@ mod kinds;
 pub use kinds::KINDS;
 
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
-use checker::linearizability::{Options, Refusal, check_history};
+use checker::internal::linearizability::check_history;
+use checker::linearizability::{Options, Refusal};
 
 use super::oracle;
 

@@ -5,7 +5,7 @@
 
 use super::REMINDER;
 use crate::guest::readable::{self, Readable};
-use squall_engine::system::binding;
+use squall_run::binding;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 

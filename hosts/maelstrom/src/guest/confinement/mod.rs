@@ -20,8 +20,8 @@ mod scratch;
 pub(super) use scratch::create_scratch;
 
 use super::readable::{self, Readable};
-use squall_engine::system::binding;
 use squall_hosting::programs::SEARCH_PATHS;
+use squall_run::binding;
 use std::io;
 use std::path::Path;
 use std::process::{Child, Command};

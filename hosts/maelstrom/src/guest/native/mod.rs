@@ -4,7 +4,6 @@ use super::readable::{self, CLASS_PATHS};
 use super::{Boot, Clocks, Crash, Ending, Guest, NodeContext, OUTPUT_MAX, Output, Stop, confinement};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
-use squall_engine::verdict::Failure;
 use squall_fs::{Controller, Device, FileError};
 use squall_hosting::endings::{
     self, Cause, JobEnd, add_gaps, describe_crash, describe_death, describe_exit, find_excuse,
@@ -15,6 +14,7 @@ use squall_linux::{Channel, Command, End, JobId, Launcher, Reading};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::Wiring;
+use squall_run::verdict::Failure;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};

@@ -25,7 +25,7 @@ use super::child::{Child, count_step};
 use super::confinement::Confinement;
 use super::{Boot, Clocks, Ending, Guest, NodeContext, Output, Stop};
 use invocation::Language;
-use squall_engine::machine::Identity;
+use squall_engine::internal::machine::Identity;
 use std::collections::VecDeque;
 use std::io::{self, Read as _};
 use std::os::unix::net::UnixStream;

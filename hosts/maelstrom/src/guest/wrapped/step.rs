@@ -12,8 +12,8 @@ use crate::guest::{Clocks, Ending, Output};
 use rustix::process::Signal;
 use serde::Deserialize;
 use squall_base::plain;
-use squall_engine::machine::Identity;
-use squall_engine::watchdog;
+use squall_engine::internal::machine::Identity;
+use squall_run::watchdog;
 use std::time::Duration;
 
 /// Divides a report from the node's own output, which may end in the middle of a line. No JSON holds its first byte.

@@ -9,7 +9,7 @@ use super::{Invocation, Program};
 use crate::guest::NATIVE;
 use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, confinement, lockstep};
 use squall_base::plain;
-use squall_engine::machine::Identity;
+use squall_engine::internal::machine::Identity;
 use std::sync::Arc;
 
 const INIT: &str =

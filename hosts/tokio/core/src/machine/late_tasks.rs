@@ -7,7 +7,7 @@
 use super::own_process::{Supervisor, find_supervisor};
 use super::task_name::TaskName;
 use super::{Machine, budget, find_current, task_panics, with_current};
-use simulator::delays::{Delay, Moment};
+use simulator::internal::delays::{Delay, Moment};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 

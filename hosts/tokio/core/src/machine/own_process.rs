@@ -3,7 +3,7 @@
 //! `squall-tokio-sim` installs a [`Supervisor`] in such a process. Without one, nothing here has an effect.
 
 use super::task_name::TaskName;
-use simulator::delays::Delay;
+use simulator::internal::delays::Delay;
 use std::cell::Cell;
 use std::net::SocketAddr;
 use std::sync::OnceLock;

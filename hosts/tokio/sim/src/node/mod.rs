@@ -29,13 +29,13 @@ use run::Run;
 use serde_json::Value;
 use shared::SharedLife;
 use simulator::Endpoint;
-use simulator::process::Polled;
-use squall_engine::logbook::Logbook;
-use squall_engine::prelude::*;
-use squall_engine::verdict::{Failure, FailureKind};
+use simulator::internal::process::Polled;
 use squall_fs::FileError;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::{RESTART_AFTER, add_lines, to_file_error};
+use squall_run::logbook::Logbook;
+use squall_run::prelude::*;
+use squall_run::verdict::{Failure, FailureKind};
 use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -229,7 +229,7 @@ impl Node {
                 std::any::type_name::<T>(),
                 host::SHARE
             );
-            squall_engine::panics::raise(unsupported("state", message));
+            squall_run::panics::raise(unsupported("state", message));
         }
         state
     }
@@ -298,7 +298,7 @@ impl Node {
             incidents.restart(&name);
             ctx.restart(RESTART_AFTER);
         } else if let Some(failure) = stop.instead {
-            squall_engine::panics::raise(failure);
+            squall_run::panics::raise(failure);
         } else {
             // `KeepsRunning` fails the run with this.
             self.fault = Some(stop);

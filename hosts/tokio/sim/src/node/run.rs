@@ -7,11 +7,11 @@ use crate::machine::packet::Packet;
 use crate::runtime::{Owner, Runtime, Start, read_delays};
 use crate::script::{Plan, Script};
 use simulator::{Endpoint, Stream};
-use squall_engine::machine::Identity;
-use squall_engine::system::Cluster;
+use squall_engine::internal::machine::Identity;
 use squall_fs::Volume;
 use squall_hosting::incidents::Incidents;
 use squall_hosting::network::Network;
+use squall_run::system::Cluster;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

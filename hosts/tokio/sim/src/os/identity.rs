@@ -1,6 +1,6 @@
 //! Shows a process its [`Identity`], through the C library and through the files in which Linux describes itself.
 
-use squall_engine::machine::Identity;
+use squall_engine::internal::machine::Identity;
 use std::ffi::CString;
 use std::time::Duration;
 

@@ -17,7 +17,7 @@ use crate::machine::addresses::Directory;
 use crate::machine::refuse_call;
 use parking::Parking;
 use simulator::Stream;
-use squall_engine::machine::Identity;
+use squall_engine::internal::machine::Identity;
 use squall_fs::Volume;
 use squall_libc::{Clock, ClockPage, Escape, Futex, Kernel, Waited};
 use std::cell::RefCell;

@@ -2,7 +2,7 @@
 //! no order.
 
 use crate::machine::clock::HORIZON;
-use squall_engine::machine::Identity;
+use squall_engine::internal::machine::Identity;
 use squall_libc::{Clock, ClockPage};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;

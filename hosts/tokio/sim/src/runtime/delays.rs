@@ -2,10 +2,10 @@
 
 use super::Owner;
 use crate::machine::late_tasks::Note;
-use simulator::delays::{Delay, Delays, Moment};
+use simulator::internal::delays::{Delay, Delays, Moment};
 use squall_base::text::span;
-use squall_engine::system::Cluster;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
+use squall_run::system::Cluster;
 
 pub(crate) fn read_delays(cluster: &Cluster<'_>) -> Delays {
     make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario)

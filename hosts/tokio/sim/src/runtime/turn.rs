@@ -6,7 +6,7 @@ use crate::machine::Machine;
 use crate::machine::packet::Packet;
 use crate::os::Os;
 use simulator::Endpoint;
-use simulator::delays::Delays;
+use simulator::internal::delays::Delays;
 
 /// What a turn works on.
 pub(super) struct Turn<'a> {

@@ -3,9 +3,9 @@
 use super::paused::NO_THREADS;
 use crate::machine::Machine;
 use squall_base::names::UNSUPPORTED;
-use squall_engine::panics::Swallowed;
-use squall_engine::plain;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_base::plain;
+use squall_run::panics::Swallowed;
+use squall_run::verdict::{Failure, FailureKind};
 use std::backtrace::Backtrace;
 
 /// How many callers are shown.

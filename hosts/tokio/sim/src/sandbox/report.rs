@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 use simulator::{Digest, Exposure, FaultClass, Time, TraceEvent};
 use squall_engine::checker::history::{Clock, History, Op, Output, OwnedValue};
-use squall_engine::panics::{add_backtrace, find_new_backtrace};
-use squall_engine::run::activity::Activity;
-use squall_engine::run::outage::Outage;
-use squall_engine::run::sandbox::Job;
-use squall_engine::run::{Deviation, DigestMark, RunReport, Timetable};
-use squall_engine::run_plan::RunPlan;
-use squall_engine::situations::{ClusterShape, Landmark, Sighting, Situation, Situations};
-use squall_engine::verdict::Failure;
+use squall_run::panics::{add_backtrace, find_new_backtrace};
+use squall_run::run::activity::Activity;
+use squall_run::run::outage::Outage;
+use squall_run::run::sandbox::Job;
+use squall_run::run::{Deviation, DigestMark, RunReport, Timetable};
+use squall_run::run_plan::RunPlan;
+use squall_run::situations::{ClusterShape, Landmark, Sighting, Situation, Situations};
+use squall_run::verdict::Failure;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct SentReport {
@@ -34,7 +34,7 @@ pub(super) struct SentReport {
     trace_events: u64,
     trace_left_out: u64,
     timetable: Timetable,
-    file_rules: Vec<simulator::volume::FileRule>,
+    file_rules: Vec<simulator::internal::volume::FileRule>,
     deviations: Vec<Deviation>,
 }
 

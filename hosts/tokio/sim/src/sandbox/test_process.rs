@@ -4,7 +4,7 @@
 //! in step: the child runs each, and the parent takes its result. One child serves them all, because two might go
 //! through a `HashSet` of cases in different orders, and between them leave one out.
 
-use squall_engine::real_files;
+use squall_engine::internal::real_files;
 use std::cell::{Cell, RefCell};
 use std::io::{self, BufRead, BufReader, PipeReader, Write as _};
 use std::path::{Path, PathBuf};

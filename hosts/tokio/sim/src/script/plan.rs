@@ -3,8 +3,8 @@
 use super::{Fault, Sim};
 use crate::lock;
 use simulator::Endpoint;
-use squall_engine::prelude::*;
-use squall_engine::scenario::{self, KnownNames, Scenario};
+use squall_run::prelude::*;
+use squall_scenario::scenario::{self, KnownNames, Scenario};
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Mutex, OnceLock};
@@ -130,7 +130,7 @@ impl Plan {
         }
         // A saved run replays with the faults and settings that it had then. This hash shows if they have changed.
         let asked = format!("{:?} {:?}", sim.faults, sim.settings);
-        let hash = squall_engine::logbook::digest(asked.as_bytes(), 0);
+        let hash = squall_run::logbook::digest(asked.as_bytes(), 0);
         scenario.about = format!("A test whose faults and settings have the hash {hash:016x}.");
         Ok(scenario)
     }
@@ -182,7 +182,7 @@ fn choose_name() -> String {
     let mut base = words.join("-");
     if base.len() > LENGTH_MAX || !test.is_ascii() {
         // The name loses letters, so a hash keeps it apart from those of other tests.
-        let hash = squall_engine::logbook::digest(test.as_bytes(), 0) as u32;
+        let hash = squall_run::logbook::digest(test.as_bytes(), 0) as u32;
         let suffix = format!("x{hash:08x}");
         base.truncate(LENGTH_MAX - suffix.len());
         base += &suffix;

@@ -13,10 +13,10 @@ use super::script::{Plan, Script, Sim};
 use super::system;
 use squall_base::seed::parse_seed;
 use squall_engine::check::Check;
-use squall_engine::judge::Policy;
-use squall_engine::prelude::*;
-use squall_engine::run::sandbox::Sandbox;
-use squall_engine::scenario::Scenario;
+use squall_engine::internal::judge::Policy;
+use squall_run::prelude::*;
+use squall_run::run::sandbox::Sandbox;
+use squall_scenario::scenario::Scenario;
 
 /// The variable that sets the first seed of every test.
 const FIRST_SEED: &str = "SQUALL_FIRST_SEED";

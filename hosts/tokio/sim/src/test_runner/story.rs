@@ -4,14 +4,14 @@
 
 use crate::script::Plan;
 use simulator::Endpoint;
-use simulator::trace::format::Trace;
+use simulator::internal::trace::format::Trace;
+use squall_base::atomic_file;
 use squall_base::text::counted;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
-use squall_engine::atomic_file;
-use squall_engine::capsule::Capsule;
-use squall_engine::run::RunOptions;
-use squall_engine::verdict::FailureKind;
+use squall_engine::internal::capsule::Capsule;
+use squall_run::run::RunOptions;
+use squall_run::verdict::FailureKind;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::{LINES, Question, render_sentences};
 use squall_story::view;
@@ -48,7 +48,7 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     let waits = stuck.map(|failure| rename(plan, &failure.details)).unwrap_or_default();
     let trace = Trace {
         header: report.trace_header(&capsule.scenario.name),
-        footer: squall_engine::judge::judge_trace(&capsule.scenario, &report),
+        footer: squall_engine::internal::judge::judge_trace(&capsule.scenario, &report),
         events: report.trace,
     };
     // Explain the failure itself, without a list of each node's last events.

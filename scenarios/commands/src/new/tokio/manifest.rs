@@ -7,7 +7,7 @@ use super::document::{self, entries, format_table};
 use chrono::{DateTime, Local, NaiveTime, TimeDelta, TimeZone};
 use serde_json::{Value, json};
 use squall_base::file_error::FileError;
-use squall_engine::scenario::Setting;
+use squall_scenario::scenario::Setting;
 use std::path::Path;
 
 const TEMPLATE: &str = include_str!("../../../template/tokio/manifest.toml");

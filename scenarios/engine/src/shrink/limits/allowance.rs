@@ -1,7 +1,7 @@
 //! How many faults of one sort a run may have, for how long, and on which nodes.
 
 use crate::shrink::periods::{Period, Sort, is_source_of};
-use checker::sort;
+use checker::internal::sort;
 use simulator::NodeId;
 use squall_scenario::scenario::{Fault, FaultKind, Scenario, Target, When};
 

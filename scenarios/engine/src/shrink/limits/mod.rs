@@ -20,7 +20,7 @@ use super::change::{end_of, span_of};
 use super::periods::{Period, Sort, find_end, list_periods};
 use crate::capsule::{Capsule, ScheduledFault};
 use allowance::Allowance;
-use checker::sort;
+use checker::internal::sort;
 use outages::OutageLimit;
 use settings::SettingLimits;
 use simulator::{DecisionScope, Decisions, FaultAction, NodeId, Ratio, Subject, Time, Topic};

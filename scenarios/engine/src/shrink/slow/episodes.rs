@@ -9,7 +9,7 @@ use super::{Evidence, holds, noise};
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, MILLISECOND, changed, rename};
 use crate::shrink::periods::{Period, list_periods};
-use checker::sort;
+use checker::internal::sort;
 use simulator::{ClientId, Endpoint, FaultAction, NodeId};
 use squall_run::timetable::Call;
 use std::ops::Range;

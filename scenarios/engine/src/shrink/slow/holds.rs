@@ -5,7 +5,7 @@ use super::stretches::{Stretches, add_slack};
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, changed};
 use crate::shrink::cuts::list_chunks;
-use simulator::delays::find_hold_interval;
+use simulator::internal::delays::find_hold_interval;
 use simulator::{DecisionIndex, Subject};
 use squall_scenario::scenario::SettingValue;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub(in crate::shrink) fn fewer_holds(evidence: &Evidence<'_>) -> Vec<Edit> {
             holds.push((u64::from(place.number) * interval, subject, place));
         }
     }
-    checker::sort::by_any_key(&mut holds, |(time, ..)| *time);
+    checker::internal::sort::by_any_key(&mut holds, |(time, ..)| *time);
     let mut edits: Vec<Edit> = Vec::new();
     for (from, to) in list_chunks(holds.len(), CHUNKS_MAX) {
         let gone = Vec::from_iter(holds[from..to].iter().map(|(_, subject, place)| (*subject, *place)));

@@ -61,7 +61,6 @@ pub(super) fn is_slow(capsule: &Capsule) -> bool {
 }
 
 /// Returns whether a scenario is of real servers, which have a measure of size and time limits of their own.
-#[doc(hidden)]
 pub fn has_real_servers(scenario: &Scenario) -> bool {
     squall_run::binding::traits_of(scenario.known.system).has_real_servers
 }

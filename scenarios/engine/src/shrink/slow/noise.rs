@@ -4,7 +4,7 @@ use super::Evidence;
 use super::stretches::add_slack;
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, edits_of, with_decisions};
-use simulator::delays::find_hold_interval;
+use simulator::internal::delays::find_hold_interval;
 use simulator::{DecisionIndex, DecisionScope, NodeId, Subject, Topic};
 use squall_scenario::scenario::SettingValue;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ pub(super) fn list_losses(capsule: &Capsule) -> Vec<Subject> {
     let is_loss = |subject: &Subject| {
         matches!(subject.topic, Topic::Fate | Topic::Rename) && matches!(subject.scope, DecisionScope::One(_))
     };
-    checker::sort::distinct(subjects.filter(is_loss))
+    checker::internal::sort::distinct(subjects.filter(is_loss))
 }
 
 /// Lets every power cut lose all unsynced writes, if one has lost any, and likewise the changes of directories.

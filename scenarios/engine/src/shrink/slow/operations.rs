@@ -45,7 +45,7 @@ pub(in crate::shrink) fn likely_operations(evidence: &Evidence<'_>) -> Vec<Edit>
             choices.push(choice);
         }
     }
-    checker::sort::by_any_key(&mut choices, Vec::len);
+    checker::internal::sort::by_any_key(&mut choices, Vec::len);
     choices.into_iter().map(keep_only).collect()
 }
 

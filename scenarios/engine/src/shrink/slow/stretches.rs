@@ -16,7 +16,7 @@ impl Stretches {
     pub(super) fn new(capsule: &Capsule, ranges: impl IntoIterator<Item = Range<u64>>) -> Self {
         let chaos = capsule.scenario.time.chaos_ns;
         let mut ranges = Vec::from_iter(ranges);
-        checker::sort::by_any_key(&mut ranges, |range| range.start);
+        checker::internal::sort::by_any_key(&mut ranges, |range| range.start);
         let mut joined: Vec<Range<u64>> = Vec::new();
         for range in ranges.into_iter().filter(|range| range.start < chaos) {
             let end = range.end.min(chaos);

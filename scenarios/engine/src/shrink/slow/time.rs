@@ -5,7 +5,7 @@ use super::episodes::list_episodes;
 use super::stretches::Stretches;
 use super::timeline;
 use crate::shrink::change::{Edit, MILLISECOND, changed};
-use checker::sort;
+use checker::internal::sort;
 use std::ops::Range;
 
 /// A run with more operations loses those in a gap. In one with fewer, they bound the gaps as faults do.

@@ -5,7 +5,7 @@ use crate::run::progress::Tolerance;
 use crate::system::NodeProgress;
 use crate::system::hooks::ReplicationSizes;
 use crate::verdict::{Failure, FailureKind};
-use simulator::condition::{LinkCondition, NodeCondition};
+use simulator::internal::condition::{LinkCondition, NodeCondition};
 use simulator::{Duration, NodeId, Step, Time};
 use squall_base::names::CATCH_UP;
 use squall_scenario::harness::{ProgressTimes, WORKING_LOSS_MAX_PPM};

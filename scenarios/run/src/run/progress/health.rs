@@ -7,7 +7,7 @@
 use super::majority::list_nodes;
 use crate::situations::{MemberMasks, NodeMask, bit};
 use crate::system::NodeProgress;
-use simulator::condition::{LinkCondition, NodeCondition};
+use simulator::internal::condition::{LinkCondition, NodeCondition};
 use simulator::{ClientId, Duration, Endpoint, NodeId, Time};
 use squall_scenario::harness::WORKING_LOSS_MAX_PPM;
 

@@ -10,7 +10,7 @@ use crate::system::{Answer, Runnable};
 use crate::workloads::chains::Chains;
 use crate::workloads::history::count_read_bytes;
 use serde_json::Value;
-use simulator::trace::events::Return;
+use simulator::internal::trace::events::Return;
 use simulator::{ClientId, Duration, Topic};
 use squall_scenario::parameters::Parameters;
 use std::borrow::Cow;

@@ -9,7 +9,7 @@ use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use crate::syntax::value::unknown_word;
-use simulator::supervisor::StopSignal;
+use simulator::StopSignal;
 
 const SIGNALS: [(&str, StopSignal); 2] = [("TERM", StopSignal::Term), ("KILL", StopSignal::Kill)];
 

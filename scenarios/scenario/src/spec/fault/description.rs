@@ -6,9 +6,9 @@ use crate::spec::named::{Groups, NamedLinks};
 use crate::spec::range::{DurationRange, OffsetRange};
 use crate::spec::target::{Side, Target};
 use crate::syntax::words::{list_words, meaning_of, word_for};
-use simulator::exposure::Domain;
-use simulator::fault::Hazard;
-use simulator::supervisor::StopSignal;
+use simulator::Domain;
+use simulator::StopSignal;
+use simulator::internal::fault::Hazard;
 use simulator::{FaultClass, FileId, FileRegion};
 use std::ops::RangeInclusive;
 
@@ -26,7 +26,7 @@ pub struct FaultDescription {
     pub classes: &'static [FaultClass],
     /// What it does that a system may assume never to happen.
     pub hazard: Option<Hazard>,
-    /// The [sort](simulator::fault::Description::sort) of the actions that begin it, if that is not its name.
+    /// The [sort](simulator::internal::fault::Description::sort) of the actions that begin it, if that is not its name.
     pub sort: Option<&'static str>,
     /// Whether only `for` can end it. `until` needs a single ongoing condition, which one action ends.
     pub is_only_timed: bool,

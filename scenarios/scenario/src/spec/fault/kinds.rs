@@ -13,10 +13,10 @@ use crate::spec::named::NamedLinks;
 use crate::spec::range::{DurationRange, NO_TIME, OffsetRange, millis};
 use crate::spec::target::{Side, Target};
 use crate::syntax::units::WHOLE;
+use simulator::Domain::{Clock, Disk, Network, Process};
 use simulator::FaultClass as Class;
-use simulator::exposure::Domain::{Clock, Disk, Network, Process};
-use simulator::fault::Hazard;
-use simulator::supervisor::StopSignal;
+use simulator::StopSignal;
+use simulator::internal::fault::Hazard;
 use simulator::{FileId, FileRegion};
 
 /// Defines [`FaultKind`]. Each entry has a variant, its name, its summary, its keys and the rest of its description.

@@ -1,7 +1,7 @@
 //! Lists in place of single values.
 
 use super::overridden;
-use squall_engine::scenario::{Scenario, ScenarioError};
+use squall_scenario::scenario::{Scenario, ScenarioError};
 use std::collections::BTreeSet;
 
 fn read(body: &str) -> Result<Scenario, ScenarioError> {

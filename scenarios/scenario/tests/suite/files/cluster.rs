@@ -2,8 +2,8 @@
 
 use super::errors::{HEAD, refused, says};
 use super::{KNOWN, MS, read};
-use squall_engine::scenario::SettingValue::{Flag, Number, Off};
-use squall_engine::scenario::{Choice, DurationRange, OrderMix, log, parse};
+use squall_scenario::scenario::SettingValue::{Flag, Number, Off};
+use squall_scenario::scenario::{Choice, DurationRange, OrderMix, log, parse};
 
 #[test]
 fn by_default_nothing_changes_the_cluster() {

@@ -98,7 +98,7 @@ mine.toml:4:2: `disk` is given twice
 #[test]
 fn a_text_beyond_all_bounds() {
     refused(
-        &"#".repeat(squall_engine::scenario::MAX_TEXT + 1),
+        &"#".repeat(squall_scenario::scenario::MAX_TEXT + 1),
         &[],
         r#"
 mine.toml: the scenario is 262145 bytes long

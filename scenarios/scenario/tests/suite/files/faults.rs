@@ -1,7 +1,7 @@
 //! Parsing, bounds and round trips for link faults, message holds and process faults.
 
 use super::{overridden, read};
-use squall_engine::scenario::{
+use squall_scenario::scenario::{
     DurationRange, FaultKind, Flip, Identity, Impaired, Impairment, SettingValue, Shape, Side, Target, Thaw, log,
 };
 
@@ -115,7 +115,7 @@ fn faults_in_the_life_of_a_process_are_read_with_their_defaults_and_settings() {
 #[test]
 fn faults_that_contradict_the_rest_are_refused_with_a_remedy() {
     let refused = |text: &str| {
-        let parsed = squall_engine::scenario::parse("mine", &format!("{HEAD}{text}"), &[], &raft_kv::known());
+        let parsed = squall_scenario::scenario::parse("mine", &format!("{HEAD}{text}"), &[], &raft_kv::known());
         parsed.unwrap_err().to_string()
     };
     let wipe = "[[fault]]\nkind = \"wipe\"\nfor = \"1s\"\n";

@@ -12,14 +12,14 @@ mod stored;
 
 use proptest::prelude::*;
 use raft_kv::{builtin, find};
-use squall_engine::scenario::*;
+use squall_scenario::scenario::*;
 
 /// Stand-ins for the lists that the rest of the project keeps.
 pub(super) const KNOWN: KnownNames = KnownNames {
     system: "raft-kv",
     systems: |_| None,
     models: Model::EVERY,
-    message_kinds: &raft_kv::MESSAGE_KINDS,
+    message_kinds: &raft_kv::internal::MESSAGE_KINDS,
     settings: log::ALL,
     system_keys: &["name"],
     node_keys: &["nodes", "max_inflight"],

@@ -3,9 +3,10 @@
 use super::errors::HEAD;
 use raft_kv::{RaftKv, known};
 use simulator::NodeId;
-use squall_engine::parameters::Parameters;
-use squall_engine::scenario::{Scenario, ScenarioError, json_schema, log, parse};
 use squall_engine::system::{Cluster, System};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::json_schema;
+use squall_scenario::scenario::{Scenario, ScenarioError, log, parse};
 
 fn read(text: &str) -> Result<Scenario, ScenarioError> {
     parse("mine.toml", &format!("{HEAD}{text}"), &[], &known())

@@ -2,7 +2,7 @@
 
 use super::errors::{HEAD, says};
 use raft_kv::builtin;
-use squall_engine::scenario::parse;
+use squall_scenario::scenario::parse;
 
 const UPGRADE: &str = "[[fault]]\nkind = \"upgrade\"\nevery = \"2s\"\nfor = \"10ms\"\ngap = \"1s\"\n";
 const CHANGES: &str = "[operator]\nmix = { change = 1, transfer = 1 }\n";

@@ -50,7 +50,7 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
 
 /// Returns what the description of an action says of its node.
 fn find_wording(action: &str) -> Option<&'static str> {
-    simulator::fault::Description::find(action)?.wording
+    simulator::internal::fault::Description::find(action)?.wording
 }
 
 /// Describes a fault that signals processes of a node, or a child of one.

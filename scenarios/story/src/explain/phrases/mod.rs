@@ -19,12 +19,13 @@ use crate::chronicle::{Chronicle, Event};
 use crate::timeline::Row;
 use crate::timeline::state::ActiveMembers;
 use crate::values::{self, operations};
-use checker::sort;
+use checker::internal::sort;
 use files::mention_file;
 use messages::{answer, reply, request};
 use serde_json::{Map, Value};
 use simulator::TraceEvent;
-use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Truncate, TypedEvent};
+use simulator::internal::trace::events::{Append, Configured, Recovered, StatusChanged, Truncate};
+use simulator::trace::events::TypedEvent;
 use squall_base::ranges::ranged;
 
 /// The maximum length of an event's description, in characters.

@@ -5,7 +5,7 @@ use crate::explain::past::Past;
 use crate::explain::phrases::span;
 use crate::lookup::{LookupMap, LookupSet};
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 
 /// The same trouble is told anew after so many nanoseconds without it.
 const EPISODE_GAP: u64 = 5_000_000_000;

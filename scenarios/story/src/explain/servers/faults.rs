@@ -7,7 +7,7 @@ use crate::explain::phrases;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use crate::timeline::faults::{self, Band};
-use checker::sort;
+use checker::internal::sort;
 use squall_base::names::{DISTURBANCE, FUNCTION_ENTERED};
 
 /// The kinds of events that rank with faults.

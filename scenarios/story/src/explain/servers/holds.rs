@@ -6,7 +6,7 @@ use crate::explain::past::Past;
 use crate::explain::phrases::{plain, span};
 use crate::lookup::LookupSet;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use squall_base::names::DISTURBANCE;
 use std::cmp::Reverse;
 

@@ -7,7 +7,7 @@ use crate::explain::printed::Printed;
 use crate::explain::selection::Form;
 use crate::explain::{FEW_NODES, Sentence};
 use crate::timeline::seconds;
-use checker::sort;
+use checker::internal::sort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many of each node's last lines are shown.

@@ -32,7 +32,7 @@ use super::telling::find_step;
 use super::{phrases, witnesses};
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 use clues::Clues;
 use requests::Ranking;
 use std::collections::BTreeMap;

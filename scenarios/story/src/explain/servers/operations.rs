@@ -8,7 +8,7 @@ use crate::explain::{is_liveness, phrases};
 use crate::timeline::operations::{OperationStatus, TracedOperation, is_refusal};
 use crate::timeline::{Row, seconds};
 use crate::values::has_text;
-use checker::sort;
+use checker::internal::sort;
 use serde_json::Value;
 use squall_base::text::counted;
 

@@ -6,7 +6,7 @@ use super::traffic::{Exchange, Message, PROMPT_MAX};
 use super::{Fact, deed};
 use crate::explain::past::Past;
 use crate::explain::phrases::span;
-use checker::sort;
+use checker::internal::sort;
 use squall_base::plain;
 
 /// The most characters of a request, of an answer, and of a request that is only recalled with its answer.

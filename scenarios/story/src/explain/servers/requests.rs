@@ -12,7 +12,7 @@ use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use crate::timeline::faults::STOP;
 use crate::timeline::operations::TracedOperation;
-use checker::sort;
+use checker::internal::sort;
 use squall_base::log_lines::to_pattern;
 
 /// The best rank of an exchange that shares a word with the failure, or is part of one of its operations.

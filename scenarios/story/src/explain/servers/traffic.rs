@@ -7,7 +7,7 @@
 use crate::explain::past::Past;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
-use checker::sort;
+use checker::internal::sort;
 
 /// A connection is a stream if at least so many of its packets are out of turn, and they are this share of all.
 const OUT_OF_TURN_MIN: usize = 3;

@@ -8,8 +8,9 @@ use super::{DisplayStatus, Node, NodeState, ReportedState, term_at};
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::Row;
 use serde_json::Value;
-use simulator::trace::events::{LogMark, RetainedLog, TracedRole};
-use simulator::trace::format::NO_VOTE;
+use simulator::internal::trace::events::{RetainedLog, TracedRole};
+use simulator::internal::trace::format::NO_VOTE;
+use simulator::trace::events::LogMark;
 
 /// Returns the state changes of all nodes, indexed by lane.
 pub(super) fn lives(chronicle: &Chronicle) -> Vec<Life> {

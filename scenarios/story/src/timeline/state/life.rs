@@ -6,7 +6,7 @@
 use super::{ActiveMembers, CustomRole, Node, NodeState, at, note};
 use crate::chronicle::narrow;
 use crate::timeline::Row;
-use simulator::trace::events::RetainedLog;
+use simulator::internal::trace::events::RetainedLog;
 
 /// The state changes of one node over a run.
 #[derive(Clone, Debug, Default)]

@@ -12,10 +12,11 @@ use crate::chronicle::{Chronicle, Event};
 use life::Life;
 use serde::Serialize;
 use simulator::TraceEvent;
-use simulator::trace::events::{
-    Append, Apply, Commit, Compact, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
-    StatusChanged, TermSpans, TracedRole, Truncate, TypedEvent, Vote,
+use simulator::internal::trace::events::{
+    Append, Apply, Commit, Compact, Configured, Install, Recovered, RetainedLog, RoleChanged, Snapshot, StatusChanged,
+    TermSpans, TracedRole, Truncate, Vote,
 };
+use simulator::trace::events::{LogMark, TypedEvent};
 
 /// A node's lifecycle state or, if it reports one, its Raft role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Tests that a story about two leaders shows the election of each.
 
 use super::*;
-use simulator::trace::format::Trace;
+use simulator::internal::trace::format::Trace;
 
 fn tell_within(trace: &Trace, lines: usize) -> Explanation {
     Chronicle::new(trace).explain_within(QUESTION, lines).unwrap().0

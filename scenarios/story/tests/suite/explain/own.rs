@@ -32,7 +32,7 @@ fn lost_in_a_view_change() -> Vec<String> {
     lines
 }
 
-fn trace_of(lines: &[String]) -> simulator::trace::format::Trace {
+fn trace_of(lines: &[String]) -> simulator::internal::trace::format::Trace {
     written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), "kept/lost")
 }
 

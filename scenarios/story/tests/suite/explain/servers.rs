@@ -1,7 +1,7 @@
 //! The stories of real servers, on traces that are written here: `app` on n0 uses `db` on n1.
 
 use serde_json::{Value, json};
-use simulator::trace::format;
+use simulator::internal::trace::format;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::{LINES, Question};
 

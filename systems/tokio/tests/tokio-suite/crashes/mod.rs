@@ -4,11 +4,11 @@
 mod store;
 
 use crate::lab::{assert_has, listen};
-use squall_engine::capsule::Capsule;
+use squall_engine::internal::capsule::Capsule;
+use squall_engine::internal::shrink::describe_needed_rules;
 use squall_engine::prelude::*;
 use squall_engine::run::{RunOptions, guarded};
 use squall_engine::scenario::{self, Scenario};
-use squall_engine::shrink::describe_needed_rules;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use squall_tokio::net::TcpStream;

@@ -2,10 +2,10 @@
 
 use crate::node::run::Run;
 use simulator::NodeId;
-use squall_engine::verdict::Failure;
 use squall_hosting::endings::{Cause, Crash, KEEPS_RUNNING, add_gaps, describe_crash, find_excuse};
 use squall_hosting::incidents::Excuse;
 use squall_linux::Kernel;
+use squall_run::verdict::Failure;
 
 /// Takes out the signal that has ended the first process. That is judged with the end of the node.
 pub(super) fn take_death(crashes: &mut Vec<Crash>) -> Option<Crash> {

@@ -39,7 +39,7 @@ impl Owner for NodeOwner<'_, '_> {
     }
 
     fn note_refusal(&mut self, path: &str) {
-        squall_engine::real_files::note_hidden(path);
+        squall_engine::internal::real_files::note_hidden(path);
     }
 
     fn stream(&mut self) -> &mut Stream {

@@ -12,7 +12,7 @@ use crate::machine::own_process::{self, Supervisor};
 use crate::machine::task_name::TaskName;
 use crate::message::{Message, tell};
 use crate::runtime::delays::describe_late_task;
-use simulator::delays::{Delay, Moment};
+use simulator::internal::delays::{Delay, Moment};
 use squall_linux::Memory;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! The one way in which a test starts Squall, or a shell that starts it. Other packages include this file by its path.
+//! The one way in which a test starts Squall, or a shell that starts it.
 //!
 //! Of the caller's environment only `PATH` reaches the program, so the result is the same in any terminal, locale, CI
 //! service or scheduler. It is also the same on a busy machine, and on any number of cores.
@@ -9,7 +9,9 @@ use std::process::{Command, Stdio};
 
 /// Returns a command for `program` with a fixed environment. A test that is about a variable sets it afterwards.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
-    let scratch = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    // Cargo tells `CARGO_TARGET_TMPDIR` only to the compiler of a test, which lies in `target/PROFILE/deps`.
+    let test = std::env::current_exe().expect("a test has a path");
+    let scratch = &*test.ancestors().nth(3).expect("Cargo has built the test").join("tmp");
     let mut command = Command::new(program);
     command.env_clear();
     command.env("PATH", std::env::var_os("PATH").expect("tests need a PATH"));
@@ -21,7 +23,8 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
     command.stdin(Stdio::null());
 
     // Git reads no configuration, and does not find the checkout from the package's folder or from a test's own.
-    let above_package = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("");
+    let package = std::env::var_os("CARGO_MANIFEST_DIR").expect("Cargo runs the test");
+    let above_package = Path::new(&package).with_file_name("");
     let ceilings = std::env::join_paths([scratch, &above_package]).expect("no colon is in the checkout's path");
     command.env("GIT_CEILING_DIRECTORIES", ceilings);
     command.env("GIT_CONFIG_NOSYSTEM", "1");

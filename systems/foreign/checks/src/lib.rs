@@ -1,7 +1,5 @@
 //! The checks that the adapters' tests share.
 
-#![allow(dead_code, reason = "each adapter uses some")]
-
 use squall::run::{RunOptions, guarded, run};
 use squall::scenario::{Scenario, parse};
 use squall::system::Info;
@@ -43,7 +41,7 @@ pub fn assert_bugs_are_found(system: &Info, scenarios: &[Scenario], seeds: Range
             .find_map(fail)
             .unwrap_or_else(|| panic!("{} is not found", bug.id));
         // A panic in a library, whose folder has a version, is in the library's words.
-        let flaws = squall::wording::find_flaws(&failure.message);
+        let flaws = squall_report::wording::find_flaws(&failure.message);
         assert!(
             flaws.is_empty() || failure.signature.contains("-0."),
             "{}: {flaws:?}",
@@ -71,7 +69,8 @@ pub fn assert_capsules_fail(binary: &str, system: &str, defects: impl IntoIterat
 /// Asserts that a capsule passes once the setting `new` stands in place of `old`.
 pub fn assert_mended(binary: &str, defect: &str, old: &str, new: &str) {
     let text = std::fs::read_to_string(format!("../capsules/{defect}.capsule.json")).unwrap();
-    let mended = format!("{}/{defect}-mended.capsule.json", env!("CARGO_TARGET_TMPDIR"));
+    let folder = tempfile::tempdir().unwrap();
+    let mended = format!("{}/{defect}-mended.capsule.json", folder.path().display());
     std::fs::write(&mended, text.replace(old, new)).unwrap();
     replay(binary, &mended, "pass");
 }

@@ -3,10 +3,10 @@
 //! A system claims a kind of fault if a default sweep has it in any scenario. This looks at what seeds draw, and not at
 //! whether the faults fire or overlap in time.
 
-use squall_engine::run::runs_by_default;
 use squall_engine::scenario::{Scenario, parse};
 use squall_engine::swarm::resolve;
 use squall_engine::system::Info;
+use squall_run::run::runs_by_default;
 use std::collections::BTreeSet;
 
 const SEEDS: u64 = 2_000;
@@ -42,7 +42,7 @@ fn list_kinds(scenario: &Scenario) -> BTreeSet<&'static str> {
 
 /// Asserts that for any two claimed kinds of fault, some seed of `swarm` has both. Returns the kinds.
 #[track_caller]
-pub(crate) fn assert_claimed_faults_meet(info: &Info, set: &[(&str, &str)]) -> BTreeSet<&'static str> {
+pub fn assert_claimed_faults_meet(info: &Info, set: &[(&str, &str)]) -> BTreeSet<&'static str> {
     let set: Vec<_> = set
         .iter()
         .map(|(key, value)| (key.to_string(), value.to_string()))

@@ -1,18 +1,18 @@
-//! The checks that the suites of Paxos, primary-backup and the register share. Each includes this file by its path.
+//! The checks that the suites of Paxos, primary-backup and the register share.
 
-mod environment;
-
-use squall::run::{RunOptions, run};
-use squall::scenario::{self, Scenario};
-use squall::system::{Info, PlantedBug};
-use squall::verdict::Failure;
-use squall::wording::{find_flaws, find_flaws_of_run};
+use crate::environment;
+use squall_engine::run::{RunOptions, run};
+use squall_engine::scenario::{self, Scenario};
+use squall_engine::system::{Info, PlantedBug};
+use squall_engine::verdict::Failure;
+use squall_report::wording::{find_flaws, find_flaws_of_run};
 use std::collections::BTreeSet;
 use std::process::Command;
 
 /// Returns a command for the binary of the package under test.
 pub fn command() -> Command {
-    environment::command(env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME"))))
+    let package = std::env::var("CARGO_PKG_NAME").expect("Cargo runs the test");
+    environment::command(std::env::var_os(format!("CARGO_BIN_EXE_{package}")).expect("the package has a binary"))
 }
 
 /// Runs that binary and returns its standard output.
@@ -20,6 +20,7 @@ pub fn printed(arguments: &[&str]) -> String {
     String::from_utf8(command().args(arguments).output().unwrap().stdout).unwrap()
 }
 
+/// Parses a scenario for `system`, or panics with the error.
 pub fn parse(system: &Info, name: &str, text: &str, overrides: &[(String, String)]) -> Scenario {
     scenario::parse(name, text, overrides, &system.known).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -35,6 +36,7 @@ pub fn assert_passes_every_scenario(system: &Info) {
     }
 }
 
+/// Runs a cluster with the most nodes that a scenario may have.
 pub fn assert_passes_on_the_largest_cluster(system: &Info) {
     let text = "schema = 'squall-scenario/1'
         name = 'large'

@@ -11,12 +11,11 @@
 //! | 3 | custom properties and settings | your own names in `[expect]` and `[system]` |
 //! | 4 | [planted bugs](System::bugs) | `squall bugs` for your system |
 //!
-//! This module has the trait and the registry of systems ([`Info`]). See [`mod@crate::run`] to run one.
+//! See [`mod@crate::run`] to run a system.
 
-// The registry lies above the run loop and the trait below it, so this module is where the two meet.
-#[doc(inline)]
-pub use squall_run::run::registry::{Info, UnknownSystem, all, default, find, of};
-#[doc(inline)]
-pub use squall_run::system::*;
-#[doc(hidden)]
-pub use squall_run::{binding, shorthands};
+pub use squall_run::run::registry::Info;
+pub use squall_run::system::{
+    Answer, Assumptions, Attempt, Broken, Cluster, ConfigOf, DataLoss, Footprint, Moment, NodeProgress, NodeStatus,
+    NotPlanted, Obstacle, OwnProperty, PlantedBug, Property, Reporter, RequestOf, ResponseOf, Steadiness, Survivors,
+    System, SystemShape, UnknownBug, Watched, Workload,
+};

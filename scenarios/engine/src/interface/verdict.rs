@@ -1,0 +1,3 @@
+//! Why a run has failed, and the exit code for that.
+
+pub use squall_run::verdict::{Failure, FailureKind};
