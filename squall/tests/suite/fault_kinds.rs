@@ -9,7 +9,7 @@ use squall_scenario::scenario::keys;
 use std::collections::BTreeSet;
 use std::process::Command;
 
-/// The files of "Add a fault" in `docs/recipes.md`.
+/// The files of "Add a fault" in `RECIPES.md`.
 const FILES_MAX: usize = 6;
 
 /// Kinds that need no rule of their own anywhere.
