@@ -29,83 +29,40 @@ const LAYERS: [(&str, &[&str]); 37] = [
     ),
     // Without the engine, a story knows only what the trace says.
     ("squall-story", &["squall-base", "simulator", "checker"]),
-    (
-        "squall-search",
-        &["squall-base", "squall-engine", "simulator", "checker"],
-    ),
-    (
-        "squall-report",
-        &[
-            "squall-base",
-            "squall-engine",
-            "squall-search",
-            "squall-story",
-            "simulator",
-            "checker",
-        ],
-    ),
+    ("squall-search", &["squall-engine"]),
+    ("squall-report", &["squall-engine", "squall-search", "squall-story"]),
     (
         "squall-commands",
         &[
-            "squall-base",
             "squall-engine",
             "squall-search",
             "squall-story",
             "squall-report",
             "squall-queue",
-            "simulator",
-            "checker",
             "checker-readings",
         ],
     ),
-    (
-        "squall",
-        &[
-            "squall-base",
-            "squall-engine",
-            "squall-search",
-            "squall-story",
-            "squall-report",
-            "squall-commands",
-            "simulator",
-            "checker",
-        ],
-    ),
-    (
-        "raft-kv",
-        &["squall-engine", "raft-core", "simulator", "checker", "exhaust"],
-    ),
+    ("squall", &["squall-engine", "squall-report", "squall-commands"]),
+    ("raft-kv", &["squall-engine", "raft-core", "exhaust"]),
     ("raft-machine", &["squall-engine", "raft-core"]),
     ("raft-server", &["raft-core", "squall-tokio"]),
     (
         "squall-program",
         &[
-            "squall-base",
             "squall-engine",
             "squall-fs",
             "squall-hosting",
             "squall-linux",
             "squall-net",
-            "simulator",
-            "checker",
         ],
     ),
     (
         "squall-hosting",
-        &[
-            "squall-base",
-            "squall-engine",
-            "squall-fs",
-            "squall-linux",
-            "squall-net",
-            "simulator",
-            "checker",
-        ],
+        &["squall-engine", "squall-fs", "squall-linux", "squall-net"],
     ),
     (
         "squall-servers",
         &[
-            "squall-base",
             "squall-engine",
             "squall-fs",
             "squall-hosting",
@@ -113,8 +70,6 @@ const LAYERS: [(&str, &[&str]); 37] = [
             "squall-linux",
             "squall-net",
             "squall-places",
-            "squall-scenario",
-            "simulator",
         ],
     ),
     ("squall-image", &["squall-base", "squall-fs", "squall-places"]),
@@ -142,7 +97,6 @@ const LAYERS: [(&str, &[&str]); 37] = [
     (
         "squall-tokio-sim",
         &[
-            "squall-base",
             "squall-engine",
             "squall-fs",
             "squall-hosting",
@@ -150,14 +104,15 @@ const LAYERS: [(&str, &[&str]); 37] = [
             "squall-linux",
             "squall-story",
             "squall-tokio-core",
-            "simulator",
-            "checker",
         ],
     ),
     ("abd-register", &["squall"]),
     ("paxos", &["squall"]),
     ("primary-backup", &["squall"]),
 ];
+
+/// A library that may use `squall-engine` imports from the crates that define its items too.
+const BEHIND_THE_ENGINE: [&str; 5] = ["squall-base", "squall-scenario", "squall-run", "simulator", "checker"];
 
 pub(crate) fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
@@ -194,7 +149,7 @@ fn each_library_uses_only_the_layers_below_it() {
             let folder = Path::new(package["manifest_path"].as_str().unwrap()).parent().unwrap();
             let is_library = folder
                 .parent()
-                .is_some_and(|above| above.ends_with("scenarios") || above.ends_with("systems"));
+                .is_some_and(|above| ["scenarios", "hosts", "systems"].iter().any(|top| above.ends_with(top)));
             assert!(!is_library, "add {name} to the table");
             continue;
         };
@@ -204,8 +159,9 @@ fn each_library_uses_only_the_layers_below_it() {
             if dependency["kind"] == "dev" {
                 continue;
             }
+            let is_behind = allowed.contains(&"squall-engine") && BEHIND_THE_ENGINE.contains(&used);
             assert!(
-                dependency["path"].is_null() || allowed.contains(&used),
+                dependency["path"].is_null() || allowed.contains(&used) || is_behind,
                 "{name} must not depend on {used}"
             );
             assert!(

@@ -334,8 +334,3 @@ pub(super) fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -
         }
     }
 }
-
-/// Returns a fault's duration, if it has one that can be shortened.
-pub(super) fn span_of(action: &mut FaultAction) -> Option<&mut Duration> {
-    action.length_mut()
-}

@@ -6,7 +6,7 @@
 //! "Simplifying and isolating failure-inducing input", 2002): all of a list, then each half, down to single items.
 
 use super::change::{
-    CHAOS_MIN, Edit, MILLISECOND, changed, decisions, edit_each, edits_of, faults, operations, span_of, task_lists,
+    CHAOS_MIN, Edit, MILLISECOND, changed, decisions, edit_each, edits_of, faults, operations, task_lists,
     with_decisions, with_only_client, without_client, without_clients, without_decisions, without_faults, without_node,
     without_operations,
 };
@@ -288,7 +288,7 @@ fn scale_times(capsule: &mut Capsule, numerator: u64, denominator: u64) {
     capsule.scenario.end_faults_at(chaos);
     for fault in &mut capsule.run_plan.faults {
         fault.at = Time(scale(fault.at.0));
-        if let Some(span) = span_of(&mut fault.action) {
+        if let Some(span) = fault.action.length_mut() {
             *span = Duration(scale(span.0));
         }
     }

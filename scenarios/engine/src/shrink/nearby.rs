@@ -6,7 +6,7 @@
 //!
 //! Every nearby run is within the capsule's [`Limits`], so code that passes the original scenario passes these too.
 
-use super::change::{end_of, find_chaos_min, span_of, task_lists, trim_fault_phase};
+use super::change::{end_of, find_chaos_min, task_lists, trim_fault_phase};
 use super::jury::{Variant, evaluate, reads_back};
 use super::limits::{Limits, find_settle, restore_environment};
 use super::periods::sort_of_action;
@@ -250,7 +250,7 @@ fn scale_times(capsule: &mut Capsule, scaled: &mut dyn FnMut(u64) -> u64) {
         new += scaled(fault.at.0.saturating_sub(old));
         old = fault.at.0;
         fault.at.0 = new;
-        if let Some(span) = span_of(&mut fault.action) {
+        if let Some(span) = fault.action.length_mut() {
             span.0 = scaled(span.0);
         }
     }

@@ -8,7 +8,7 @@
 //! A capsule is a failing run as data: its scenario, faults, operations and *decisions* (the outcomes of random draws).
 //! Its *founders* are the cluster's initial members. Any other nodes are *spares*, and have higher ids.
 
-use super::change::{CHAOS_MIN, changed, cut_id_mut, guess_pace, rename_action, span_of, without_client, without_node};
+use super::change::{CHAOS_MIN, changed, cut_id_mut, guess_pace, rename_action, without_client, without_node};
 use super::limits::{Limits, Reach};
 use super::periods::{find_end, sort_of_action};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
@@ -148,7 +148,7 @@ impl Mixer {
             let Some(mut onset) = cast.recast(&episode.onset, id, is_pinned).filter(|_| !is_spent) else {
                 continue;
             };
-            if let Some(span) = span_of(&mut onset) {
+            if let Some(span) = onset.length_mut() {
                 span.0 = span.0.saturating_mul(stretch);
             }
             aim(&mut onset, reach, aims_at_primary && random.below(2) == 0);
@@ -263,7 +263,7 @@ fn list_episodes(capsule: &Capsule) -> Vec<Episode> {
             continue;
         }
         let mut onset = fault.action.clone();
-        let ends_by_itself = span_of(&mut onset).is_some();
+        let ends_by_itself = onset.length_mut().is_some();
         let mut end = find_end(&onset).filter(|_| !ends_by_itself).map(|action| {
             let found = faults[index..].iter().find(|later| later.action == action);
             let ends_at = found.map_or(horizon, |later| later.at.0);

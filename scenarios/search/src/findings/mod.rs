@@ -139,7 +139,7 @@ impl<'a> Findings<'a> {
     fn has_under_older_signature(self, record: &Record) -> bool {
         // Only signatures that name a process have changed, and there may be many records to read.
         let system = record.run.system.as_deref();
-        if !system.is_some_and(|system| squall_run::binding::traits_of(system).processes.is_some()) {
+        if system.is_none_or(|system| squall_run::binding::traits_of(system).processes.is_none()) {
             return false;
         }
         self.list_open().unwrap_or_default().iter().any(|stored| {

@@ -16,7 +16,7 @@ mod settings;
 pub(super) use allowance::Reach;
 pub(super) use settings::{find_settle, restore_environment};
 
-use super::change::{end_of, span_of};
+use super::change::end_of;
 use super::periods::{Period, Sort, find_end, list_periods};
 use crate::capsule::{Capsule, ScheduledFault};
 use allowance::Allowance;
@@ -155,7 +155,7 @@ impl Limits {
                 continue;
             };
             let onset = &mut faults[period.index].action;
-            if let Some(span) = span_of(onset) {
+            if let Some(span) = onset.length_mut() {
                 span.0 = allowance.length_max;
             } else if let Some(action) = find_end(onset) {
                 let at = Time(period.from + allowance.length_max);

@@ -3,7 +3,7 @@
 use super::holds;
 use super::stretches::Stretches;
 use crate::capsule::{Capsule, ends_a_fault};
-use crate::shrink::change::{CHAOS_MIN, MILLISECOND, span_of};
+use crate::shrink::change::{CHAOS_MIN, MILLISECOND};
 use crate::shrink::periods::{Period, find_end, list_periods};
 use simulator::Duration;
 use squall_run::timetable::Call;
@@ -59,7 +59,7 @@ pub(super) fn keep_time(capsule: &mut Capsule, stretches: &Stretches, calls: &[C
     for fault in &mut capsule.run_plan.faults {
         let from = fault.at.0;
         fault.at.0 = stretches.map(from);
-        if let Some(span) = span_of(&mut fault.action) {
+        if let Some(span) = fault.action.length_mut() {
             let moved = stretches.map(from.saturating_add(span.0)) - fault.at.0;
             span.0 = span.0.min(moved.max(MILLISECOND));
         }
