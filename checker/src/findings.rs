@@ -217,5 +217,5 @@ pub(crate) fn cite_failed(history: &History, failed: &Operation) -> String {
 fn cite_operation(history: &History, operation: &Operation) -> String {
     let interval = history.clock().interval(operation.call, operation.returned);
     let described = history.describe_as(operation);
-    format!("`{described}` by client {} {interval}", operation.client)
+    format!("`{described}` by {} {interval}", history.name_client(operation.client))
 }

@@ -4,8 +4,8 @@
 //! feature `formats`, [`History::read`] reads one from a file.
 
 pub use checker_core::history::{
-    Atom, Clock, Disturbance, History, Import, List, ListId, Note, Op, OpInfo, Operation, OperationId, Output,
-    OwnedValue, TextId, Value,
+    Atom, ClientName, Clock, Disturbance, History, Import, List, ListId, Note, Op, OpInfo, Operation, OperationId,
+    Output, OwnedValue, TextId, Value,
 };
 #[cfg(feature = "formats")]
 pub use checker_core::history::{EventOrder, Format, HistoryError, Keys, Place, ReadOptions, TimeUnit};

@@ -51,8 +51,9 @@ pub fn find(history: &History, model: &str, initial: Option<&OwnedValue>) -> Opt
             let value = history.value(atom);
             if !is_initial(value, initial, is_collection) {
                 let interval = history.clock().interval(operation.call, operation.returned);
-                let (described, client) = (history.describe(id), operation.client);
-                let sentence = format!("`{described}` by client {client} {interval} found {value}, which nobody wrote");
+                let described = history.describe(id);
+                let client = history.name_client(operation.client);
+                let sentence = format!("`{described}` by {client} {interval} found {value}, which nobody wrote");
                 return Some(UnwrittenRead { id, sentence });
             }
         }

@@ -537,6 +537,7 @@ impl FaultAction {
     }
 
     /// Returns the one node that the action names. A target that the run chooses, such as the primary, names none.
+    #[expect(clippy::unnested_or_patterns, reason = "the macros join their patterns")]
     pub fn node(&self) -> Option<NodeId> {
         match self {
             with_node!(node) => Some(*node),
@@ -545,6 +546,7 @@ impl FaultAction {
     }
 
     /// Like [`node`](Self::node), for changing it.
+    #[expect(clippy::unnested_or_patterns, reason = "the macros join their patterns")]
     pub fn node_mut(&mut self) -> Option<&mut NodeId> {
         match self {
             with_node!(node) => Some(node),

@@ -1,9 +1,9 @@
 //! What users may see of `checker-history`.
 
 pub use checker_history::{
-    Atom, Clock, DISTURBANCES_MAX, Disturbance, History, Import, LIST_DEPTH_MAX, List, ListId, Note, OPERATIONS,
-    OPERATIONS_MAX, Op, OpInfo, Operation, OperationId, Output, OwnedValue, SHOWN_CHARS_MAX, SHOWN_ITEMS_MAX, TextId,
-    Value,
+    Atom, ClientName, Clock, DISTURBANCES_MAX, Disturbance, History, Import, LIST_DEPTH_MAX, List, ListId, Note,
+    OPERATIONS, OPERATIONS_MAX, Op, OpInfo, Operation, OperationId, Output, OwnedValue, SHOWN_CHARS_MAX,
+    SHOWN_ITEMS_MAX, TextId, Value,
 };
 #[cfg(feature = "formats")]
 pub use checker_history::{

@@ -7,6 +7,7 @@
 //! The few functions that runs call for each operation are `#[inline]`. The optimised crates that call them then
 //! compile them.
 
+mod client_name;
 mod clock;
 mod disturbance;
 #[cfg(feature = "formats")]
@@ -21,6 +22,7 @@ mod record;
 pub mod sort;
 mod value;
 
+pub use client_name::ClientName;
 pub use clock::Clock;
 pub use disturbance::{DISTURBANCES_MAX, Disturbance};
 
@@ -83,6 +85,7 @@ pub struct History {
     disturbances: Vec<Disturbance>,
     import: Import,
     clock: Clock,
+    simulated_clients: Option<u32>,
 }
 
 impl Default for History {
@@ -104,6 +107,7 @@ impl History {
             disturbances: Vec::new(),
             import: Import::default(),
             clock: Clock::default(),
+            simulated_clients: None,
         }
     }
 

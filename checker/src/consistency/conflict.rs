@@ -137,10 +137,11 @@ impl Core {
         reason += "\nthe cause is in these operations, listed in the order of each client:";
         for (number, &id) in (1..=OPERATIONS_SHOWN_MAX).zip(&operations) {
             let operation = history.operation(id);
-            let (client, call) = (operation.client, history.clock().time(operation.call));
+            let client = history.name_client(operation.client);
+            let call = history.clock().time(operation.call);
             let _ = write!(
                 reason,
-                "\n  #{number}  client {client}  {}  (called at {call})",
+                "\n  #{number}  {client}  {}  (called at {call})",
                 history.describe(id)
             );
         }

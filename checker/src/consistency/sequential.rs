@@ -191,7 +191,13 @@ impl Check<'_> {
             furthest.explained,
             furthest.completed
         );
-        let describe = |&id| format!("  client {}  {}", history.operation(id).client, history.describe(id));
+        let describe = |&id| {
+            format!(
+                "  {}  {}",
+                history.name_client(history.operation(id).client),
+                history.describe(id)
+            )
+        };
         reason += &furthest.next.iter().map(describe).collect::<Vec<String>>().join("\n");
         SequentialOutcome::Inconsistent(Conflict {
             key,

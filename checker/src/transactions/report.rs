@@ -141,8 +141,8 @@ impl DirectAnomaly {
                 let failed = database.failed(source);
                 let interval = history.clock().interval(failed.call, failed.returned);
                 format!(
-                    "{txn} read {value} at key {key}, which was written only by a failed transaction of client {} {interval}.",
-                    failed.client
+                    "{txn} read {value} at key {key}, which was written only by a failed transaction of {} {interval}.",
+                    history.name_client(failed.client)
                 )
             }
             DirectKind::Intermediate if database.is_list[self.key as usize] => format!(
@@ -205,7 +205,11 @@ fn describe_txn(database: &Database<'_>, txn: u32) -> String {
                 Some(_) => history.clock().interval(operation.call, operation.returned),
                 None => format!("[{}, …]", history.clock().time(operation.call)),
             };
-            format!("`{}` by client {} {interval}", history.describe(id), operation.client)
+            format!(
+                "`{}` by {} {interval}",
+                history.describe(id),
+                history.name_client(operation.client)
+            )
         }
     }
 }

@@ -31,8 +31,8 @@ fn the_default_outputs_of_shrink_and_view_get_a_number() {
     assert!(second.out.contains("replay shrunk-2.capsule.json"), "{second:?}");
     // The input may be shrunk in place.
     run(folder, "shrink shrunk.capsule.json --attempts 1", 0);
-    assert_eq!(read_json(&folder.join("shrunk.capsule.json"))["bug"], "E1");
-    assert_eq!(read_json(&folder.join("shrunk-2.capsule.json"))["bug"], "E4");
+    assert_eq!(read_json(folder.join("shrunk.capsule.json"))["bug"], "E1");
+    assert_eq!(read_json(folder.join("shrunk-2.capsule.json"))["bug"], "E4");
     assert_eq!(fs::read_dir(folder).unwrap().count(), 2);
 
     run(folder, "run gusts --seed 0 --bug E4 --trace shrunk.jsonl", 100);
@@ -95,6 +95,6 @@ fn sweeps_at_the_same_time_keep_each_others_results() {
         assert_eq!(child.wait().unwrap().code(), Some(100));
     }
     let bugs = ["out/results.json", "out/results.previous.json"]
-        .map(|name| read_json(&folder.join(name))["failures"][0]["run"]["bug"].clone());
+        .map(|name| read_json(folder.join(name))["failures"][0]["run"]["bug"].clone());
     assert!(bugs == ["E1", "E4"] || bugs == ["E4", "E1"], "{bugs:?}");
 }

@@ -207,7 +207,7 @@ fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
             sweep.err.contains("under way: seed 0x000000000000004d of long-run"),
             "{sweep:?}"
         );
-        let results = read_json(&out.join("results.json"));
+        let results = read_json(out.join("results.json"));
         assert_eq!(results["unfinished"][0]["seed"], "0x000000000000004d", "{results}");
         assert_eq!(
             (&results["verdict"], &results["total"]["runs"]),
@@ -359,7 +359,7 @@ fn a_signal_while_a_sweep_shrinks_is_told_and_the_verdict_stands() {
         sweep.out.contains("INTERRUPTED while the failures were saved"),
         "{sweep:?}"
     );
-    assert_eq!(read_json(&out.join("results.json"))["interrupted_saving"], true);
+    assert_eq!(read_json(out.join("results.json"))["interrupted_saving"], true);
 }
 
 /// Starts this test binary again for the calling test alone, which finds `scenario` in [`property_test`]. A stuck

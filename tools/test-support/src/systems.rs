@@ -11,7 +11,8 @@ use std::process::Command;
 
 /// Returns a command for the binary of the package under test.
 pub fn command() -> Command {
-    let package = std::env::var("CARGO_PKG_NAME").expect("Cargo runs the test");
+    let package = std::env::var_os("CARGO_PKG_NAME").expect("Cargo runs the test");
+    let package = package.display();
     environment::command(std::env::var_os(format!("CARGO_BIN_EXE_{package}")).expect("the package has a binary"))
 }
 

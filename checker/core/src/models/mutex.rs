@@ -91,8 +91,9 @@ pub(super) fn held_by_another(
     let Operation {
         client, call, returned, ..
     } = holders.next()?;
+    let client = history.name_client(client);
     let interval = history.clock().interval(call, returned);
     Some(format!(
-        "client {client} acquired it {interval}, and nobody has released it since"
+        "{client} acquired it {interval}, and nobody has released it since"
     ))
 }

@@ -69,8 +69,9 @@ impl Sequential for UniqueIds {
         let Operation {
             client, call, returned, ..
         } = called.filter(is_same).min_by_key(|other| other.call)?;
+        let client = history.name_client(client);
         let interval = history.clock().interval(call, returned);
-        Some(format!("client {client} got the same identifier {interval}"))
+        Some(format!("{client} got the same identifier {interval}"))
     }
 
     /// Modeled as a set in which every addition must be new.

@@ -14,7 +14,7 @@ const LINES_SHOWN_MAX: usize = 40;
 
 impl fmt::Display for OperationLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "client {}  {}  {}", self.client, self.described, self.interval())
+        write!(f, "{}  {}  {}", self.client_name, self.described, self.interval())
     }
 }
 
@@ -112,11 +112,13 @@ fn refused(attempt: &Attempt, stuck: &OperationLine) -> String {
 fn push_lines(text: &mut String, lines: &[(&OperationLine, &str)]) {
     let shown = &lines[..lines.len().min(LINES_SHOWN_MAX)];
     let widest = |length: fn(&OperationLine) -> usize| shown.iter().map(|(line, _)| length(line)).max().unwrap_or(0);
-    let client_width = widest(|line| line.client.to_string().len());
+    let client_width = widest(|line| line.client_name.to_string().len());
     let width = widest(|line| line.described.chars().count());
     for (line, note) in shown {
-        let (client, described, interval) = (line.client, &line.described, line.interval());
-        *text += &format!("  client {client:>client_width$}  {described:<width$}  {interval}{note}\n");
+        let client = line.client_name.to_string();
+        let described = &line.described;
+        let interval = line.interval();
+        *text += &format!("  {client:<client_width$}  {described:<width$}  {interval}{note}\n");
     }
     if lines.len() > shown.len() {
         *text += &format!("  … and {} more\n", lines.len() - shown.len());

@@ -4,7 +4,7 @@
 //! prefix and the time. `sentence` words the reason; `prose` and `picture` render the result.
 
 use super::sentence::{Case, Start};
-use crate::history::{Clock, Disturbance, History, OperationId, Value};
+use crate::history::{ClientName, Clock, Disturbance, History, OperationId, Value};
 use crate::linearizability::core::excerpt::{Cut, Excerpt};
 use crate::linearizability::core::{Core, CoreOutcome, CoreSearch};
 use crate::linearizability::methods::ledger::ledger_core;
@@ -58,6 +58,8 @@ pub struct OperationLine {
     pub id: OperationId,
     /// The client that invoked the operation.
     pub client: u32,
+    /// What reports call that client.
+    pub client_name: ClientName,
     /// The request and the response, as text.
     pub described: String,
     /// The call time.
@@ -74,6 +76,7 @@ impl OperationLine {
         OperationLine {
             id,
             client: operation.client,
+            client_name: history.name_client(operation.client),
             described: history.describe(id),
             call: operation.call,
             returned: operation.returned,

@@ -238,7 +238,7 @@ impl Servers {
         for notice in notices {
             match notice {
                 Notice::Crashed(job, crash) => {
-                    find_slot(&mut self.slots, job).take_crash(&crash, &self.machine, moment)
+                    find_slot(&mut self.slots, job).take_crash(&crash, &self.machine, moment);
                 }
                 Notice::Ended(job, ended) => {
                     let slot = find_slot(&mut self.slots, job);

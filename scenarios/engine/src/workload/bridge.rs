@@ -47,7 +47,7 @@ where
         }))
     }
 
-    fn read_records(&self, records: &[&OperationRecord]) -> Typed<S, C, R> {
+    fn read_records(&self, records: &[&OperationRecord], history: &History) -> Typed<S, C, R> {
         let mut calls = Vec::new();
         let mut lines = Vec::new();
         for record in records {
@@ -59,6 +59,7 @@ where
             let key = self.find_key(&call.command);
             lines.push(Line {
                 client: call.client,
+                client_name: history.name_client(call.client),
                 called: call.called,
                 operation: record.operation.clone(),
                 key: key.unwrap_or_else(|error| give_up_on(&record.operation.to_string(), &error)),
@@ -125,11 +126,11 @@ where
     fn judge_with_clues(
         &self,
         records: &[&OperationRecord],
-        _: &History,
+        history: &History,
         clues: &[OrderClue],
     ) -> (Option<Failure>, Option<HistoryChecked>) {
         // The run is over, so nothing else would catch a panic in the user's functions.
-        let typed = match caught(|| Rc::new(self.commands.read_records(records))) {
+        let typed = match caught(|| Rc::new(self.commands.read_records(records, history))) {
             Ok(typed) => typed,
             Err(failure) => return (Some(*failure), None),
         };
@@ -231,10 +232,10 @@ fn sort_by_place(records: &[&OperationRecord], clues: &[OrderClue], is_read: &dy
 fn blame_apply(failure: &mut Failure, record: &OperationRecord, line: &Line) {
     failure.operations = vec![record.event];
     failure.details = format!(
-        "your `apply` panicked at `{}` of client {}, while the history was checked. The check also tries orders that \
+        "your `apply` panicked at `{}` of {}, while the history was checked. The check also tries orders that \
          did not happen, so `apply` needs a reply to every command in every state",
         line.show_command(),
-        line.client
+        line.client_name
     );
 }
 

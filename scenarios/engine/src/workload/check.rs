@@ -11,7 +11,7 @@ use super::explain::{Explanation, Line, Predict, explain};
 use super::guess::guess;
 use super::json;
 use super::states::{Machine, Numbered, States};
-use checker::history::{Clock, History, Op, OperationId, Output};
+use checker::history::{ClientName, Clock, History, Op, OperationId, Output};
 use checker::internal::linearizability::{Guide, check_guided};
 use checker::linearizability::{self, Options};
 use serde::Serialize;
@@ -111,6 +111,7 @@ where
         let reply = call.reply.as_ref().map(json::encode).transpose().map_err(unwritable)?;
         Ok(Line {
             client: call.client,
+            client_name: ClientName::Numbered(call.client),
             called: call.called,
             operation: to_operation(&call.command).map_err(unwritable)?,
             key: self.find_key(&call.command).map_err(unwritable)?,

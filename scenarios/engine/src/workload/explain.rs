@@ -1,7 +1,7 @@
 //! Says why a history has no linearization, in the user's commands and replies.
 
 use super::brief::{Difference, find_difference, is_long, show};
-use checker::history::Clock;
+use checker::history::{ClientName, Clock};
 use checker::linearizability::{OperationLine, Refusal};
 use squall_run::operation::Operation;
 use squall_run::operation::own::{self, OwnCommand};
@@ -15,6 +15,7 @@ const ORDER_MAX: usize = 4;
 /// One call as text.
 pub(super) struct Line {
     pub client: u32,
+    pub client_name: ClientName,
     pub called: u64,
     /// It carries the command.
     pub operation: Operation,
@@ -43,14 +44,15 @@ impl Line {
     }
 
     pub(super) fn show_row(&self, clock: Clock) -> String {
-        let (client, command) = (self.client, self.show_command());
+        let client = self.client_name;
+        let command = self.show_command();
         match &self.answer {
             Some((returned, reply)) => {
                 let interval = clock.interval(self.called, Some(*returned));
-                format!("  client {client}  {command} -> {}  {interval}", show_text(reply))
+                format!("  {client}  {command} -> {}  {interval}", show_text(reply))
             }
             None => format!(
-                "  client {client}  {command} (outcome unknown)  [{}, …]",
+                "  {client}  {command} (outcome unknown)  [{}, …]",
                 clock.time(self.called)
             ),
         }
@@ -105,11 +107,7 @@ pub(super) fn explain(lines: &[Line], refusal: &Refusal, predict: &Predict<'_>) 
         .answer
         .as_ref()
         .map_or_else(String::new, |(_, reply)| show_text(reply));
-    let mut sentence = format!(
-        "client {} sent `{}` and got `{reply}`",
-        line.client,
-        line.show_command()
-    );
+    let mut sentence = format!("{} sent `{}` and got `{reply}`", line.client_name, line.show_command());
     sentence += ", which no order of the commands explains";
     if !line.key.is_empty() {
         sentence += &format!(" on the key {}", show_text(&line.key));

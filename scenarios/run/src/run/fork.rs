@@ -163,7 +163,7 @@ impl<'a, S: Runnable> Forked<'a> for PausedRun<'a, S> {
         if failure.is_some() || !judge || !is_listed(scenario, LINEARIZABLE) {
             return failure;
         }
-        let failure = Judgement::of(scenario.workload.model, &run.collect_history(), run.draw.clients).failure();
+        let failure = Judgement::of(scenario.workload.model, &run.collect_history()).failure();
         failure.map(Box::new)
     }
 }

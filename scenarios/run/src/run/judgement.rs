@@ -24,26 +24,19 @@ const STEPS_MAX: u64 = 2_000_000;
 pub(super) struct Judgement<'s> {
     model: Model,
     seen: &'s ClientHistory,
-    /// The number of clients.
-    clients: u16,
     /// The workload's operations fit its model, so a mismatch is the fault of an answer.
     report: Result<Report, ModelMismatch>,
 }
 
 impl<'s> Judgement<'s> {
     /// Checks the client history against `model`.
-    pub(crate) fn of(model: Model, seen: &'s ClientHistory, clients: u16) -> Self {
+    pub(crate) fn of(model: Model, seen: &'s ClientHistory) -> Self {
         let options = Options {
             steps_max: STEPS_MAX,
             ..Options::default()
         };
         let report = history::judge(model, seen, &options);
-        Self {
-            model,
-            seen,
-            clients,
-            report,
-        }
+        Self { model, seen, report }
     }
 
     /// Returns the failure, unless the history is linearizable.
@@ -89,7 +82,7 @@ impl<'s> Judgement<'s> {
             event: self.seen.end(stuck),
             time: self.seen.history.operation(stuck).returned,
             operations: self.calls(std::iter::once(stuck).chain(others)),
-            details: name_clients(&refusal.text(UNWRAPPED), self.clients),
+            details: refusal.text(UNWRAPPED),
             others: self.find_unwritten_read().into_iter().collect(),
             ..Failure::new(FailureKind::Safety, LINEARIZABLE, self.model.name(), message)
         }
@@ -99,12 +92,11 @@ impl<'s> Judgement<'s> {
     /// does not hide it.
     fn find_unwritten_read(&self) -> Option<Failure> {
         let read = unwritten::find(&self.seen.history, self.model.name(), None)?;
-        let message = name_clients(&read.sentence, self.clients);
         Some(Failure {
             event: self.seen.end(read.id),
             time: self.seen.history.operation(read.id).returned,
             operations: vec![self.seen.call(read.id)],
-            ..Failure::new(FailureKind::Safety, LINEARIZABLE, unwritten::NAME, message)
+            ..Failure::new(FailureKind::Safety, LINEARIZABLE, unwritten::NAME, read.sentence)
         })
     }
 
@@ -145,8 +137,8 @@ impl<'s> Judgement<'s> {
                 stuck: Some(self.seen.call(refusal.stuck.id)),
                 core: lines(&refusal.core),
                 context: lines(&refusal.context),
-                sentence: name_clients(&refusal.sentence, self.clients),
-                details: name_clients(&refusal.text(UNWRAPPED), self.clients),
+                sentence: refusal.sentence.clone(),
+                details: refusal.text(UNWRAPPED),
                 ..told
             },
             Verdict::Unknown(unfinished) => HistoryChecked {
@@ -162,27 +154,6 @@ impl<'s> Judgement<'s> {
     }
 }
 
-/// Gives the clients in a checker's text the names that they have in stories. In a history of sessions, a client's
-/// number rises by the number of `clients` after each timeout, so with four of them `client 9` is `c1`.
-pub(super) fn name_clients(text: &str, clients: u16) -> String {
-    const WORD: &str = "client ";
-    let mut parts = text.split(WORD);
-    let mut named = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        // In a table the number is padded.
-        let part_from_number = part.trim_start_matches(' ');
-        let rest = part_from_number.trim_start_matches(|digit: char| digit.is_ascii_digit());
-        let number = part_from_number[..part_from_number.len() - rest.len()].parse::<u32>();
-        // Text in quotes is a value, and stays as it is.
-        let is_quoted = named.lines().last().unwrap_or_default().matches('"').count() % 2 == 1;
-        match number {
-            Ok(number) if !is_quoted => named += &format!("c{}{rest}", number % u32::from(clients.max(1))),
-            _ => named += &format!("{WORD}{part}"),
-        }
-    }
-    named
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -190,15 +161,6 @@ mod tests {
     use crate::workloads::client::OperationRecord;
     use crate::workloads::history::EffectIndexes;
     use simulator::Time;
-
-    #[test]
-    fn a_client_keeps_its_name_after_a_timeout() {
-        let text = "  client  9  read \"client 7\"\n  client 12  write, by a client that waits";
-        assert_eq!(
-            name_clients(text, 4),
-            "  c1  read \"client 7\"\n  c0  write, by a client that waits"
-        );
-    }
 
     #[test]
     fn an_answer_of_the_wrong_kind_is_the_fault_of_the_system() {
@@ -212,8 +174,8 @@ mod tests {
             command: (0, 1),
             applied: None,
         };
-        let seen = history::history(vec![&read], &EffectIndexes::default());
-        let failure = Judgement::of(Model::Kv, &seen, 1).failure().unwrap();
+        let seen = history::history(vec![&read], &EffectIndexes::default(), 1);
+        let failure = Judgement::of(Model::Kv, &seen).failure().unwrap();
         assert_eq!(
             (&*failure.signature, failure.event),
             ("linearizable/unfit-answer", Some(8))

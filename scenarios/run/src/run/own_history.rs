@@ -2,7 +2,6 @@
 //!
 //! Such a workload comes with the system, and takes the place of the scenario's built-in model.
 
-use super::judgement::name_clients;
 use super::{Checked, Run};
 use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
@@ -10,6 +9,7 @@ use crate::system::own_workload::{FinishedRun, OperationRecord, OrderClue, OwnWo
 use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use crate::workloads::client::Client;
 use crate::workloads::history::{ClientHistory, EffectIndexes};
+use checker::history::History;
 use checker::internal::sort;
 use simulator::{ClientId, Step};
 use std::hint::cold_path;
@@ -76,10 +76,17 @@ impl<S: Runnable> Run<'_, S> {
     pub(super) fn record_own(&self, own: &dyn OwnWorkload) -> ClientHistory {
         let records = self.list_operations(own);
         ClientHistory {
-            history: own.record(&records.iter().collect::<Vec<_>>()),
+            history: self.record_with(own, &records.iter().collect::<Vec<_>>()),
             order: Vec::new(),
             events: records.iter().map(|record| (record.event, record.end)).collect(),
         }
+    }
+
+    /// Has the workload turn these records into a history, whose reports name the clients as the trace does.
+    pub(super) fn record_with(&self, own: &dyn OwnWorkload, records: &[&OperationRecord]) -> History {
+        let mut history = own.record(records);
+        history.set_simulated_clients(self.draw.clients);
+        history
     }
 
     /// Has the workload judge the history that [`record_own`](Self::record_own) returned.
@@ -87,15 +94,11 @@ impl<S: Runnable> Run<'_, S> {
         let records = self.list_operations(own);
         let clues = list_clues(&records, &self.effects, &self.arrivals);
         let (failure, checked) = own.judge_with_clues(&records.iter().collect::<Vec<_>>(), &seen.history, &clues);
-        if let Some(mut checked) = checked {
-            checked.sentence = name_clients(&checked.sentence, self.draw.clients);
-            checked.details = name_clients(&checked.details, self.draw.clients);
+        if let Some(checked) = checked {
             self.world.tell(None, None, || checked);
         }
         let mut failure = failure?;
         self.explain_refusals(own, &mut failure);
-        failure.message = name_clients(&failure.message, self.draw.clients);
-        failure.details = name_clients(&failure.details, self.draw.clients);
         Some(Box::new(failure))
     }
 }

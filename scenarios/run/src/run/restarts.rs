@@ -94,10 +94,10 @@ impl<S: Runnable> Run<'_, S> {
         let mut kept: Vec<&OperationRecord> = records.iter().collect();
         kept.retain(|record| !record.is_refused() || own.records_refusal(&record.operation));
         let mut failure = if own.follows_model() {
-            let seen = history::history(kept, &self.effects);
-            Judgement::of(self.scenario.workload.model, &seen, self.draw.clients).failure()?
+            let seen = history::history(kept, &self.effects, self.draw.clients);
+            Judgement::of(self.scenario.workload.model, &seen).failure()?
         } else {
-            own.judge(&kept, &own.record(&kept))?
+            own.judge(&kept, &self.record_with(own, &kept))?
         };
         self.explain_refusals(own, &mut failure);
         failure.message = name_clients(&failure.message, self.draw.clients);

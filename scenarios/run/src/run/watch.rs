@@ -254,7 +254,7 @@ impl<S: Runnable> Run<'_, S> {
         };
         cold_path();
         let seen = self.collect_history();
-        let judgement = Judgement::of(self.scenario.workload.model, &seen, self.draw.clients);
+        let judgement = Judgement::of(self.scenario.workload.model, &seen);
         match judgement.failure() {
             // Another order explains the replies, so go on without that assumption.
             None => self.online = online.without_order(),
@@ -500,7 +500,7 @@ impl<S: Runnable> Run<'_, S> {
         if let Some(failure) = self.find_refusal_with_effect() {
             return Some(failure);
         }
-        let judgement = Judgement::of(self.scenario.workload.model, seen, self.draw.clients);
+        let judgement = Judgement::of(self.scenario.workload.model, seen);
         let mut judged = judgement.failure();
         if let Some(failure) = &mut judged {
             failure.prefer_unknown(scenario);
@@ -549,6 +549,7 @@ impl<S: Runnable> Run<'_, S> {
         history::history(
             clients.flat_map(Client::recorded).chain(&in_flight).collect(),
             &self.effects,
+            self.draw.clients,
         )
     }
 }

@@ -105,13 +105,14 @@ impl ClientHistory {
 
 /// Builds a history from recorded operations, which may be in any order, and suggests a linearization for the checker
 /// to try first. Operations that were refused must have had no effect, so they are left out.
-pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
+pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes, clients: u16) -> ClientHistory {
     recorded.retain(|operation| !operation.is_refused());
     sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
     let mut history = History::new();
     let text_bytes = recorded.iter().map(|record| count_new_bytes(&record.operation)).sum();
     history.reserve(recorded.len(), text_bytes);
     history.set_clock(Clock::Nanoseconds);
+    history.set_simulated_clients(clients);
     let mut placed = Vec::with_capacity(recorded.len());
     // If the nodes have reported no log indexes and the clients use an event log, the offsets in its answers still
     // suggest an order.

@@ -171,7 +171,7 @@ mod tests {
         all.push(record(30, LogCall::Fetch(12), list(&[29, 17, 3])));
         all.push(record(31, LogCall::Fetch(15), list(&[])));
         all.push(record(32, LogCall::Append(99), Some(Datum::Number(20))));
-        let seen = history(all.iter().collect(), &EffectIndexes::default());
+        let seen = history(all.iter().collect(), &EffectIndexes::default(), 1);
         assert_eq!(seen.order.len(), 23);
         let report = judge(Model::EventLog, &seen, &Options::default()).unwrap();
         assert!(report.is_linearizable(), "{report:?}");

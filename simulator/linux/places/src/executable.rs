@@ -109,7 +109,7 @@ impl Executable {
         if let Some((description, name)) = self.describe_go(function, distance) {
             return (description, Some(name));
         }
-        let symbol = self.table().name(function).map(|name| name.show());
+        let symbol = self.table().name(function).map(Name::show);
         let name = match &symbol {
             Some(name) if distance == 0 => name.clone(),
             Some(name) => format!("{name}+{distance:#x}"),

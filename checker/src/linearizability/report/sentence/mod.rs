@@ -136,7 +136,8 @@ impl Case<'_> {
             Some(_) => self.history.clock().interval(call, returned),
             None => format!("[{}, …]", self.history.clock().time(call)),
         };
-        format!("`{}` by client {client} {interval}", self.history.describe(id))
+        let client = self.history.name_client(client);
+        format!("`{}` by {client} {interval}", self.history.describe(id))
     }
 
     /// Formats the return time of the stuck operation.
@@ -227,10 +228,10 @@ impl Case<'_> {
                 _ => format!("wrote {value}"),
             };
             Some(format!(
-                "{} has {value} from an operation that failed: client {} {did} and was told that it failed {}; nobody else had supplied \
+                "{} has {value} from an operation that failed: {} {did} and was told that it failed {}; nobody else had supplied \
                  {value} by {} (an aborted read).",
                 self.said(self.stuck),
-                by.client,
+self.history.name_client(by.client),
                 self.history.clock().interval(by.call, by.returned),
                 self.end(),
             ))
@@ -307,8 +308,8 @@ impl Case<'_> {
         let shown = self.history.value(value);
         match failed {
             Some(failed) => format!(
-                "{shown} was written again only by failed writes, such as that of client {} {} (an aborted read)",
-                failed.client,
+                "{shown} was written again only by failed writes, such as that of {} {} (an aborted read)",
+                self.history.name_client(failed.client),
                 self.history.clock().interval(failed.call, failed.returned)
             ),
             None if self.ever().any(is_later) => format!("{shown} was not written again by {}", self.end()),
@@ -522,7 +523,10 @@ impl Case<'_> {
                 // With a bare acknowledgement, only the request is described.
                 let output = operation.output.or(Some(Output::Ok));
                 let described = self.history.describe_as(&Operation { output, ..operation });
-                format!("the {word} `{described}` of client {}", operation.client)
+                format!(
+                    "the {word} `{described}` of {}",
+                    self.history.name_client(operation.client)
+                )
             })
             .collect();
         match &open[..] {
