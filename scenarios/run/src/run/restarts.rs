@@ -1,7 +1,7 @@
 //! What a run does about the restarts of hosted programs: those that a failed sync calls for, the soak that waits for a
 //! late crash, and the losses that a restart explains.
 
-use super::judgement::{Judgement, name_clients};
+use super::judgement::Judgement;
 use super::{Checked, Run};
 use crate::system::Runnable;
 use crate::system::hooks::HostHooks;
@@ -100,8 +100,6 @@ impl<S: Runnable> Run<'_, S> {
             own.judge(&kept, &self.record_with(own, &kept))?
         };
         self.explain_refusals(own, &mut failure);
-        failure.message = name_clients(&failure.message, self.draw.clients);
-        failure.details = name_clients(&failure.details, self.draw.clients);
         Some(failure)
     }
 }

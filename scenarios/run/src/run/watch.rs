@@ -1,7 +1,7 @@
 //! Feeds each step to the checkers and turns violations into failures.
 
 use super::allowance::Allowance;
-use super::judgement::{Judgement, name_clients};
+use super::judgement::Judgement;
 use super::node_report::NodeReport;
 use super::prepare::is_listed;
 use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
@@ -515,11 +515,9 @@ impl<S: Runnable> Run<'_, S> {
 
     /// Returns the first finding of a system's own workload that is not known, or else the first.
     fn choose_finding(&self, own: &dyn OwnWorkload, mut failure: Box<Failure>) -> Box<Failure> {
-        // Only the first finding has been put into the run's words so far.
+        // Only the first finding has had its refusals explained so far.
         for other in &mut failure.others {
             self.explain_refusals(own, other);
-            other.message = name_clients(&other.message, self.draw.clients);
-            other.details = name_clients(&other.details, self.draw.clients);
         }
         failure.prefer_unknown(self.scenario);
         failure
