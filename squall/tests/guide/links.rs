@@ -94,19 +94,12 @@ fn every_relative_link_leads_somewhere() {
     assert!(links > 100, "{links} links in {} pages", pages.len());
 }
 
-/// The contents name each page of the manual. A page of the appendix is named by the README of its folder.
 #[test]
 fn every_page_can_be_reached_from_the_contents() {
     let book = super::root().join("docs");
     let summary = fs::read_to_string(book.join("SUMMARY.md")).expect("the book has a summary");
     for page in pages("docs") {
         let name = page.strip_prefix(&book).expect("it was found there").to_string_lossy();
-        match name.split_once('/') {
-            Some(("measurements" | "foreign", file)) if file != "README.md" => {
-                let index = fs::read_to_string(page.with_file_name("README.md")).expect("an appendix has a README");
-                assert!(index.contains(&format!("({file})")), "{name}");
-            }
-            _ => assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name}"),
-        }
+        assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name}");
     }
 }

@@ -259,7 +259,7 @@ pages! {
     #[ignore = "needs redis-server and python3-redis: `make test-guide` runs it"]
     readme "README.md";
     first_failure "docs/guide/first-failure.md";
-    first_scenario "docs/guide/first-scenario.md";
+    scenarios_and_faults "docs/guide/scenarios.md";
     #[ignore = "needs the program of another package, which `make test-guide` builds"]
     your_own_system "docs/guide/your-own-system.md";
     #[ignore = "needs redis-server and python3-redis: `make test-guide` runs it"]
@@ -269,20 +269,10 @@ pages! {
     somebody_elses_crate "docs/guide/somebody-elses-crate.md";
     #[ignore = "needs python3"]
     histories "docs/guide/histories.md";
-    transactions "docs/guide/transactions.md";
-    faults "docs/guide/faults.md";
-    faults_network "docs/guide/faults-network.md";
-    faults_processes "docs/guide/faults-processes.md";
-    faults_disks "docs/guide/faults-disks.md";
-    faults_page_cache "docs/guide/faults-page-cache.md";
-    faults_clocks "docs/guide/faults-clocks.md";
-    assumptions "docs/guide/assumptions.md";
     properties "docs/reference/properties.md";
-    debugging "docs/guide/debugging.md";
-    stories "docs/guide/stories.md";
     #[ignore = "needs jq: `make test-guide` runs it"]
-    traces "docs/guide/traces.md";
-    capsules "docs/guide/capsules.md";
+    debugging "docs/guide/debugging.md";
+    regressions "docs/guide/regressions.md";
     long_sweeps "docs/guide/long-sweeps.md";
     #[cfg_attr(not(feature = "queue"), ignore = "needs the feature `queue`: `make test-queue` runs it")]
     fleets "docs/guide/fleets.md";
@@ -290,9 +280,6 @@ pages! {
     programs "docs/guide/programs.md";
     #[ignore = "needs the example that `make test-tokio` builds, which also runs it"]
     tokio "docs/guide/tokio.md";
-    small_scopes "docs/guide/small-scopes.md";
-    determinism "docs/guide/determinism.md";
     settings "docs/reference/settings.md";
     formats "docs/reference/formats.md";
-    troubleshooting "docs/guide/troubleshooting.md";
 }

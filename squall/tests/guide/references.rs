@@ -76,7 +76,7 @@ fn every_property_is_named() {
 
 #[test]
 fn every_variable_of_the_help_is_named() {
-    let page = read_reference("inputs.md");
+    let page = read_reference("formats.md");
     let variable = regex::Regex::new(r"SQUALL_[A-Z_]+").expect("a valid pattern");
     for command in ["run", "sweep", "explore", "replay", "check"] {
         let mut squall = environment::command(env!("CARGO_BIN_EXE_squall"));
@@ -84,7 +84,7 @@ fn every_variable_of_the_help_is_named() {
         let help = String::from_utf8(help.stdout).expect("the help is text");
         assert!(variable.is_match(&help), "{help}");
         for name in variable.find_iter(&help).map(|found| found.as_str()) {
-            assert!(has_name(&page, name), "add {name} to docs/reference/inputs.md");
+            assert!(has_name(&page, name), "add {name} to docs/reference/formats.md");
         }
     }
 }
