@@ -115,13 +115,9 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal
           cargo +stable install --locked mdbook
-          # The book has neither the files outside docs nor the single pages of the appendix. Link to the tree instead.
+          # The book lacks the files outside docs. Link to the tree instead.
           sed -i '\#](\.\./#d' docs/SUMMARY.md
           sed -i "s#](\.\./\.\./#]($TREE/#g" docs/*/*.md
-          sed -i -E "s#]\(\.\./(measurements/|foreign/|SUMMARY)#]($TREE/docs/\1#g" docs/*/*.md
-          for folder in measurements foreign; do
-            sed -i -E "s#]\(([a-z0-9-]+\.md)#]($TREE/docs/$folder/\1#g" "docs/$folder/README.md"
-          done
           mdbook build docs
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What a command may compile. Before you raise a limit, measure the command as `docs/measurements/builds.md` does.
+/// What a command may compile. Before you raise a limit, measure the command as `docs/measurements/cost.md` does.
 struct Limits {
     /// Packages from the registry.
     dependencies: usize,

@@ -1,4 +1,4 @@
-//! The benchmark behind `make bench` and `make instructions`. `docs/measurements/speed.md` has its results.
+//! The benchmark behind `make bench` and `make instructions`. `tools/bench/README.md` has its results.
 
 #![expect(clippy::float_arithmetic, reason = "a benchmark computes rates")]
 

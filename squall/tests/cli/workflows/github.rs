@@ -32,14 +32,12 @@ chmod +x target/release/squall"#,
 ];
 
 /// The files that a checkout has besides the repository's top directories. One capsule stands for the corpus.
-const CHECKED_OUT: [&str; 8] = [
+const CHECKED_OUT: [&str; 6] = [
     "Makefile",
     "corpus/e1-one-durable-vote--vote-not-durable.capsule.json",
     "docs/SUMMARY.md",
     "docs/book.toml",
-    "docs/foreign/README.md",
     "docs/guide/fleets.md",
-    "docs/measurements/README.md",
     "tools/bench/instructions.json",
 ];
 

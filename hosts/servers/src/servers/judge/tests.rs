@@ -31,7 +31,7 @@ const ROWS: [RowTest; 12] = [
         "a process is killed 10 s after [`SIGTERM`](stops.md), or its child ends with `EOFError` in the shutdown",
         slow_shutdown,
     ),
-    ("a restart loses confirmed writes", lost_writes),
+    ("a restart loses acknowledged writes", lost_writes),
     ("a supervised process exits", supervised_exit),
     (
         "a broken connection ends a thread or a task of Python, or a broken connection or pipe ends a child. A test's \
@@ -57,8 +57,8 @@ const ROWS: [RowTest; 12] = [
     ),
     ("the `[client]` exits or is silent", client),
     (
-        "a test or a supervised process that uses the network, or the recovery, fails while a known failure keeps a \
-         server down",
+        "a test or a supervised process that uses the network fails, or the cluster does not recover, while a known \
+         failure keeps a server down",
         known_outage,
     ),
 ];

@@ -1,5 +1,5 @@
 //! `squall new tokio`: writes or refreshes a workspace in which an existing crate and all of its dependencies get the
-//! simulated Tokio. `docs/reference/tokio-patch.md` describes the result.
+//! simulated Tokio. `docs/reference/tokio.md` describes the result.
 //!
 //! It writes nothing outside that workspace, and never lets Cargo resolve the user's.
 

@@ -138,7 +138,7 @@ fn each_classic_mistake_falls_within_fifty_runs() {
     );
 }
 
-/// Prints the table of `docs/measurements/crashes.md`.
+/// Prints the runs needed for each mistake, which `docs/measurements/bugs.md` sums up.
 #[test]
 #[ignore = "it is a measurement, and takes a minute or two"]
 fn measure() {

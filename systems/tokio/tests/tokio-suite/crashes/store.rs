@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{Error, Result};
 
-/// `docs/measurements/crashes.md` has the source of the rule that each breaks.
+/// `docs/reference/crashes.md` has the source of the rule that each breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     NoSyncOfLog,
