@@ -45,8 +45,8 @@ pub struct Tally {
     pub longest_outage: Option<(Outage, u64)>,
     /// How often each situation was reached.
     pub situations: Situations,
-    /// The longest time from the end of the faults to each [`Milestone`](squall_run::recovery::Milestone), in thousandths of
-    /// the maximum election timeout.
+    /// The longest time from the end of the faults to each [`Milestone`](squall_run::recovery::Milestone), in
+    /// thousandths of the maximum election timeout.
     pub slowest: [u64; 4],
     /// A histogram of recovery times for each milestone.
     pub recoveries: [Recoveries; 4],

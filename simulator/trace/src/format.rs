@@ -31,6 +31,7 @@ pub const LINE_LIMIT: usize = 16 << 20;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TraceHeader {
     /// `squall-trace/2`, unless the trace was read from a file of `squall-trace/1`.
+    #[cfg_attr(feature = "schema", schemars(extend("const" = SCHEMA)))]
     pub schema: String,
     /// The name and version of the tool that wrote the trace.
     pub tool: String,
@@ -44,6 +45,7 @@ pub struct TraceHeader {
     /// The number of clients.
     pub clients: u16,
     /// The unit of time, always `ns`.
+    #[cfg_attr(feature = "schema", schemars(extend("const" = "ns")))]
     pub clock: String,
     /// The random generator and the derivation of its streams.
     pub rng: String,

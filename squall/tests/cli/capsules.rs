@@ -209,7 +209,9 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
         files.at("small.rs"),
     );
     let forms = ["-o", &small, "--toml", &toml, "--rust-test", &test, "--attempts", "100"];
-    let shrunk = squall(&[&["shrink", &files.stale][..], &forms].concat());
+    // A scenario draws its latencies anew, so only some failures come back in one of its first seeds.
+    let failure = ["shrink", "leader-isolation", "--seed", "3", "--bug", "L2"];
+    let shrunk = squall(&[&failure[..], &forms].concat());
     assert_eq!(shrunk.code, Some(0), "{shrunk:?}");
     assert_eq!(squall(&["replay", &small, "--expect", "same"]).code, Some(0));
     let text = fs::read_to_string(&toml).unwrap();

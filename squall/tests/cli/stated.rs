@@ -255,7 +255,7 @@ fn a_refusal_offers_a_command_that_needs_no_second_round() {
     for (text, options) in [
         (
             "client,op,value,call,return,zq\n1,write,3,1,2,UPDATE 1\n2,write,8,3,4,UPDATE 0\n1,read,3,5,6,SELECT 1",
-            "--failed-if 'zq=UPDATE 0'",
+            "--failed-if zq='UPDATE 0'",
         ),
         (
             "client,op,key,value,output,call,return\n1,stash,k,5,,1,2\n2,grab,k,,5,3,4",

@@ -121,7 +121,7 @@ fn without_guessing_nothing_takes_the_place_of_a_field() {
     let options = "--no-guess --model register --field call=begin --field return=end --op read=get";
     assert_ends(&check(&TABLE.replace('?', "5"), options), 3, "`call` is missing");
 
-    let options = "--no-guess --model kv --field value=val --op read=lookup";
+    let options = "--no-guess --model kv --field value=val --op read=lookup --op read=0 --op write=1";
     let called = check(&PORCUPINE.replace('?', "5"), options);
     assert_eq!(called.code, Some(0), "{called:?}");
     assert_eq!(split_notes(&called).0, ["--field value=val", "--op read=lookup"]);

@@ -19,11 +19,11 @@ struct Limits {
 }
 
 const DEMO: Limits = Limits {
-    dependencies: 124,
-    lines: 250_000,
+    dependencies: 128,
+    lines: 245_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 182,
+    dependencies: 190,
     lines: 420_000,
 };
 

@@ -153,6 +153,10 @@ fn resolve<'a>(modules: &Modules<'a>, mut current: Names<'a>, path: &[&'a str]) 
         {
             // At index 0 it would be the module's own import, which is among its paths anyway.
             if current.is_empty() {
+                // `lib.rs` may choose between other crates, whose items have no path here.
+                if !modules.contains_key(&import[..1]) && import[0] != "crate" {
+                    break;
+                }
                 return Err(name);
             }
             current = resolve(modules, current, import)?;

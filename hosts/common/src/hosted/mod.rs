@@ -110,7 +110,7 @@ pub trait HostedCluster: 'static {
     /// Returns whether a fault has stopped a process of a node, which has not been started again.
     fn has_stopped_process(&self, node: NodeId) -> bool;
 
-    /// As [`Supervisor::lacks_own_process`](simulator::internal::supervisor::Supervisor::lacks_own_process), for a node.
+    /// As `Supervisor::lacks_own_process`, for a node.
     fn lacks_own_process(&self, node: NodeId) -> bool;
 
     /// Returns the ends of single processes on all nodes.

@@ -27,9 +27,11 @@ pub(super) fn explain(
     }
     let service = workload.settings.service;
     // A read of a set may hold many unexpected elements, and the failure is about one.
-    let element = (service.is_set() && failure.rule() == "unexpected")
-        .then(|| judge::find_unexpected_element(&history::record(&workload.settings, &Vec::from_iter(records))));
-    let element = element.flatten();
+    let mut element = None;
+    if service.is_set() && failure.rule() == "unexpected" {
+        let judged: Vec<&OperationRecord> = records.iter().filter(|record| !record.is_refused()).collect();
+        element = judge::find_unexpected_element(&history::record(&workload.settings, &judged));
+    }
     let found = if service.is_counter() {
         find_counted(workload, records)
     } else {

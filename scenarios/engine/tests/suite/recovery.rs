@@ -24,8 +24,8 @@ fn a_milestone_that_is_not_come_to_is_missed_by_its_name() {
     let gusts = find("gusts").unwrap();
     let gusts = parse(gusts.name, gusts.text, &[], &raft_kv::known()).unwrap();
     for (bug, seed, milestone, why) in [
-        ("E16", 1, "elect", "no node leads"),
-        ("E18", 2, "elect", "no node leads"),
+        ("E16", 6, "elect", "no node leads"),
+        ("E18", 16, "elect", "no node leads"),
         ("R2", 0, "converge", "has committed"),
         ("S13", 1, "converge", "entries"),
     ] {

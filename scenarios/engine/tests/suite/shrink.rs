@@ -147,7 +147,7 @@ fn what_passes_or_has_become_stale_is_not_shrunk() {
 #[test]
 fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
     use squall_engine::internal::capsule::{Outcome, compare};
-    let now = failing("gusts", 1, "S5");
+    let now = failing("gusts", 21, "S5");
     let edited = |from: &str, to: &str| {
         let mut old = now.clone();
         for text in [&mut old.outcome.signature, &mut old.outcome.message]

@@ -31,8 +31,9 @@ fn the_failures_of_stored_results_run_again() {
         let now = &stored.ask("sweep --failed --out sweep", 100)["failures"][0];
         assert_eq!(now["signature"], then["signature"]);
         let replay = now["replay"].as_str().unwrap();
+        let is_same_command = shlex::split(replay) == shlex::split(then["replay"].as_str().unwrap());
         assert!(
-            replay == then["replay"] || replay.starts_with("squall replay sweep/"),
+            is_same_command || replay.starts_with("squall replay sweep/"),
             "{replay}"
         );
         assert_eq!(now["run"]["set"], json!([["workload.keys", "[1, 2]"]]));

@@ -2,7 +2,7 @@
 //! the service. They show that the harness can fail; the two controls show that it does not fail without a reason.
 //!
 //! This module holds their names, and `catalogue` has the table. In the core and in this service, the buggy code sits
-//! next to the correct code, as `mutate!(…, Name, right => wrong)`. [`squall_search::bugs`] measures how long it takes to find
+//! next to the correct code, as `mutate!(…, Name, right => wrong)`. `squall bugs` measures how long it takes to find
 //! them.
 
 #[cfg(feature = "bugs")]

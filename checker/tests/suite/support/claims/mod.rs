@@ -317,11 +317,13 @@ impl<'a> Claims<'a> {
                     None => "timed-out",
                     Some(_) => "unfinished",
                 };
-                let described = self.history.describe(*id);
-                let described = described.split(" (outcome unknown)").next().unwrap_or_default();
+                // It had no answer yet, so the sentence has only the beginning of its description.
+                let request = one
+                    .strip_prefix(&format!("the {word} `"))
+                    .and_then(|rest| rest.strip_suffix(&format!("` of client {}", operation.client)));
                 operation.returned.is_none()
                     && shown.contains(id)
-                    && one == format!("the {word} `{described}` of client {}", operation.client)
+                    && request.is_some_and(|request| self.history.describe(*id).starts_with(request))
             })
         })
     }
