@@ -1,11 +1,11 @@
 //! What a driver may do, although ours does not. Each test shows one liberty of the contract in the README.
 
-use crate::common::alone::{append, core, from_2, replies};
+use crate::common::alone::{append, core, disk_of, from_2, replies};
 use crate::common::orders::{defaults, outputs, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{
-    Body, Config, Configuration, Content, DurableState, Entry, EntryId, HardState, Input, NodeId, Options, Outcome,
-    Output, Raft, Refusal, RequestId, RequestStamp, Snapshot, Term, Time,
+    Body, Config, Configuration, DurableState, EntryId, Input, NodeId, Options, Outcome, Output, Raft, Refusal,
+    RequestId, RequestStamp, Snapshot, Term, Time,
 };
 
 /// A chunk of a snapshot of four bytes that ends at entry 9.
@@ -110,23 +110,13 @@ fn a_learner_that_never_gets_its_read_index_gives_the_read_up() {
 
 /// A disk in term 1 with entries of `terms`, and perhaps a snapshot that ends at `last`.
 fn disk(terms: &[Term], last: Option<EntryId>) -> DurableState {
-    let entries = terms.iter().zip(1..).map(|(term, index)| Entry {
-        index,
-        term: *term,
-        content: Content::Noop,
-    });
     DurableState {
-        hard_state: HardState {
-            term: 1,
-            voted_for: None,
-        },
         snapshot: last.map(|last| Snapshot {
             last,
             configuration: three_voters(),
             data: snapshot_bytes(last.index),
         }),
-        entries: entries.collect(),
-        ..DurableState::default()
+        ..disk_of(1, terms)
     }
 }
 

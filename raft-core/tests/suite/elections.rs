@@ -1,10 +1,10 @@
 //! Elections: one test for each claim in sections 5.1, 5.2 and 5.4.1 of the paper and section 9.6 of the thesis, plus
 //! startup.
 
-use crate::common::alone::{append, core, from_2, replies};
+use crate::common::alone::{append, core, envelope, from_2, replies};
 use crate::common::orders::{defaults, plain_cluster, without_pre_vote};
 use crate::common::{Cluster, MILLISECOND};
-use raft_core::{Body, Config, DurableState, EntryId, Input, Message, NodeId, Raft, Role, Term, Time};
+use raft_core::{Body, Config, DurableState, EntryId, Input, NodeId, Raft, Role, Term, Time};
 
 #[test]
 fn section_5_1_a_server_adopts_a_later_term_and_becomes_follower() {
@@ -82,12 +82,7 @@ fn section_5_2_the_vote_goes_to_the_first_candidate_of_the_term() {
         replies(&mut raft, from_2(2, vote.clone())),
         [(2, Body::VoteReply { granted: true })]
     );
-    let other = Message {
-        from: NodeId(3),
-        to: NodeId(1),
-        term: 2,
-        body: vote.clone(),
-    };
+    let other = envelope(3, 1, 2, vote.clone());
     assert_eq!(
         replies(&mut raft, Input::Message(other)),
         [(2, Body::VoteReply { granted: false })]
@@ -133,12 +128,7 @@ fn section_5_2_a_majority_elects_and_every_voter_counts_once() {
         replies(&mut raft, from_2(1, Body::VoteReply { granted: true }));
     }
     assert_eq!(raft.status().role, Role::Candidate, "one voter, three times");
-    let third = Message {
-        from: NodeId(3),
-        to: NodeId(1),
-        term: 1,
-        body: Body::VoteReply { granted: true },
-    };
+    let third = envelope(3, 1, 1, Body::VoteReply { granted: true });
     replies(&mut raft, Input::Message(third));
     assert_eq!(raft.status().role, Role::Leader);
 }
@@ -230,12 +220,7 @@ fn thesis_9_6_no_pre_vote_is_granted_while_a_leader_is_heard() {
     };
     let mut raft = core(3, 1, &[1], defaults);
     replies(&mut raft, from_2(1, append((1, 1), &[], 0)));
-    let other = Message {
-        from: NodeId(3),
-        to: NodeId(1),
-        term: 2,
-        body: ask.clone(),
-    };
+    let other = envelope(3, 1, 2, ask.clone());
     assert_eq!(
         replies(&mut raft, Input::Message(other.clone())),
         [(1, Body::PreVoteReply { granted: false })]
@@ -299,12 +284,7 @@ fn thesis_9_6_a_pre_vote_for_the_current_term_is_refused_where_the_vote_is_given
     let mut raft = core(3, 3, &[1], defaults);
     let sent = replies(&mut raft, from_2(3, Body::PreVote { last }));
     assert_eq!(sent, [(3, Body::PreVoteReply { granted: true })]);
-    let other = Message {
-        from: NodeId(3),
-        to: NodeId(1),
-        term: 3,
-        body: Body::RequestVote { last, transfer: true },
-    };
+    let other = envelope(3, 1, 3, Body::RequestVote { last, transfer: true });
     replies(&mut raft, Input::Message(other));
     let sent = replies(&mut raft, from_2(3, Body::PreVote { last }));
     assert_eq!(sent, [(3, Body::PreVoteReply { granted: false })]);
@@ -349,12 +329,7 @@ fn section_5_2_a_split_vote_is_followed_by_an_election_in_the_next_term() {
 fn a_message_for_another_node_is_dropped() {
     let mut raft = core(3, 4, &[1, 4], defaults);
     let deadline = raft.next_deadline();
-    let stray = Message {
-        from: NodeId(2),
-        to: NodeId(3),
-        term: 9,
-        body: append((2, 4), &[9], 0),
-    };
+    let stray = envelope(2, 3, 9, append((2, 4), &[9], 0));
     assert_eq!(replies(&mut raft, Input::Message(stray)), []);
     assert_eq!((raft.term(), raft.next_deadline()), (4, deadline));
 }

@@ -1,6 +1,7 @@
 //! Leader behaviour other than replication: transfer, leases, check-quorum, heartbeats, quiescence, priorities and
 //! limits. One test for each claim.
 
+use crate::common::alone::{append, disk_of, envelope, from_2};
 use crate::common::orders::{defaults, follower, outputs, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND};
 use raft_core::{
@@ -95,12 +96,7 @@ fn thesis_4_2_1_a_learner_does_not_obey_the_order_to_stand() {
     let mut cluster = three_of_five();
     cluster.change(1, 1, &[1, 2, 3], &[4]);
     cluster.settle();
-    let order = Message {
-        from: NodeId(1),
-        to: NodeId(4),
-        term: 1,
-        body: Body::TimeoutNow,
-    };
+    let order = envelope(1, 4, 1, Body::TimeoutNow);
     cluster.input(4, Input::Message(order)).unwrap();
     assert_eq!((cluster.role(4), cluster.raft(4).term()), (Role::Follower, 1));
 }
@@ -112,30 +108,12 @@ fn thesis_4_2_3_a_voter_hears_candidates_again_after_the_shortest_election_timeo
         transfer: false,
     };
     for (check_quorum, later, term) in [(true, 149, 2), (true, 150, 5), (false, 0, 5)] {
-        let mut raft = follower(&[1]);
-        let config = Config {
-            check_quorum,
-            ..raft.config().clone()
-        };
-        let hard_state = raft.hard_state();
-        let durable = DurableState {
-            hard_state,
-            ..DurableState::default()
-        };
-        raft = Raft::restore(config, durable, Time(0)).unwrap();
-        let message = |term, body| {
-            let (from, to) = (NodeId(2), NodeId(1));
-            Input::Message(Message { from, to, term, body })
-        };
-        let heartbeat = Body::AppendEntries {
-            prev: EntryId::default(),
-            entries: Vec::new(),
-            commit: 0,
-            quiesce: false,
-            stamp: RequestStamp::default(),
-        };
-        raft.handle(Time(MILLISECOND), message(2, heartbeat));
-        raft.handle(Time((1 + later) * MILLISECOND), message(5, ask.clone()));
+        let mut config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
+        config.check_quorum = check_quorum;
+        let mut raft = Raft::restore(config, disk_of(2, &[]), Time(0)).unwrap();
+        let heartbeat = append((0, 0), &[], 0);
+        raft.handle(Time(MILLISECOND), from_2(2, heartbeat));
+        raft.handle(Time((1 + later) * MILLISECOND), from_2(5, ask.clone()));
         assert_eq!(
             raft.term(),
             term,
@@ -146,14 +124,7 @@ fn thesis_4_2_3_a_voter_hears_candidates_again_after_the_shortest_election_timeo
 
 #[test]
 fn thesis_3_10_only_a_follower_obeys_the_order_to_stand() {
-    let order = |raft: &Raft| {
-        Input::Message(Message {
-            from: NodeId(2),
-            to: NodeId(1),
-            term: raft.term(),
-            body: Body::TimeoutNow,
-        })
-    };
+    let order = |raft: &Raft| from_2(raft.term(), Body::TimeoutNow);
     let mut raft = follower(&[1, 1]);
     let input = order(&raft);
     outputs(&mut raft, input.clone());
@@ -163,12 +134,7 @@ fn thesis_3_10_only_a_follower_obeys_the_order_to_stand() {
         let mut raft = follower(&[1, 1]);
         outputs(&mut raft, Input::Campaign);
         if until == Role::Candidate {
-            let granted = Message {
-                from: NodeId(2),
-                to: NodeId(1),
-                term: 3,
-                body: Body::PreVoteReply { granted: true },
-            };
+            let granted = envelope(2, 1, 3, Body::PreVoteReply { granted: true });
             outputs(&mut raft, Input::Message(granted));
         }
         let (role, term, input) = (raft.role(), raft.term(), order(&raft));
@@ -191,12 +157,7 @@ fn thesis_4_2_3_a_voter_that_hears_a_leader_ignores_candidates_the_leader_has_no
     let term = cluster.raft(2).term();
     let ask = |transfer| {
         let last = EntryId { term: 9, index: 9 };
-        Input::Message(Message {
-            from: NodeId(3),
-            to: NodeId(2),
-            term: term + 1,
-            body: Body::RequestVote { last, transfer },
-        })
+        Input::Message(envelope(3, 2, term + 1, Body::RequestVote { last, transfer }))
     };
     cluster.input(2, ask(false)).unwrap();
     assert_eq!(cluster.raft(2).term(), term, "not even its term is heard");
@@ -304,12 +265,7 @@ fn thesis_6_4_1_a_restarted_voter_keeps_the_promise_that_leases_rest_on() {
     cluster.crash(2, 9);
     let last = EntryId { term: 9, index: 9 };
     let body = Body::RequestVote { last, transfer: false };
-    let ask = Message {
-        from: NodeId(3),
-        to: NodeId(2),
-        term: 5,
-        body,
-    };
+    let ask = envelope(3, 2, 5, body);
     cluster.input(2, Input::Message(ask.clone())).unwrap();
     assert_eq!(cluster.raft(2).term(), 1, "it may have heard of a leader just before");
     let before = Time(cluster.raft(2).next_deadline().unwrap().0 - 1);
@@ -324,15 +280,7 @@ fn thesis_6_4_1_a_term_learned_from_a_reply_does_not_end_the_promise() {
         let mut cluster = Cluster::new(3, 1, with_lease);
         cluster.elect(1);
         cluster.beat(2);
-        let from_3 = |body| {
-            let (from, to) = (NodeId(3), NodeId(2));
-            Input::Message(Message {
-                from,
-                to,
-                term: 5,
-                body,
-            })
-        };
+        let from_3 = |body| Input::Message(envelope(3, 2, 5, body));
         let last = EntryId { term: 4, index: 9 };
         let ask = from_3(Body::RequestVote { last, transfer });
         cluster.input(2, from_3(Body::VoteReply { granted: false })).unwrap();
@@ -474,16 +422,7 @@ fn a_follower_that_is_behind_does_not_fall_quiet() {
             quiesce: true,
             stamp: RequestStamp::default(),
         };
-        let (from, to) = (NodeId(2), NodeId(1));
-        outputs(
-            &mut raft,
-            Input::Message(Message {
-                from,
-                to,
-                term: 2,
-                body,
-            }),
-        );
+        outputs(&mut raft, from_2(2, body));
         assert_eq!(raft.is_quiet(), quiet, "two entries, of which {commit} are committed");
         assert_eq!(raft.next_deadline().is_none(), quiet);
     }
@@ -586,47 +525,17 @@ fn one_entry_is_admitted_however_large_where_nothing_is_uncommitted() {
 
 #[test]
 fn no_more_is_given_out_than_the_state_machine_can_take() {
-    let mut raft = follower(&[1, 1, 1, 1]);
-    let config = Config {
-        max_unapplied: 2,
-        ..raft.config().clone()
-    };
-    let entries = raft.log().from(1).cloned().collect();
-    let hard_state = HardState {
-        term: 2,
-        voted_for: None,
-    };
-    raft = Raft::restore(
-        config,
-        DurableState {
-            hard_state,
-            entries,
-            ..DurableState::default()
-        },
-        Time(0),
-    )
-    .unwrap();
-    let prev = EntryId { term: 1, index: 4 };
-    let stamp = RequestStamp::default();
-    let body = Body::AppendEntries {
-        prev,
-        entries: Vec::new(),
-        commit: 4,
-        quiesce: false,
-        stamp,
-    };
+    let mut config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
+    config.max_unapplied = 2;
+    let mut raft = Raft::restore(config, disk_of(2, &[1, 1, 1, 1]), Time(0)).unwrap();
+    let body = append((4, 1), &[], 4);
     let count = |outputs: &[Output]| {
         outputs
             .iter()
             .filter(|output| matches!(output, Output::Apply(_)))
             .count()
     };
-    let message = Message {
-        from: NodeId(2),
-        to: NodeId(1),
-        term: 2,
-        body,
-    };
+    let message = envelope(2, 1, 2, body);
     assert_eq!(count(&outputs(&mut raft, Input::Message(message))), 2);
     assert_eq!(count(&outputs(&mut raft, Input::Applied(1))), 1);
     assert_eq!(count(&outputs(&mut raft, Input::Applied(3))), 1);
@@ -653,12 +562,7 @@ fn thesis_6_4_an_answer_to_a_request_of_an_earlier_term_confirms_nothing() {
         quiesce: false,
         stamp,
     };
-    let late = Message {
-        from: NodeId(1),
-        to: NodeId(2),
-        term: 3,
-        body,
-    };
+    let late = envelope(1, 2, 3, body);
     let [Output::Send(answer)] = &outputs(&mut voter, Input::Message(late))[..] else {
         panic!("one answer")
     };

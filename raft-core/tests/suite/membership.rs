@@ -1,5 +1,6 @@
 //! Membership changes (thesis, chapter 4): one test for each claim.
 
+use crate::common::alone::{disk_of, envelope};
 use crate::common::orders::{defaults, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND};
 use raft_core::{Body, Input, Message, NodeId, Outcome, Refusal, RequestStamp, Role, Time};
@@ -252,12 +253,7 @@ fn an_answer_to_an_earlier_acquaintance_does_not_count() {
         amnesia: false,
         stamp: RequestStamp { round: 0, session: 3 },
     };
-    let message = Message {
-        from: NodeId(4),
-        to: NodeId(1),
-        term: 1,
-        body: stale,
-    };
+    let message = envelope(4, 1, 1, stale);
     cluster.input(1, Input::Message(message)).unwrap();
     let progress = cluster
         .raft(1)
@@ -289,14 +285,9 @@ fn thesis_4_2_2_a_node_that_an_uncommitted_configuration_leaves_out_may_still_be
     };
     let waits = |configurations: &[&raft_core::Configuration]| {
         let entries = (1..).zip(configurations.iter().copied()).map(entry).collect();
-        let hard_state = raft_core::HardState {
-            term: 1,
-            voted_for: None,
-        };
         let durable = raft_core::DurableState {
-            hard_state,
             entries,
-            ..raft_core::DurableState::default()
+            ..disk_of(1, &[])
         };
         let config = raft_core::Config::new(NodeId(4), Vec::new(), 1);
         raft_core::Raft::restore(config, durable, Time(0))

@@ -7,8 +7,7 @@ use crate::common::alone::{append, core, from_2, replies};
 use crate::common::orders::{follower, outputs};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{
-    Body, Config, Configuration, Content, Entry, EntryId, Input, Message, NodeId, Options, Output, Raft, RequestStamp,
-    Role,
+    Body, Config, Configuration, EntryId, Input, Message, NodeId, Options, Output, Raft, RequestStamp, Role,
 };
 
 fn with_snapshots(config: &mut Config) {
@@ -129,12 +128,7 @@ fn snapshot_message(index: u64, term: u64, to_term: u64) -> Input {
         chunk,
         stamp: RequestStamp::default(),
     };
-    Input::Message(Message {
-        from: NodeId(2),
-        to: NodeId(1),
-        term: to_term,
-        body,
-    })
+    from_2(to_term, body)
 }
 
 #[test]
@@ -246,28 +240,10 @@ fn section_7_the_consistency_check_holds_at_the_edge_of_the_compacted_log() {
     // Only the snapshot's last entry is still known, so entries that follow it are accepted.
     assert_eq!(cluster.raft(1).log().term(index), Some(term));
     assert_eq!(cluster.raft(1).log().term(index + 1), None);
-    let entry = |prev_index: u64| Message {
-        from: NodeId(2),
-        to: NodeId(1),
-        term: term + 1,
-        body: Body::AppendEntries {
-            prev: EntryId {
-                term,
-                index: prev_index,
-            },
-            entries: vec![Entry {
-                index: prev_index + 1,
-                term: term + 1,
-                content: Content::Noop,
-            }],
-            commit: 0,
-            quiesce: false,
-            stamp: RequestStamp::default(),
-        },
-    };
-    cluster.input(1, Input::Message(entry(index + 1))).unwrap();
+    let entry = |prev_index: u64| from_2(term + 1, append((prev_index, term), &[term + 1], 0));
+    cluster.input(1, entry(index + 1)).unwrap();
     assert_eq!(cluster.raft(1).log().last_index(), index, "there is a gap");
-    cluster.input(1, Input::Message(entry(index))).unwrap();
+    cluster.input(1, entry(index)).unwrap();
     assert_eq!(cluster.raft(1).log().last_index(), index + 1);
 }
 

@@ -1,12 +1,12 @@
 //! Storage failures: a failed write, entries lost after they were durable, and a disk that forgets. One test for each
 //! claim of the module `promises`.
 
-use crate::common::alone::{append, core, from_2, replies};
+use crate::common::alone::{append, core, disk_of, envelope, from_2, replies};
 use crate::common::orders::{defaults, follower, outputs, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND};
 use raft_core::{
-    Body, Config, Content, DurableState, Entry, EntryId, HardState, Input, Message, NodeId, Outcome, Output, Persist,
-    ProgressState, Raft, Refusal, RequestId, RequestStamp, Role, Time, WriteId,
+    Body, Config, DurableState, EntryId, Input, Message, NodeId, Outcome, Output, Persist, ProgressState, Raft,
+    Refusal, RequestId, RequestStamp, Role, Time, WriteId,
 };
 
 /// A vote request from a transfer target with an unbeatable log.
@@ -124,14 +124,9 @@ fn a_leader_whose_write_failed_steps_down_and_the_others_go_on() {
 #[test]
 fn a_node_that_lost_entries_votes_again_only_when_it_has_them_again() {
     let config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
-    let hard_state = HardState {
-        term: 2,
-        voted_for: None,
-    };
     let damaged = DurableState {
-        hard_state,
         fence: Some(2),
-        ..DurableState::default()
+        ..disk_of(2, &[])
     };
     let mut raft = Raft::restore(config, damaged, Time(0)).unwrap();
     assert_eq!(raft.next_deadline(), None, "it does not stand for election");
@@ -163,19 +158,9 @@ fn a_node_that_lost_entries_votes_again_only_when_it_has_them_again() {
 fn what_is_left_of_a_log_is_not_taken_for_what_was_lost_however_long_it_is() {
     // Three entries of term 1 are an older version of the log: the last two had been replaced, in term 4, and were
     // committed.
-    let entry = |index| Entry {
-        index,
-        term: 1,
-        content: Content::Noop,
-    };
     let damaged = DurableState {
-        hard_state: HardState {
-            term: 9,
-            voted_for: None,
-        },
-        entries: (1..=3).map(entry).collect(),
         fence: Some(3),
-        ..DurableState::default()
+        ..disk_of(9, &[1, 1, 1])
     };
     let config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
     let mut raft = Raft::restore(config, damaged, Time(0)).unwrap();
@@ -202,17 +187,9 @@ fn a_log_that_is_all_there_needs_a_leaders_word() {
 
 #[test]
 fn a_fence_falls_only_when_the_entries_are_durable() {
-    let (hard_state, fence) = (
-        HardState {
-            term: 2,
-            voted_for: None,
-        },
-        Some(1),
-    );
     let damaged = DurableState {
-        hard_state,
-        fence,
-        ..DurableState::default()
+        fence: Some(1),
+        ..disk_of(2, &[])
     };
     let config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
     let mut raft = Raft::restore(config, damaged, Time(0)).unwrap();
@@ -280,12 +257,7 @@ fn a_node_with_amnesia_neither_votes_nor_is_handed_the_leadership() {
     assert_eq!(cluster.outcome(9), refused(Refusal::TransferTimedOut));
     let raft = &mut cluster.nodes.get_mut(&NodeId(3)).unwrap().raft;
     let last = EntryId { term: 9, index: 99 };
-    let ask = Message {
-        from: NodeId(2),
-        to: NodeId(3),
-        term: 9,
-        body: Body::RequestVote { last, transfer: true },
-    };
+    let ask = envelope(2, 3, 9, Body::RequestVote { last, transfer: true });
     replies(raft, Input::Message(ask));
     assert_eq!((raft.term(), raft.status().voted_for), (9, None));
 }
@@ -302,17 +274,7 @@ fn a_leader_begins_anew_with_a_follower_that_lost_what_it_had_acknowledged() {
         lost: true,
         stamp,
     };
-    cluster
-        .input(
-            1,
-            Input::Message(Message {
-                from: NodeId(2),
-                to: NodeId(1),
-                term: 1,
-                body,
-            }),
-        )
-        .unwrap();
+    cluster.input(1, from_2(1, body)).unwrap();
     let progress = &cluster.raft(1).peers()[0];
     assert_eq!((progress.id, progress.match_index()), (NodeId(2), 0));
     assert!(matches!(progress.state(), ProgressState::Probe { .. }));

@@ -26,6 +26,12 @@ use crate::time::{Duration, LocalTime};
 use crate::trace::TraceEvent;
 use serde_json::json;
 
+type Scripted = World<Probe, ScriptedClient>;
+
+const N0: Endpoint = Endpoint::Node(NodeId(0));
+const N1: Endpoint = Endpoint::Node(NodeId(1));
+const C0: Endpoint = Endpoint::Client(ClientId(0));
+
 const fn ms(count: u64) -> Duration {
     Duration::from_millis(count)
 }
@@ -305,7 +311,7 @@ fn config(seed: u64) -> WorldConfig {
     config
 }
 
-fn world(config: WorldConfig, nodes: usize, script: &[(u64, u16, &[Op])]) -> World<Probe, ScriptedClient> {
+fn world(config: WorldConfig, nodes: usize, script: &[(u64, u16, &[Op])]) -> Scripted {
     World::new(config, vec![Setup::default(); nodes], vec![ScriptedClient::new(script)])
 }
 
@@ -320,11 +326,43 @@ fn crash(node: u16, restart_after: Option<Duration>) -> FaultAction {
     }
 }
 
-fn seen(world: &World<Probe, ScriptedClient>, node: u16) -> &[(LocalTime, Seen)] {
+fn pause(target: Target, resume_after: Option<Duration>) -> FaultAction {
+    FaultAction::Pause { target, resume_after }
+}
+
+fn set_drift(target: Target, ppm: i32) -> FaultAction {
+    let lasts = None;
+    FaultAction::ClockDrift { target, ppm, lasts }
+}
+
+/// A fault of node 0's disk.
+fn disk_fault(fault: DiskFault) -> FaultAction {
+    let target = Target::Node(NodeId(0));
+    FaultAction::Disk { target, fault }
+}
+
+fn write(offset: u64, bytes: &[u8]) -> Op {
+    Op::Write(offset, bytes.to_vec())
+}
+
+/// Node 0 sends `count` words to node 1, one per millisecond. The world runs for ten minutes.
+fn monologue(config: WorldConfig, count: u64) -> Scripted {
+    let ops: Vec<[Op; 1]> = (0..count).map(|word| [Op::Say(NodeId(1), word)]).collect();
+    let script: Vec<(u64, u16, &[Op])> = ops.iter().enumerate().map(|(i, op)| (i as u64, 0, &op[..])).collect();
+    let mut world = world(config, 2, &script);
+    world.run_until(at(600_000));
+    world
+}
+
+fn count(world: &Scripted, class: FaultClass) -> u64 {
+    world.exposure().count(class)
+}
+
+fn seen(world: &Scripted, node: u16) -> &[(LocalTime, Seen)] {
     &world.process(NodeId(node)).expect("the node is up").seen
 }
 
-fn words(world: &World<Probe, ScriptedClient>, node: u16) -> Vec<u64> {
+fn words(world: &Scripted, node: u16) -> Vec<u64> {
     world.process(NodeId(node)).expect("the node is up").words()
 }
 
@@ -406,9 +444,9 @@ fn stormy(seed: u64) -> WorldConfig {
     config.max_down = 2;
     config.work = Latency::uniform(Duration(0), ms(2));
     let (one, primary, backup) = (Target::Random, Target::Primary, Target::RandomBackup);
-    let n = |node| Endpoint::Node(NodeId(node));
     for round in 0..20 {
         let (start, id) = (round * 100, CutId(round as u32));
+        let mut add = |place: u64, action| plan(&mut config, start + place, action);
         let lasts = ms(30);
         let disk_faults = [
             DiskFault::Full { lasts },
@@ -419,30 +457,21 @@ fn stormy(seed: u64) -> WorldConfig {
             DiskFault::Misdirect,
         ];
         for (place, fault) in (10..).step_by(15).zip(disk_faults) {
-            plan(&mut config, start + place, FaultAction::Disk { target: one, fault });
+            add(place, FaultAction::Disk { target: one, fault });
         }
-        plan(
-            &mut config,
-            start,
+        add(
+            0,
             FaultAction::Crash {
                 target: one,
                 restart_after: Some(ms(30)),
             },
         );
         for (place, action) in lives(round as u32, one) {
-            plan(&mut config, start + place, action);
+            add(place, action);
         }
-        plan(
-            &mut config,
-            start + 20,
-            FaultAction::Pause {
-                target: backup,
-                resume_after: Some(ms(25)),
-            },
-        );
-        plan(
-            &mut config,
-            start + 40,
+        add(20, pause(backup, Some(ms(25))));
+        add(
+            40,
             FaultAction::Isolate {
                 id,
                 target: primary,
@@ -451,17 +480,16 @@ fn stormy(seed: u64) -> WorldConfig {
                 keeps: 0,
             },
         );
-        plan(
-            &mut config,
-            start + 60,
+        add(
+            60,
             FaultAction::Cut {
                 id,
-                from: vec![n(0)],
-                to: vec![n(1), n(2)],
+                from: vec![N0],
+                to: vec![N1, Endpoint::Node(NodeId(2))],
                 one_way: true,
             },
         );
-        plan(&mut config, start + 80, FaultAction::Mend { id });
+        add(80, FaultAction::Mend { id });
         let hold = |chosen, one_way| FaultAction::HoldAround {
             id,
             target: one,
@@ -473,10 +501,10 @@ fn stormy(seed: u64) -> WorldConfig {
             kind: Some("word".to_owned()),
             ..HoldFilter::default()
         };
-        plan(&mut config, start + 5, hold(HoldFilter::default(), OneWay::None));
-        plan(&mut config, start + 25, hold(word, OneWay::None));
-        plan(&mut config, start + 55, FaultAction::Release { id });
-        plan(&mut config, start + 70, FaultAction::Replay { count: 3 });
+        add(5, hold(HoldFilter::default(), OneWay::None));
+        add(25, hold(word, OneWay::None));
+        add(55, FaultAction::Release { id });
+        add(70, FaultAction::Replay { count: 3 });
         let by = Impairment {
             loss: Ratio::from_percent(5),
             latency: Latency::uniform(Duration(0), ms(10)),
@@ -489,30 +517,21 @@ fn stormy(seed: u64) -> WorldConfig {
             with_clients: true,
             by,
         };
-        plan(&mut config, start + 35, impair);
-        plan(&mut config, start + 65, FaultAction::Restore { id });
-        plan(
-            &mut config,
-            start + 85,
+        add(35, impair);
+        add(65, FaultAction::Restore { id });
+        add(
+            85,
             FaultAction::ClockStep {
                 target: one,
                 by: -(round as i64) * 1_000_000,
             },
         );
-        plan(
-            &mut config,
-            start + 90,
-            FaultAction::ClockDrift {
-                target: one,
-                ppm: 300,
-                lasts: None,
-            },
-        );
+        add(90, set_drift(one, 300));
     }
     config
 }
 
-fn storm(config: WorldConfig) -> World<Probe, ScriptedClient> {
+fn storm(config: WorldConfig) -> Scripted {
     let setup = |primary| Setup {
         ops: vec![Op::Babble],
         primary,

@@ -5,23 +5,35 @@ use raft_core::{
     Term, Time,
 };
 
-/// One core of a cluster of `size`, whose log holds an entry of each of `terms`.
-pub fn core(size: u64, term: Term, terms: &[Term], configure: fn(&mut Config)) -> Raft {
+/// An empty entry of each of `terms`, from index `first` on.
+fn noops(first: u64, terms: &[Term]) -> Vec<Entry> {
     let entry = |(term, index): (&Term, u64)| Entry {
         index,
         term: *term,
         content: Content::Noop,
     };
-    let entries = terms.iter().zip(1..).map(entry).collect();
+    terms.iter().zip(first..).map(entry).collect()
+}
+
+/// The disk of a node that has not voted in `term`, with an entry of each of `terms`.
+pub fn disk_of(term: Term, terms: &[Term]) -> DurableState {
+    DurableState {
+        hard_state: HardState { term, voted_for: None },
+        entries: noops(1, terms),
+        ..DurableState::default()
+    }
+}
+
+pub fn envelope(from: u64, to: u64, term: Term, body: Body) -> Message {
+    let (from, to) = (NodeId(from), NodeId(to));
+    Message { from, to, term, body }
+}
+
+/// One core of a cluster of `size`, whose log holds an entry of each of `terms`.
+pub fn core(size: u64, term: Term, terms: &[Term], configure: fn(&mut Config)) -> Raft {
     let mut config = Config::new(NodeId(1), (1..=size).map(NodeId).collect(), 1);
     configure(&mut config);
-    let hard_state = HardState { term, voted_for: None };
-    let durable = DurableState {
-        hard_state,
-        entries,
-        ..DurableState::default()
-    };
-    let mut raft = Raft::restore(config, durable, Time(0)).unwrap();
+    let mut raft = Raft::restore(config, disk_of(term, terms), Time(0)).unwrap();
     // A restarted node waits for any leader it may have heard from. Skip that wait.
     let waited = raft.next_deadline().map_or(0, |deadline| deadline.0 - 1);
     raft.handle(Time(waited), Input::Timeout);
@@ -29,27 +41,16 @@ pub fn core(size: u64, term: Term, terms: &[Term], configure: fn(&mut Config)) -
 }
 
 pub fn from_2(term: Term, body: Body) -> Input {
-    Input::Message(Message {
-        from: NodeId(2),
-        to: NodeId(1),
-        term,
-        body,
-    })
+    Input::Message(envelope(2, 1, term, body))
 }
 
 pub fn append(prev: (u64, Term), terms: &[Term], commit: u64) -> Body {
-    let entry = |(term, index): (&Term, u64)| Entry {
-        index,
-        term: *term,
-        content: Content::Noop,
-    };
-    let entries = terms.iter().zip(prev.0 + 1..).map(entry).collect();
     Body::AppendEntries {
         prev: EntryId {
             term: prev.1,
             index: prev.0,
         },
-        entries,
+        entries: noops(prev.0 + 1, terms),
         commit,
         quiesce: false,
         stamp: RequestStamp::default(),

@@ -6,7 +6,7 @@ pub mod orders;
 
 use raft_core::{
     Answer, Config, Content, DurableState, Entry, Index, Input, Message, NodeId, Options, Outcome, Output, Payload,
-    Persist, Raft, RequestId, Role, Snapshot, Term, Time,
+    Persist, Raft, RequestId, Role, Term, Time,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -245,7 +245,7 @@ impl Cluster {
         let Some(write) = node.writes.pop_front() else {
             return Ok(());
         };
-        keep(&mut node.disk, &write);
+        node.disk.apply(&write);
         write
             .then
             .iter()
@@ -286,7 +286,7 @@ impl Cluster {
             .writes
             .iter()
             .take(kept)
-            .for_each(|write| keep(&mut disk, write));
+            .for_each(|write| disk.apply(write));
         damage(&mut disk);
         let raft = self.start(NodeId(id), starts, &disk, now);
         let applied = self
@@ -407,24 +407,6 @@ pub fn snapshot_bytes(index: Index) -> Payload {
     let mut bytes = index.to_le_bytes().to_vec();
     bytes.resize(20, 0);
     bytes.into()
-}
-
-/// Applies a write to a disk.
-fn keep(disk: &mut DurableState, write: &Persist) {
-    if let Some(hard_state) = write.hard_state {
-        disk.hard_state = hard_state;
-    }
-    if let Some(snapshot) = &write.snapshot {
-        disk.snapshot = Some(Snapshot::clone(snapshot));
-    }
-    if let Some(from) = write.truncate {
-        disk.entries.retain(|entry| entry.index < from);
-    }
-    if let Some(start) = write.start {
-        disk.entries.retain(|entry| entry.index > start.index);
-        disk.start = start;
-    }
-    disk.entries.extend(write.entries.iter().cloned());
 }
 
 impl Ghost {

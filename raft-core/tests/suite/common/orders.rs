@@ -1,9 +1,8 @@
 //! Operator commands and time helpers for the test cluster.
 
+use super::alone::disk_of;
 use super::{Cluster, MILLISECOND};
-use raft_core::{
-    Config, Content, DurableState, Entry, HardState, Input, Members, NodeId, Outcome, Output, Raft, Refusal, Role, Time,
-};
+use raft_core::{Config, Input, Members, NodeId, Outcome, Output, Raft, Refusal, Role, Time};
 
 pub fn defaults(_: &mut Config) {}
 
@@ -68,27 +67,8 @@ pub fn three_of_five() -> Cluster {
 
 /// A follower of term 2 whose log holds entries of `terms`.
 pub fn follower(terms: &[u64]) -> Raft {
-    let entry = |(term, index): (&u64, u64)| Entry {
-        index,
-        term: *term,
-        content: Content::Noop,
-    };
-    let entries = terms.iter().zip(1..).map(entry).collect();
-    let hard_state = HardState {
-        term: 2,
-        voted_for: None,
-    };
     let config = Config::new(NodeId(1), vec![NodeId(1), NodeId(2), NodeId(3)], 1);
-    Raft::restore(
-        config,
-        DurableState {
-            hard_state,
-            entries,
-            ..DurableState::default()
-        },
-        Time(0),
-    )
-    .unwrap()
+    Raft::restore(config, disk_of(2, terms), Time(0)).unwrap()
 }
 
 pub fn outputs(raft: &mut Raft, input: Input) -> Vec<Output> {

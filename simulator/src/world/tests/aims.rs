@@ -6,12 +6,7 @@ use crate::disk::FileRegion;
 const NODE: NodeId = NodeId(0);
 const LOG: FileId = FileId(1);
 
-fn strike(
-    world: &mut World<Probe, ScriptedClient>,
-    fault: DiskFault,
-    file: FileId,
-    region: Option<FileRegion>,
-) -> Step {
+fn strike(world: &mut Scripted, fault: DiskFault, file: FileId, region: Option<FileRegion>) -> Step {
     let aim = FaultAim {
         file: Some(file),
         region,
@@ -22,7 +17,7 @@ fn strike(
 }
 
 /// Returns a world with two files whose first 2,000 bytes, all zero, have settled.
-fn settle(seed: u64) -> World<Probe, ScriptedClient> {
+fn settle(seed: u64) -> Scripted {
     let fill = |offset, len| {
         let write = |file| [Op::WriteTo(file, offset, vec![0; len]), Op::SyncOf(file, 1)];
         [write(FileId::MAIN), write(LOG)].concat()

@@ -8,8 +8,6 @@ const NODE: NodeId = NodeId(0);
 const LOG: FileId = FileId(1);
 const DRAFT: FileId = FileId(2);
 
-type Scripted = World<Probe, ScriptedClient>;
-
 const KILLS: DiskModel = DiskModel {
     kill: Ratio::ONE,
     phantom: Ratio::ONE,
@@ -48,11 +46,6 @@ fn count_effects(world: &Scripted) -> Vec<(&'static str, u64)> {
         .map(count)
         .filter(|(_, count)| *count > 0)
         .collect()
-}
-
-fn strike(config: &mut WorldConfig, millis: u64, fault: DiskFault) {
-    let target = Target::Node(NODE);
-    plan(config, millis, FaultAction::Disk { target, fault });
 }
 
 #[test]
@@ -122,7 +115,7 @@ fn a_node_that_is_down_can_still_lose_its_power_or_its_disk() {
 #[test]
 fn a_write_that_found_no_space_is_not_in_the_cache() {
     let mut config = config(1);
-    strike(&mut config, 2, DiskFault::Full { lasts: ms(2) });
+    plan(&mut config, 2, disk_fault(DiskFault::Full { lasts: ms(2) }));
     let writes = [0, 1, 2].map(|offset| [Op::Write(offset, vec![7])]);
     let script = [(1, 0, &writes[0][..]), (3, 0, &writes[1]), (5, 0, &writes[2])];
     assert_eq!(
@@ -134,7 +127,7 @@ fn a_write_that_found_no_space_is_not_in_the_cache() {
 #[test]
 fn a_lying_disk_lies_about_the_sync_at_boot() {
     let mut config = config(1);
-    strike(&mut config, 2, DiskFault::Lie { lasts: ms(15) });
+    plan(&mut config, 2, disk_fault(DiskFault::Lie { lasts: ms(15) }));
     let mut world = start(config, KILLS, true, &[(1, 0, &[Op::Write(0, vec![1])])]);
     assert_eq!(restart(&mut world, 10, false).booted_from, [1]);
     assert_eq!(restart(&mut world, 20, true).booted_from, [0_u8; 0]);
@@ -150,7 +143,7 @@ fn a_lying_disk_lies_about_the_sync_at_boot() {
 /// Returns a world in which the sync of a write to each of two files fails, after which the process does `then`.
 fn fail_syncs(syncs_at_boot: bool, then: &[Op]) -> Scripted {
     let mut config = config(1);
-    strike(&mut config, 2, DiskFault::Error { lasts: ms(2) });
+    plan(&mut config, 2, disk_fault(DiskFault::Error { lasts: ms(2) }));
     let create = [Op::SyncOf(LOG, 1), Op::SyncDirectory(2)];
     let fail = [
         Op::Write(0, vec![1]),
@@ -223,8 +216,8 @@ fn only_a_sync_of_the_directory_makes_names_durable() {
 #[test]
 fn a_sync_of_the_directory_stalls_and_fails_like_any_other() {
     let mut config = config(1);
-    strike(&mut config, 2, DiskFault::Stall { lasts: ms(3) });
-    strike(&mut config, 4, DiskFault::Error { lasts: ms(3) });
+    plan(&mut config, 2, disk_fault(DiskFault::Stall { lasts: ms(3) }));
+    plan(&mut config, 4, disk_fault(DiskFault::Error { lasts: ms(3) }));
     let create = [Op::WriteTo(LOG, 0, vec![1]), Op::SyncOf(LOG, 1)];
     let mut world = start(
         config,
@@ -258,7 +251,7 @@ fn the_applied_faults_and_the_decisions_replay_a_run_without_its_aims() {
     first.disk.settle_age = ms(1);
     let mut second = first.clone();
     for round in 1..=20 {
-        strike(&mut first, 50 * round - 9, DiskFault::Rot);
+        plan(&mut first, 50 * round - 9, disk_fault(DiskFault::Rot));
         plan(&mut first, 50 * round, crash(0, Some(ms(5))));
     }
     let mut world = babble(first);

@@ -64,7 +64,7 @@ fn the_digest_tells_what_was_said_and_written() {
         // Sent and written at boot, so that no request carries them into the digest.
         let ops = vec![Op::Say(NodeId(1), word), Op::Write(0, vec![byte])];
         let setups = vec![Setup { ops, primary: false }, Setup::default()];
-        let mut world = World::<Probe, ScriptedClient>::new(config(1), setups, vec![]);
+        let mut world = Scripted::new(config(1), setups, vec![]);
         world.run_until(at(10));
         world.digest()
     };
@@ -78,7 +78,7 @@ fn hearing_times(config: WorldConfig) -> Vec<Option<LocalTime>> {
     let ops = (1..=10).map(|node| Op::Say(NodeId(node), 1)).collect();
     let mut setups = vec![Setup { ops, primary: false }];
     setups.resize(11, Setup::default());
-    let mut world = World::<Probe, ScriptedClient>::new(config, setups, vec![]);
+    let mut world = Scripted::new(config, setups, vec![]);
     world.run_until(at(1_000));
     (1..=10)
         .map(|node| seen(&world, node).first().map(|(time, _)| *time))
@@ -93,14 +93,7 @@ fn a_fault_that_is_switched_on_shifts_no_draws_of_another() {
     assert!(times.iter().all(Option::is_some));
     let mut faulty = calm.clone();
     (faulty.disk.lost, faulty.disk.torn) = (Ratio::ZERO, Ratio::from_percent(50));
-    plan(
-        &mut faulty,
-        500,
-        FaultAction::Pause {
-            target: Target::Random,
-            resume_after: None,
-        },
-    );
+    plan(&mut faulty, 500, pause(Target::Random, None));
     assert_eq!(hearing_times(faulty), times);
     // Loss removes some words without changing the timing of the rest.
     calm.network.loss = Ratio::from_percent(50);

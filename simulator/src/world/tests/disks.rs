@@ -3,23 +3,8 @@
 use super::*;
 use crate::latency::Latency;
 
-fn write(offset: u64, bytes: &[u8]) -> Op {
-    Op::Write(offset, bytes.to_vec())
-}
-
-fn strike(fault: DiskFault) -> FaultAction {
-    FaultAction::Disk {
-        target: Target::Node(NodeId(0)),
-        fault,
-    }
-}
-
 /// A single node that writes and syncs four bytes every millisecond from 1 ms, `rounds` times, under `faults`.
-fn busy(
-    rounds: u64,
-    faults: &[(u64, FaultAction)],
-    change: impl FnOnce(&mut WorldConfig),
-) -> World<Probe, ScriptedClient> {
+fn busy(rounds: u64, faults: &[(u64, FaultAction)], change: impl FnOnce(&mut WorldConfig)) -> Scripted {
     let mut config = config(7);
     config.disk.settle_age = ms(10);
     change(&mut config);
@@ -34,7 +19,7 @@ fn busy(
 }
 
 /// Returns the numbers on the disk in order, with zeros for gaps.
-fn numbers(world: &World<Probe, ScriptedClient>) -> Vec<u32> {
+fn numbers(world: &Scripted) -> Vec<u32> {
     let bytes = world.disk(NodeId(0)).to_vec();
     bytes
         .chunks(4)
@@ -42,7 +27,7 @@ fn numbers(world: &World<Probe, ScriptedClient>) -> Vec<u32> {
         .collect()
 }
 
-fn failed(world: &World<Probe, ScriptedClient>) -> Vec<(u64, DiskError)> {
+fn failed(world: &Scripted) -> Vec<(u64, DiskError)> {
     let failure = |(_, seen): &(LocalTime, Seen)| match seen {
         Seen::SyncFailed(token, error) => Some((*token, *error)),
         _ => None,
@@ -67,7 +52,7 @@ fn with_no_fault_of_disks_nothing_happens_to_them() {
 
 #[test]
 fn a_sync_that_failed_leaves_its_writes_in_doubt_and_a_later_one_says_nothing_of_them() {
-    let error = strike(DiskFault::Error { lasts: ms(10) });
+    let error = disk_fault(DiskFault::Error { lasts: ms(10) });
     let mut world = busy(50, &[(10, error)], |config| config.disk.lost = Ratio::from_percent(50));
     world.run_until(at(100));
     let failed = failed(&world);
@@ -105,7 +90,7 @@ fn syncs_fail_by_chance_as_often_as_the_ratio_says_until_the_world_is_healed() {
 
 #[test]
 fn a_full_disk_takes_no_more_until_there_is_space_and_overwrites_what_it_has() {
-    let full = strike(DiskFault::Full { lasts: ms(10) });
+    let full = disk_fault(DiskFault::Full { lasts: ms(10) });
     let mut world = busy(30, &[(10, full)], |_| {});
     world.run_until(at(12));
     world.run_until(at(100));
@@ -123,10 +108,10 @@ fn a_full_disk_takes_no_more_until_there_is_space_and_overwrites_what_it_has() {
 
 #[test]
 fn a_stalled_disk_completes_nothing_and_then_everything_in_order() {
-    let stall = strike(DiskFault::Stall { lasts: ms(20) });
+    let stall = disk_fault(DiskFault::Stall { lasts: ms(20) });
     let mut world = busy(30, &[(10, stall)], |_| {});
     world.run_until(at(29));
-    let syncs = |world: &World<Probe, ScriptedClient>| {
+    let syncs = |world: &Scripted| {
         let syncs = world.process(NodeId(0)).unwrap().seen.iter();
         syncs
             .filter(|(_, seen)| matches!(seen, Seen::Sync(_)))
@@ -141,7 +126,7 @@ fn a_stalled_disk_completes_nothing_and_then_everything_in_order() {
 
 #[test]
 fn healing_ends_a_stall_at_once_and_a_crash_forgets_what_it_held_up() {
-    let stall = strike(DiskFault::Stall { lasts: ms(1_000) });
+    let stall = disk_fault(DiskFault::Stall { lasts: ms(1_000) });
     let mut world = busy(20, &[(10, stall.clone())], |_| {});
     world.run_until(at(40));
     world.heal();
@@ -160,7 +145,7 @@ fn healing_ends_a_stall_at_once_and_a_crash_forgets_what_it_held_up() {
 
 #[test]
 fn what_a_lying_sync_covers_is_lost_at_a_crash_unless_an_honest_sync_follows() {
-    let lie = || strike(DiskFault::Lie { lasts: ms(10) });
+    let lie = || disk_fault(DiskFault::Lie { lasts: ms(10) });
     let crash_in_the_lie = (15, crash(0, Some(ms(100))));
     let mut world = busy(14, &[(5, lie()), crash_in_the_lie], |_| {});
     world.run_until(at(14));
@@ -180,7 +165,7 @@ fn what_a_lying_sync_covers_is_lost_at_a_crash_unless_an_honest_sync_follows() {
 
 #[test]
 fn bits_rot_only_where_they_have_settled() {
-    let rot = || strike(DiskFault::Rot);
+    let rot = || disk_fault(DiskFault::Rot);
     let mut world = busy(100, &[(5, rot()), (100, rot())], |_| {});
     world.run_until(at(99));
     assert_eq!(
@@ -207,7 +192,7 @@ fn bits_rot_only_where_they_have_settled() {
 
 #[test]
 fn an_unreadable_sector_reads_as_zeros_and_says_so() {
-    let lose = strike(DiskFault::Unreadable);
+    let lose = disk_fault(DiskFault::Unreadable);
     let mut world = busy(600, &[(590, lose)], |_| {});
     world.run_until(at(1_000));
     assert_eq!(world.exposure().count(FaultClass::UnreadableSector), 1);
@@ -224,7 +209,7 @@ fn an_unreadable_sector_reads_as_zeros_and_says_so() {
 
 #[test]
 fn a_misdirected_write_lands_on_other_bytes_and_its_place_keeps_what_it_held() {
-    let mut world = busy(100, &[(50, strike(DiskFault::Misdirect))], |_| {});
+    let mut world = busy(100, &[(50, disk_fault(DiskFault::Misdirect))], |_| {});
     world.run_until(at(200));
     assert_eq!(world.exposure().count(FaultClass::MisdirectedWrite), 1);
     let numbers = numbers(&world);
@@ -273,7 +258,7 @@ fn a_process_may_stop_and_start_again_and_that_is_no_fault() {
 #[test]
 fn rot_of_the_tail_hits_what_has_settled_last() {
     for now in [60, 80, 100] {
-        let mut world = busy(100, &[(now, strike(DiskFault::RotTail))], |_| {});
+        let mut world = busy(100, &[(now, disk_fault(DiskFault::RotTail))], |_| {});
         world.run_until(at(200));
         let first = (0..100).find(|place| numbers(&world)[*place as usize] != *place as u32 + 1);
         assert!(

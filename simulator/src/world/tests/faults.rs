@@ -4,22 +4,9 @@ use super::*;
 use crate::latency::Latency;
 use crate::step::SkipReason;
 
-const N0: Endpoint = Endpoint::Node(NodeId(0));
-const N1: Endpoint = Endpoint::Node(NodeId(1));
-const C0: Endpoint = Endpoint::Client(ClientId(0));
-
-/// Node 0 sends 1,000 words to node 1, one per millisecond.
-fn monologue(config: WorldConfig) -> World<Probe, ScriptedClient> {
-    let ops: Vec<[Op; 1]> = (0..1_000).map(|word| [Op::Say(NodeId(1), word)]).collect();
-    let script: Vec<(u64, u16, &[Op])> = ops.iter().enumerate().map(|(i, op)| (i as u64, 0, &op[..])).collect();
-    let mut world = world(config, 2, &script);
-    world.run_until(at(5_000));
-    world
-}
-
 #[test]
 fn without_faults_nothing_is_exposed() {
-    let world = monologue(config(1));
+    let world = monologue(config(1), 1_000);
     assert_eq!(words(&world, 1), (0..1_000).collect::<Vec<_>>());
     assert!(world.exposure().is_zero());
 }
@@ -28,7 +15,7 @@ fn without_faults_nothing_is_exposed() {
 fn undisturbed_requests(config: &WorldConfig) -> Vec<u64> {
     let mut config = config.clone();
     config.network.client_latency = Latency::default();
-    words(&monologue(config), 1)
+    words(&monologue(config, 1_000), 1)
 }
 
 #[test]
@@ -38,7 +25,7 @@ fn loss_loses() {
     let heard = undisturbed_requests(&config).len();
     // Both the request and the word must come through.
     assert!((590..690).contains(&heard), "{heard}");
-    let lost = monologue(config).exposure().count(FaultClass::Loss) as usize;
+    let lost = monologue(config, 1_000).exposure().count(FaultClass::Loss) as usize;
     assert_eq!(lost, 1_000 - heard);
 }
 
@@ -47,7 +34,7 @@ fn duplicates_arrive_twice() {
     let mut config = config(1);
     config.network.duplicate = Ratio::ONE;
     config.network.duplicate_delay_max = ms(7);
-    let world = monologue(config);
+    let world = monologue(config, 1_000);
     // Requests arrive twice, so each word is sent twice, and each of those arrives twice.
     let heard = words(&world, 1);
     assert!((0..1_000).all(|word| heard.iter().filter(|heard| **heard == word).count() == 4));
@@ -60,7 +47,7 @@ fn reordered_messages_are_overtaken() {
     let mut config = config(1);
     config.network.reorder = Ratio::from_percent(10);
     config.network.reorder_delay_max = ms(5);
-    let world = monologue(config);
+    let world = monologue(config, 1_000);
     let mut heard = words(&world, 1);
     assert!(!heard.is_sorted());
     heard.sort_unstable();
@@ -73,14 +60,14 @@ fn reordered_messages_are_overtaken() {
 fn a_long_tail_delays_and_holds_up_its_link() {
     let mut config = config(1);
     config.network.latency = Latency::fixed(ms(1)).with_tail(Ratio::from_percent(1), ms(200));
-    let world = monologue(config);
+    let world = monologue(config, 1_000);
     assert!(words(&world, 1).is_sorted());
     let late = world.exposure().count(FaultClass::DelayTail);
     assert!((3..25).contains(&late), "{late}");
 }
 
 /// Returns whether each of two nodes and the client receive anything when both nodes send at 10 ms under this cut.
-fn heard_under(action: FaultAction) -> (bool, bool, bool, World<Probe, ScriptedClient>) {
+fn heard_under(action: FaultAction) -> (bool, bool, bool, Scripted) {
     let mut config = config(1);
     plan(&mut config, 5, action);
     let a = [Op::Say(NodeId(1), 1), Op::Respond(1)];
@@ -89,7 +76,7 @@ fn heard_under(action: FaultAction) -> (bool, bool, bool, World<Probe, ScriptedC
         primary: false,
     };
     let timer = [Op::Timer(None)];
-    let mut world = World::<Probe, ScriptedClient>::new(
+    let mut world = Scripted::new(
         config,
         vec![setup(&timer), setup(&timer)],
         vec![
@@ -254,14 +241,7 @@ fn crashes_beyond_the_limit_are_skipped() {
 fn what_a_paused_node_missed_it_handles_in_order_when_it_goes_on() {
     let mut config = config(1);
     let target = Target::Node(NodeId(1));
-    plan(
-        &mut config,
-        5,
-        FaultAction::Pause {
-            target,
-            resume_after: Some(ms(20)),
-        },
-    );
+    plan(&mut config, 5, pause(target, Some(ms(20))));
     let timer = [Op::Timer(Some(LocalTime(at(12).0)))];
     let say = |word| [Op::Say(NodeId(1), word)];
     // The third word arrives at the very instant of the resumption, after it.
@@ -290,14 +270,7 @@ fn what_a_paused_node_missed_it_handles_in_order_when_it_goes_on() {
 fn what_a_paused_node_missed_is_lost_when_it_crashes() {
     let mut config = config(1);
     let target = Target::Node(NodeId(1));
-    plan(
-        &mut config,
-        5,
-        FaultAction::Pause {
-            target,
-            resume_after: Some(ms(20)),
-        },
-    );
+    plan(&mut config, 5, pause(target, Some(ms(20))));
     plan(&mut config, 15, crash(1, Some(ms(1))));
     let mut world = world(
         config,
@@ -315,7 +288,7 @@ fn targets_are_resolved_when_the_fault_fires() {
             ops: vec![],
             primary: primaries.contains(&node),
         };
-        let mut world = World::<Probe, ScriptedClient>::new(config(seed), (0..5).map(setup).collect(), vec![]);
+        let mut world = Scripted::new(config(seed), (0..5).map(setup).collect(), vec![]);
         world
             .apply(FaultAction::Crash {
                 target,
@@ -350,7 +323,7 @@ fn isolating_the_primary_is_counted_only_if_it_was_the_primary() {
             ops: vec![Op::Say(NodeId(1), 1)],
             primary,
         };
-        let mut world = World::<Probe, ScriptedClient>::new(config(1), vec![setup, Setup::default()], vec![]);
+        let mut world = Scripted::new(config(1), vec![setup, Setup::default()], vec![]);
         world.apply(isolate(OneWay::None, false));
         world.run_until(at(10));
         let count = |class| world.exposure().count(class);
@@ -365,11 +338,7 @@ fn healing_ends_all_faults() {
     let at_its_height = |seed| {
         let mut config = stormy(seed);
         plan(&mut config, 750, crash(0, None));
-        let pause = FaultAction::Pause {
-            target: Target::Node(NodeId(1)),
-            resume_after: None,
-        };
-        plan(&mut config, 760, pause);
+        plan(&mut config, 760, pause(Target::Node(NodeId(1)), None));
         let mut world = storm(config);
         world.run_until(at(770));
         world

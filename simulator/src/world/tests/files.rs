@@ -14,7 +14,7 @@ fn write(file: FileId, byte: u8) -> Op {
 }
 
 /// Returns the additional files that node 0 finds after running `ops`, one per millisecond, and crashing.
-fn after_a_crash(mut config: WorldConfig, ops: &[Op]) -> (Found, World<Probe, ScriptedClient>) {
+fn after_a_crash(mut config: WorldConfig, ops: &[Op]) -> (Found, Scripted) {
     let ops: Vec<[Op; 1]> = ops.iter().cloned().map(|op| [op]).collect();
     let script: Vec<(u64, u16, &[Op])> = (1..).zip(&ops).map(|(time, op)| (time, 0, &op[..])).collect();
     plan(&mut config, 100, crash(0, Some(ms(5))));
@@ -114,12 +114,8 @@ fn a_file_that_was_removed_comes_back_unless_that_was_synced() {
 #[test]
 fn what_is_wrong_with_a_disk_is_wrong_with_all_its_files() {
     let mut config = config(1);
-    let strike = |fault| FaultAction::Disk {
-        target: Target::Node(NodeId(0)),
-        fault,
-    };
-    plan(&mut config, 5, strike(DiskFault::Stall { lasts: ms(20) }));
-    plan(&mut config, 50, strike(DiskFault::Error { lasts: ms(20) }));
+    plan(&mut config, 5, disk_fault(DiskFault::Stall { lasts: ms(20) }));
+    plan(&mut config, 50, disk_fault(DiskFault::Error { lasts: ms(20) }));
     let (log, both) = (
         [write(LOG, 1)],
         [Op::SyncOf(LOG, 1), Op::Sync(2), Op::SyncOf(SNAPSHOT, 3)],
@@ -139,8 +135,7 @@ fn every_file_may_decay() {
     let struck = |seed| {
         let mut config = config(seed);
         config.disk.settle_age = ms(10);
-        let (target, fault) = (Target::Node(NodeId(0)), DiskFault::Rot);
-        plan(&mut config, 80, FaultAction::Disk { target, fault });
+        plan(&mut config, 80, disk_fault(DiskFault::Rot));
         let of = |file| [Op::WriteTo(file, 0, vec![0; 600]), Op::SyncOf(file, 1)];
         let again = |file| [Op::WriteTo(file, 600, vec![0; 4]), Op::SyncOf(file, 2)];
         let files = [FileId::MAIN, LOG];

@@ -3,19 +3,10 @@
 use super::*;
 use crate::latency::Latency;
 
-const N0: Endpoint = Endpoint::Node(NodeId(0));
-const N1: Endpoint = Endpoint::Node(NodeId(1));
-const C0: Endpoint = Endpoint::Client(ClientId(0));
 const ID: CutId = CutId(1);
 
 /// Nodes 0 and 1 send each other a word every millisecond for a second. Links are impaired from 200 ms to 600 ms.
-fn dialogue(
-    mut config: WorldConfig,
-    from: Endpoint,
-    to: Endpoint,
-    one_way: bool,
-    by: Impairment,
-) -> World<Probe, ScriptedClient> {
+fn dialogue(mut config: WorldConfig, from: Endpoint, to: Endpoint, one_way: bool, by: Impairment) -> Scripted {
     let (from, to) = (vec![from], vec![to]);
     plan(
         &mut config,
@@ -41,12 +32,8 @@ fn dialogue(
     world
 }
 
-fn count(world: &World<Probe, ScriptedClient>, class: FaultClass) -> u64 {
-    world.exposure().count(class)
-}
-
 /// Returns each word's latency in milliseconds. Word N is sent at N ms.
-fn took(world: &World<Probe, ScriptedClient>, node: u16) -> Vec<(u64, u64)> {
+fn took(world: &Scripted, node: u16) -> Vec<(u64, u64)> {
     let word = |(when, seen): &(LocalTime, Seen)| match seen {
         Seen::Word(_, word) => Some((*word, when.0 / 1_000_000 - word)),
         _ => None,

@@ -8,23 +8,22 @@ use crate::step::SkipReason;
 const N0: NodeId = NodeId(0);
 const TARGET: Target = Target::Node(N0);
 
-fn write(offset: u64, bytes: &[u8]) -> Op {
-    Op::Write(offset, bytes.to_vec())
+fn crash_at_disk(skip: u32, part: u32, restart_after: Option<Duration>) -> FaultAction {
+    FaultAction::CrashAtDisk {
+        target: TARGET,
+        skip,
+        part,
+        restart_after,
+    }
 }
 
 /// At 5 ms a node writes `abcd`, writes `efgh`, syncs, sends a word and responds. Its power fails at one of these
 /// operations.
-fn cut_at(skip: u32, part: u32) -> World<Probe, ScriptedClient> {
+fn cut_at(skip: u32, part: u32) -> Scripted {
     let mut config = config(3);
     config.disk.sync = Latency::fixed(ms(2));
     config.disk.lost = Ratio::ZERO;
-    let crash = FaultAction::CrashAtDisk {
-        target: TARGET,
-        skip,
-        part,
-        restart_after: Some(ms(20)),
-    };
-    plan(&mut config, 1, crash);
+    plan(&mut config, 1, crash_at_disk(skip, part, Some(ms(20))));
     let ops = [
         write(0, b"abcd"),
         write(4, b"efgh"),
@@ -76,13 +75,7 @@ fn a_completion_that_nobody_was_told_of_is_durable_and_one_before_it_is_not() {
     let durable = |part| {
         let mut config = config(3);
         config.disk.lost = Ratio::ONE;
-        let crash = FaultAction::CrashAtDisk {
-            target: TARGET,
-            skip: 2,
-            part,
-            restart_after: None,
-        };
-        plan(&mut config, 1, crash);
+        plan(&mut config, 1, crash_at_disk(2, part, None));
         let mut world = world(config, 1, &[(5, 0, &[write(0, b"abcd"), Op::Sync(1)])]);
         world.run_until(at(100));
         world.disk(N0).len()
@@ -95,12 +88,7 @@ fn a_fuse_that_no_operation_reaches_does_nothing_and_healing_takes_it_away() {
     let waits = cut_at(4, 0);
     assert!(waits.exposure().is_zero() && words(&waits, 1) == [9]);
     let mut world = world(config(1), 1, &[(5, 0, &[write(0, b"ab"), Op::Sync(1)])]);
-    world.apply(FaultAction::CrashAtDisk {
-        target: TARGET,
-        skip: 0,
-        part: 0,
-        restart_after: None,
-    });
+    world.apply(crash_at_disk(0, 0, None));
     world.heal();
     world.run_until(at(100));
     assert!(world.exposure().is_zero());
@@ -111,24 +99,8 @@ fn a_fuse_that_no_operation_reaches_does_nothing_and_healing_takes_it_away() {
 fn a_fuse_is_not_put_on_a_node_when_as_many_are_down_as_may_be() {
     let mut config = config(1);
     config.max_down = 1;
-    plan(
-        &mut config,
-        1,
-        FaultAction::Crash {
-            target: Target::Node(NodeId(1)),
-            restart_after: None,
-        },
-    );
-    plan(
-        &mut config,
-        2,
-        FaultAction::CrashAtDisk {
-            target: TARGET,
-            skip: 0,
-            part: 0,
-            restart_after: None,
-        },
-    );
+    plan(&mut config, 1, crash(1, None));
+    plan(&mut config, 2, crash_at_disk(0, 0, None));
     let mut world = world(config, 2, &[(5, 0, &[write(0, b"ab"), Op::Sync(1)])]);
     world.run_until(at(100));
     assert!(world.is_up(N0) && world.disk(N0).to_vec() == b"ab");
@@ -172,7 +144,7 @@ fn a_process_that_asked_for_its_restart_handles_nothing_more() {
 }
 
 /// When node 0 crashes and restarts in a loop from 10 ms on: three times, 3 ms up and 5 ms down.
-fn looped(heal_at: Option<u64>) -> (Vec<Time>, Vec<Time>, World<Probe, ScriptedClient>) {
+fn looped(heal_at: Option<u64>) -> (Vec<Time>, Vec<Time>, Scripted) {
     let mut config = config(1);
     plan(
         &mut config,
@@ -208,7 +180,7 @@ fn a_loop_crashes_as_often_as_it_says_and_healing_ends_it() {
 }
 
 /// A world whose node 0 has two durable bytes and then loses its disk.
-fn wiped(restart_after: Option<Duration>) -> World<Probe, ScriptedClient> {
+fn wiped(restart_after: Option<Duration>) -> Scripted {
     let mut config = config(1);
     plan(
         &mut config,
@@ -263,14 +235,7 @@ fn an_upgrade_starts_a_process_with_another_version_and_so_does_one_of_a_node_th
     for down_before in [false, true] {
         let mut config = config(1);
         if down_before {
-            plan(
-                &mut config,
-                9,
-                FaultAction::Crash {
-                    target: TARGET,
-                    restart_after: Some(ms(6)),
-                },
-            );
+            plan(&mut config, 9, crash(0, Some(ms(6))));
         }
         plan(&mut config, 10, upgrade.clone());
         let mut world = world(config, 1, &[]);
@@ -345,7 +310,7 @@ fn work_is_done_in_order_and_takes_time_until_the_faults_end() {
     let (two, one) = ([Op::Work(1), Op::Work(2)], [Op::Work(3)]);
     let mut world = world(config, 1, &[(5, 0, &two), (50, 0, &one)]);
     world.run_until(at(40));
-    let done = |world: &World<Probe, ScriptedClient>| {
+    let done = |world: &Scripted| {
         let seen = seen(world, 0).iter().copied();
         seen.filter(|(_, seen)| matches!(seen, Seen::Worked(_)))
             .collect::<Vec<_>>()
@@ -363,14 +328,7 @@ fn work_is_done_in_order_and_takes_time_until_the_faults_end() {
 fn a_crash_forgets_work_under_way() {
     let mut config = config(1);
     config.work = Latency::fixed(ms(10));
-    plan(
-        &mut config,
-        8,
-        FaultAction::Crash {
-            target: TARGET,
-            restart_after: Some(ms(1)),
-        },
-    );
+    plan(&mut config, 8, crash(0, Some(ms(1))));
     let mut world = world(config, 1, &[(5, 0, &[Op::Work(1)])]);
     world.run_until(at(100));
     assert_eq!(seen(&world, 0), []);

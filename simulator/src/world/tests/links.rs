@@ -5,27 +5,11 @@ use super::*;
 use crate::latency::Latency;
 use crate::network::{LinkConfig, Shape};
 
-const N0: Endpoint = Endpoint::Node(NodeId(0));
-const N1: Endpoint = Endpoint::Node(NodeId(1));
-
-/// Node 0 sends `count` words to node 1, one per millisecond. The world runs for ten minutes.
-fn monologue(config: WorldConfig, count: u64) -> World<Probe, ScriptedClient> {
-    let ops: Vec<[Op; 1]> = (0..count).map(|word| [Op::Say(NodeId(1), word)]).collect();
-    let script: Vec<(u64, u16, &[Op])> = ops.iter().enumerate().map(|(i, op)| (i as u64, 0, &op[..])).collect();
-    let mut world = world(config, 2, &script);
-    world.run_until(at(600_000));
-    world
-}
-
 fn with_links(links: LinkConfig) -> WorldConfig {
     let mut config = config(1);
     config.network.latency = Latency::uniform(ms(1), ms(9));
     config.network.links = links;
     config
-}
-
-fn count(world: &World<Probe, ScriptedClient>, class: FaultClass) -> u64 {
-    world.exposure().count(class)
 }
 
 #[test]

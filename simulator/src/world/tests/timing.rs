@@ -69,13 +69,7 @@ fn timers_follow_the_clock_of_their_node() {
             by: millis * 1_000_000,
         })
     };
-    let drift = |ppm| {
-        Some(FaultAction::ClockDrift {
-            target,
-            ppm,
-            lasts: None,
-        })
-    };
+    let drift = |ppm| Some(set_drift(target, ppm));
     assert_eq!(timer_under(None), [at(100)]);
     assert_eq!(timer_under(step(20)), [at(80)]);
     assert_eq!(timer_under(step(70)), [at(50)]);
@@ -133,15 +127,7 @@ fn clock_faults_are_counted_when_they_move_something() {
     let target = Target::Node(NodeId(0));
     let mut config = config(1);
     plan(&mut config, 10, FaultAction::ClockStep { target, by: 0 });
-    plan(
-        &mut config,
-        10,
-        FaultAction::ClockDrift {
-            target,
-            ppm: 5,
-            lasts: None,
-        },
-    );
+    plan(&mut config, 10, set_drift(target, 5));
     let mut world = world(config, 1, &[]);
     world.run_until(at(100));
     assert!(world.exposure().is_zero(), "no reading and no timer was moved");
