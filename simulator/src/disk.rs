@@ -189,14 +189,8 @@ impl Disk {
         DiskImage::of(&self.durable)
     }
 
-    /// Returns the disk's memory use in bytes, including shared pages.
-    pub fn resident(&self) -> usize {
-        let volatile = self.bytes.resident() + self.writes.capacity() * size_of::<VolatileWrite>();
-        self.durable.resident() + self.phantoms.resident() + volatile
-    }
-
-    /// Returns the bytes of the written pages and of the volatile writes. Unlike [`resident`](Self::resident), this
-    /// leaves out spare capacity, so it is the same in a copy of the disk.
+    /// Returns the bytes of the written pages and of the volatile writes. This leaves out spare capacity, so it is the
+    /// same in a copy of the disk.
     pub fn count_held(&self) -> u64 {
         (self.durable.resident() + self.phantoms.resident() + self.bytes.len()) as u64
     }

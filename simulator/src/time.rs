@@ -156,11 +156,6 @@ macro_rules! point_in_time {
                 self.0.checked_add(span.0).map(Self)
             }
 
-            /// Returns the time elapsed since `earlier`, or `None` if `earlier` is later.
-            pub fn checked_since(self, earlier: Self) -> Option<Duration> {
-                self.0.checked_sub(earlier.0).map(Duration)
-            }
-
             /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
             pub const fn since(self, earlier: Self) -> Duration {
                 Duration(self.0.saturating_sub(earlier.0))
@@ -227,8 +222,7 @@ mod tests {
         assert_eq!(Time(5).checked_add(Duration::MAX), None);
         assert_eq!(Time(5) - Duration(7), Time::ZERO);
         assert_eq!(Time(5).since(Time(7)), Duration::ZERO);
-        assert_eq!(Time(5).checked_since(Time(7)), None);
-        assert_eq!(LocalTime(7).checked_since(LocalTime(5)), Some(Duration(2)));
+        assert_eq!(LocalTime(7).since(LocalTime(5)), Duration(2));
         assert_eq!(Duration::from_secs(u64::MAX), Duration::MAX);
     }
 }

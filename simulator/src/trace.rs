@@ -66,7 +66,7 @@ fn is_handled(kind: &str) -> bool {
 /// Receives events as they occur, for example to write them to a file, so that a trace of any length needs no memory.
 ///
 /// A sink sees each event once, in order. It must track its own errors: the world continues regardless, because a run
-/// must not depend on how it is recorded. Pass the sink to [`crate::World::recorded`].
+/// must not depend on how it is recorded. Pass the sink to [`crate::World::with_disk_model`].
 pub trait TraceSink: Send {
     /// Records one event.
     fn record(&mut self, event: EventLine<'_>);

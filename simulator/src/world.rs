@@ -87,39 +87,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// # Panics
     ///
     /// Panics if [`WorldConfig::check`] rejects the configuration. For user input, call that first or use
-    /// [`World::try_new`].
+    /// [`World::with_disk_model`].
     pub fn new(config: WorldConfig, nodes: Vec<P::Config>, clients: Vec<C>) -> Self {
-        match Self::try_new(config, nodes, clients) {
+        match Self::with_disk_model(config, DiskModel::default(), nodes, clients, None) {
             Ok(world) => world,
             Err(error) => panic!("world: {error}"),
         }
     }
 
-    /// Like [`World::new`], but returns an error for an invalid configuration.
-    ///
-    /// # Errors
-    ///
-    /// Returns any error from [`WorldConfig::check`].
-    pub fn try_new(config: WorldConfig, nodes: Vec<P::Config>, clients: Vec<C>) -> Result<Self, ConfigError> {
-        Self::with_disk_model(config, DiskModel::default(), nodes, clients, None)
-    }
-
-    /// Like [`World::try_new`], but streams the trace to `sink` from the first boot. The trace settings in
-    /// [`WorldConfig`] are ignored.
-    ///
-    /// # Errors
-    ///
-    /// Returns any error from [`WorldConfig::check`].
-    pub fn recorded(
-        config: WorldConfig,
-        nodes: Vec<P::Config>,
-        clients: Vec<C>,
-        sink: Box<dyn TraceSink>,
-    ) -> Result<Self, ConfigError> {
-        Self::with_disk_model(config, DiskModel::default(), nodes, clients, Some(sink))
-    }
-
-    /// Like [`World::try_new`] or, with a `sink`, like [`World::recorded`], for disks that follow `model`.
+    /// Like [`World::new`], for disks that follow `model`. A `sink` gets the trace from the first boot, and the trace
+    /// settings in [`WorldConfig`] are then ignored.
     ///
     /// # Errors
     ///

@@ -255,10 +255,6 @@ impl Files {
     pub fn count_held(&self) -> u64 {
         self.inodes.values().map(Disk::count_held).sum()
     }
-
-    pub fn resident(&self) -> usize {
-        self.inodes.values().map(Disk::resident).sum()
-    }
 }
 
 /// Creates an empty file on a disk that has these faults.

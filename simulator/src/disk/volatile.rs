@@ -27,6 +27,7 @@ impl VolatileBytes {
     }
 
     /// Returns the memory use in bytes.
+    #[cfg(test)]
     pub fn resident(&self) -> usize {
         self.small.capacity() + self.large_bytes
     }

@@ -78,11 +78,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.network.effective().len() + self.kernel.holds.effective().len()
     }
 
-    /// Returns the number of queued events.
-    pub fn queued(&self) -> usize {
-        self.kernel.queue.len()
-    }
-
     /// Returns the kind of each in-flight message between nodes, in arbitrary order. Excludes messages that are held or
     /// waiting at a paused node.
     pub fn kinds_in_flight(&self) -> impl Iterator<Item = &'static str> {
@@ -212,12 +207,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Returns how often the [`DiskModel`](crate::DiskModel) has had this effect on a node.
     pub fn count_disk_effect(&self, node: NodeId, effect: DiskEffect) -> u64 {
         self.kernel.nodes[node.index()].disk_effects[effect as usize]
-    }
-
-    /// Returns the memory use of a node's disk in bytes, including pages shared with clones.
-    pub fn disk_memory(&self, node: NodeId) -> usize {
-        let state = &self.kernel.nodes[node.index()];
-        state.disk.resident() + state.files.resident() + state.volume_bytes as usize
     }
 
     /// Returns the current network configuration.

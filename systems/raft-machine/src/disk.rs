@@ -57,10 +57,7 @@ pub(crate) fn found<M: Simulated>(voters: Vec<NodeId>, clients: u16) -> Result<D
     let machine = M::default();
     let snapshot = Snapshot {
         last: FOUNDED_AT,
-        configuration: Configuration {
-            voters,
-            ..Configuration::default()
-        },
+        configuration: Configuration::of(voters),
         data: M::encode(&State { machine, sessions })?.into(),
     };
     let mut state = DurableState::default();

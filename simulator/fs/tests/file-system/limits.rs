@@ -1,6 +1,6 @@
 //! Large files cost the pages that were written, and too many of those halt the world.
 
-use crate::lab::{Disk, NODE, ROOT, append, keep, open, sync_file};
+use crate::lab::{Disk, ROOT, append, keep, open, sync_file};
 use simulator::Halt;
 use squall_fs::{Entry, FILE_BYTES_MAX, FileError};
 
@@ -21,7 +21,7 @@ fn holes_reserved_room_and_zeros_take_no_memory() {
     let status = lab.files.status(&Entry::File(file.clone()));
     assert_eq!((status.len, status.allocated), ((1 << 40) + 3, (8 << 30) + 4_096));
     assert_eq!(lab.files.find_data(&file, 8 << 30), Some(1 << 40..(1 << 40) + 3));
-    assert!(lab.world.disk_memory(NODE) < 20_000);
+    assert!(lab.world.count_held_bytes() < 20_000);
 }
 
 #[test]

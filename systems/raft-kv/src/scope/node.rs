@@ -165,7 +165,7 @@ impl Node {
                 Act::Written => {
                     let write = node.writes.pop_front().expect("a completed write was in flight");
                     node.observer.durable(&write);
-                    write_to(&mut node.disk, &write);
+                    node.disk.apply(&write);
                     for message in write.then {
                         node.send(message, sent);
                     }
@@ -218,10 +218,7 @@ impl Node {
     /// Crashes the node and restarts it from its disk plus the first `kept` writes.
     fn crash(&self, scope: &Scope, kept: usize) -> Step<Scope> {
         let mut disk = self.disk.clone();
-        self.writes
-            .iter()
-            .take(kept)
-            .for_each(|write| write_to(&mut disk, write));
+        self.writes.iter().take(kept).for_each(|write| disk.apply(write));
         let id = usize::try_from(self.raft.config().id.0).expect("nodes are numbered from 0");
         let started = caught(|| Self::start(scope, id, disk, self.now));
         let (mut node, panic) = started.map_or_else(|panic| (self.clone(), Some(panic)), |node| (node, None));
@@ -311,24 +308,6 @@ impl Node {
 /// The state machine that a snapshot holds.
 fn machine_of(snapshot: &Snapshot) -> u64 {
     u64::from_le_bytes(snapshot.data[..].try_into().expect("snapshots here are eight bytes"))
-}
-
-/// Applies a durable write to the disk.
-fn write_to(disk: &mut DurableState, write: &Persist) {
-    if let Some(hard_state) = write.hard_state {
-        disk.hard_state = hard_state;
-    }
-    if let Some(snapshot) = &write.snapshot {
-        disk.snapshot = Some(Snapshot::clone(snapshot));
-    }
-    if let Some(from) = write.truncate {
-        disk.entries.retain(|entry| entry.index < from);
-    }
-    if let Some(start) = write.start {
-        disk.start = start;
-        disk.entries.retain(|entry| entry.index > start.index);
-    }
-    disk.entries.extend_from_slice(&write.entries);
 }
 
 /// The observations from one step of a node.
