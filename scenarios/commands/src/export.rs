@@ -15,7 +15,8 @@ use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::rerun;
 use squall_search::store::trace::TraceReader;
-use squall_story::export::{self, EdnWriter, ExportError, Format};
+use squall_story::export::edn::EdnWriter;
+use squall_story::export::{ExportError, csv, mermaid, perfetto, shiviz};
 use squall_story::timeline;
 use std::fs::File;
 use std::io::{self, BufWriter, Seek, Write};
@@ -42,7 +43,7 @@ pub(crate) struct ExportArgs {
     trace: PathBuf,
     /// The output format
     #[arg(long, value_enum, value_name = "FORMAT")]
-    to: ExportFormat,
+    to: Format,
     /// Output file, compressed if the name ends in .zst (default: `-`, standard output)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -52,7 +53,7 @@ pub(crate) struct ExportArgs {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum ExportFormat {
+enum Format {
     Perfetto,
     Shiviz,
     Jsonl,
@@ -70,58 +71,50 @@ impl ExportArgs {
 
 /// Runs `squall export`.
 pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
-    let format = match args.to {
-        ExportFormat::Perfetto => Format::Perfetto,
-        ExportFormat::Shiviz => Format::Shiviz,
-        ExportFormat::Jsonl => Format::Jsonl,
-        ExportFormat::Csv => Format::Csv,
-        ExportFormat::Edn => Format::Edn,
-        ExportFormat::Mermaid => Format::Mermaid,
-    };
-    if args.key.is_some() && format != Format::Edn {
+    if args.key.is_some() && args.to != Format::Edn {
         return Err(CliError::Usage(
             "--key chooses a history, which only `--to edn` writes: leave it out".to_owned(),
         ));
     }
-    if matches!(format, Format::Jsonl | Format::Csv | Format::Edn) {
-        return line_by_line(args, format, global);
-    }
+    let write = match args.to {
+        Format::Perfetto => perfetto::write,
+        Format::Shiviz => shiviz::write,
+        Format::Mermaid => mermaid::write,
+        Format::Jsonl | Format::Csv | Format::Edn => return line_by_line(args, global),
+    };
     let chronicle = read_chronicle(&args.trace, global)?;
     report_truncation(&chronicle.footer, chronicle.seq_max(), global);
     if chronicle.header.is_first_schema() {
         output::notice(global, &timeline::first_schema::CAVEAT);
     }
 
-    let refuse = |error: ExportError| Err(FileError::bad(&args.trace, error.to_string()).into());
     let Some(path) = args.file() else {
         let mut out = output::pieces();
-        return match chronicle.export(format, None, &mut out).and_then(|()| Ok(out.flush()?)) {
-            Err(ExportError::Io(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
-            Ok(()) | Err(ExportError::Io(_)) => Ok(exit::PASSED),
-            Err(error) => refuse(error),
+        return match write(&chronicle, &mut out).and_then(|()| out.flush()) {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
+            _ => Ok(exit::PASSED),
         };
     };
     // A draft that is not finished leaves the file as it was.
     let mut writing = Draft::named(path)?.begin();
-    match chronicle.export(format, None, &mut writing) {
-        Ok(()) => output::notice(global, &writing.finish()?.display()),
-        Err(ExportError::Io(error)) => return Err(writing.failed(error).into()),
-        Err(error) => return refuse(error),
+    if let Err(error) = write(&chronicle, &mut writing) {
+        return Err(writing.failed(error).into());
     }
+    output::notice(global, &writing.finish()?.display());
     Ok(exit::PASSED)
 }
 
 /// Streams the formats that need only one event at a time.
-fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
+fn line_by_line(args: &ExportArgs, global: &Global) -> Done {
     let mut trace = rerun::reader_of(rerun::open_run(&args.trace)?, global)?.allow_truncated();
     // Only this format repeats the header.
-    let run = trace.header().run.as_ref().filter(|_| format == Format::Jsonl);
+    let run = trace.header().run.as_ref().filter(|_| args.to == Format::Jsonl);
     if run.is_some_and(|run| system_text::is_in(&run.to_string())) {
         output::warn(&format_args!("the export {}", system_text::WARNING));
     }
     let Some(path) = args.file() else {
         let mut out = output::pieces();
-        let written = lines(&mut trace, args, format, &mut out).and_then(|last| {
+        let written = lines(&mut trace, args, &mut out).and_then(|last| {
             out.flush()?;
             Ok(last)
         });
@@ -137,7 +130,7 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
         };
     };
     let mut writing = Draft::named(path)?.begin();
-    match lines(&mut trace, args, format, &mut writing) {
+    match lines(&mut trace, args, &mut writing) {
         Ok(last) => {
             let path = writing.finish()?;
             output::notice(global, &format_args!("{}", path.display()));
@@ -179,22 +172,17 @@ fn footer(trace: &TraceReader) -> &TraceFooter {
 }
 
 /// Writes all lines and returns the sequence number of the last event.
-fn lines(
-    trace: &mut TraceReader,
-    args: &ExportArgs,
-    format: Format,
-    out: &mut dyn Write,
-) -> Result<Option<u64>, StreamError> {
-    if format == Format::Edn {
+fn lines(trace: &mut TraceReader, args: &ExportArgs, out: &mut dyn Write) -> Result<Option<u64>, StreamError> {
+    if args.to == Format::Edn {
         io::copy(&mut spool_history(trace, args)?, out)?;
         return Ok(trace.last_seq());
     }
     let mut last = None;
-    if format == Format::Csv {
-        export::csv_head(out)?;
+    if args.to == Format::Csv {
+        csv::head(out)?;
         while let Some(event) = trace.next_event()? {
             last = Some(event.seq);
-            export::csv_line(&event, out)?;
+            csv::line(&event, out)?;
         }
         return Ok(last);
     }

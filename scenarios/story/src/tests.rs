@@ -44,14 +44,14 @@ pub(crate) fn run_of(name: &str, seed: u64, bug: Option<&'static PlantedBug>, tr
 }
 
 /// Builds a trace from these event lines, with `verdict` in its footer.
-pub(crate) fn written(lines: &[&str], verdict: &str) -> Trace {
+pub(crate) fn written<S: AsRef<str>>(lines: &[S], verdict: &str) -> Trace {
     let header = r#"{"schema":"squall-trace/2","tool":"t","scenario":"s","seed":"0x1","nodes":2,"clients":2,"clock":"ns","rng":"r"}"#;
     let footer = format!(
         r#"{{"verdict":{},"digest":"00","events":{},"end":100,"counts":{{}}}}"#,
         Value::from(verdict),
         lines.len()
     );
-    let lines: String = lines.iter().map(|line| format!("{line}\n")).collect();
+    let lines: String = lines.iter().map(|line| format!("{}\n", line.as_ref())).collect();
     let text = format!("{header}\n{lines}{footer}\n");
     format::read(text.as_bytes()).unwrap_or_else(|error| panic!("{error}"))
 }

@@ -40,7 +40,7 @@ fn events_that_squall_would_not_write_are_restored_exactly() {
 fn a_cause_is_found_across_gaps_in_the_numbers() {
     let line = |(seq, cause): (u64, u64)| format!(r#"{{"seq":{seq},"t":0,"kind":"timer","cause":{cause}}}"#);
     let lines = [(3, 1), (4, 3), (8, 4), (9, 3), (10, 7), (11, 12), (12, 12)].map(line);
-    let chronicle = Chronicle::new(&written(&lines.each_ref().map(String::as_str), "pass"));
+    let chronicle = Chronicle::new(&written(&lines, "pass"));
     let causes: Vec<Option<Row>> = (0..lines.len()).map(|row| chronicle.cause(row)).collect();
     assert_eq!(causes, [None, Some(0), Some(1), Some(0), None, None, None]);
 }

@@ -20,7 +20,6 @@ const NAMED_MAX: usize = 4;
 
 /// One value of a node's state that changed, appeared or went.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Change {
     /// Where the value is in the state, as in `log[3].view`.
     pub path: String,

@@ -25,7 +25,6 @@ const SEQUELS_MAX: usize = 3;
 
 /// A step that shows a failure, such as one of two conflicting decisions.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Witness {
     /// The number of the step's first event.
     pub seq: u64,

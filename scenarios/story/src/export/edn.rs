@@ -6,7 +6,6 @@
 //! string.
 
 use super::ExportError;
-use crate::chronicle::Chronicle;
 use crate::timeline::{self, operations};
 use crate::values::operations::read_output;
 use checker::history::{Op, Output, Value};
@@ -14,17 +13,6 @@ use litemap::LiteMap;
 use simulator::{Endpoint, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-
-/// Writes the history of `key`, or of the only key there is. Nothing is written unless that key exists.
-pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
-    let mut text = Vec::new();
-    let mut writer = EdnWriter::new(key, &mut text)?;
-    for event in &chronicle.events {
-        writer.push(event.restore())?;
-    }
-    writer.finish()?;
-    Ok(out.write_all(&text)?)
-}
 
 /// Writes a history while its trace is read. It holds only the lines since the oldest call that is in flight, because
 /// that call is left out if it is refused.

@@ -13,7 +13,7 @@ use std::io::{self, Write};
 const NOTE_MAX: usize = 160;
 
 /// Writes the diagram.
-pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
+pub fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
     // Explain the failure itself, without the last events of each node.
     let explanation = chronicle.explain(Question { at: None, last: 0 });
     let story = explanation.map(|explanation| explanation.story).unwrap_or_default();

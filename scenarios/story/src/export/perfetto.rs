@@ -30,7 +30,7 @@ const DISK: u64 = 2;
 const OWN: u64 = 3;
 
 /// Writes one document, event by event.
-pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
+pub fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
     let header = &chronicle.header;
     let footer = &chronicle.footer;
     let verdict = chronicle.cut_short().unwrap_or_else(|| footer.verdict.clone());

@@ -16,7 +16,7 @@ const SHOWN: usize = 200;
 type VectorClock = Vec<(usize, u64)>;
 
 /// Writes all events with their clocks.
-pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
+pub fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{PATTERN}\n")?;
     let mut clocks = vec![VectorClock::new(); chronicle.lanes.len()];
     // To save memory, the clock of a send is kept only until the last event that it causes. This has the index (`row`)

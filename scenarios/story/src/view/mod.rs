@@ -50,11 +50,6 @@ pub fn page(trace: &Trace, size_max: usize) -> Page {
     Chronicle::new(trace).render_page(size_max)
 }
 
-/// Renders two traces on one page that opens where they diverge. The size limit works as in [`page`].
-pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
-    Chronicle::new(a).render_comparison(&Chronicle::new(b), size_max)
-}
-
 impl Chronicle {
     /// Renders the trace as a page of at most `size_max` bytes, or `SIZE_LEAST` if that is more.
     pub fn render_page(&self, size_max: usize) -> Page {

@@ -10,29 +10,41 @@ mod wording;
 use crate::fixtures::{run_of, traced, written};
 use crate::timeline::STALE;
 use serde_json::Value;
+use simulator::internal::trace::format::Trace;
 use squall_engine::system::PlantedBug;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::*;
 
 const QUESTION: Question = Question { at: None, last: 6 };
 
-fn explained(trace: &simulator::internal::trace::format::Trace) -> Explanation {
+fn explained(trace: &Trace) -> Explanation {
     Chronicle::new(trace).explain(QUESTION).unwrap()
+}
+
+/// Explains a trace with a story of about `lines` lines.
+fn tell_within(trace: &Trace, lines: usize) -> (Explanation, Reported) {
+    Chronicle::new(trace).explain_within(QUESTION, lines).unwrap()
 }
 
 fn bug(name: &str) -> Option<&'static PlantedBug> {
     Some(raft_kv::bug(name).expect("a planted bug"))
 }
 
-/// Explains the first seed of a scenario that fails with a planted bug.
-fn first_failure(scenario: &str, name: &str, property: &str) -> Explanation {
+/// Returns the traces of the first `most` seeds of a scenario in which a planted bug breaks `property`.
+fn list_failures(scenario: &str, name: &str, property: &str, most: usize) -> Vec<Trace> {
     let breaks = |seed: &u64| {
         let failure = run_of(scenario, *seed, bug(name), false).failure;
         failure.is_some_and(|failure| failure.property == property)
     };
-    let seed = (0..60).find(breaks);
-    let seed = seed.unwrap_or_else(|| panic!("{name} breaks {property} in none of the seeds"));
-    explained(&traced(scenario, seed, bug(name)).0)
+    let seeds = (0..60).filter(breaks).take(most);
+    let traces: Vec<Trace> = seeds.map(|seed| traced(scenario, seed, bug(name)).0).collect();
+    assert!(!traces.is_empty(), "{name} breaks {property} in none of the seeds");
+    traces
+}
+
+/// Explains the first seed of a scenario that fails with a planted bug.
+fn first_failure(scenario: &str, name: &str, property: &str) -> Explanation {
+    explained(&list_failures(scenario, name, property, 1)[0])
 }
 
 #[test]
@@ -45,11 +57,7 @@ fn a_stale_read_is_told_from_both_elections() {
         "{:?}",
         told.remarks
     );
-    let story: Vec<String> = told
-        .story
-        .iter()
-        .map(|one| format!("{} {}", one.place, one.text))
-        .collect();
+    let story = list_story(&told);
     let leaders = story
         .iter()
         .filter(|line| line.contains("becomes leader of term") && line.contains("with votes from"));
@@ -74,11 +82,20 @@ fn a_stale_read_is_told_from_both_elections() {
     assert!(told.story.is_sorted_by_key(|one| one.t), "in the order of time");
 }
 
+/// Returns each step of a story, with its place.
+fn list_story(told: &Explanation) -> Vec<String> {
+    let steps = told.story.iter();
+    steps.map(|one| format!("{} {}", one.place, one.text)).collect()
+}
+
 /// Renders a story with one line per step.
 fn story(told: &Explanation) -> String {
-    told.story
-        .iter()
-        .map(|one| format!("{} {}\n", one.place, one.text))
+    list_story(told)
+        .into_iter()
+        .map(|step| {
+            step + "
+"
+        })
         .collect()
 }
 
@@ -197,7 +214,7 @@ const TAKEN_OVER: [&str; 10] = [
 fn a_word_that_lags_behind_a_leadership_does_not_name_the_leader() {
     let mut lines = TAKEN_OVER.map(str::to_owned);
     lines[2] = lines[2].replace(r#""word":"primary""#, r#""word":"backup""#);
-    let told = explained(&written(&lines.each_ref().map(String::as_str), "one-primary/two"));
+    let told = explained(&written(&lines, "one-primary/two"));
     assert_eq!(told.remarks[0], "primary is n1 (epoch 2)");
 }
 
@@ -216,11 +233,7 @@ fn a_system_that_is_no_log_is_told_in_its_own_words() {
             { "node": "n1", "stand": "primary", "paused": false, "epoch": 2 },
         ])
     );
-    let story: Vec<String> = told
-        .story
-        .iter()
-        .map(|one| format!("{} {}", one.place, one.text))
-        .collect();
+    let story = list_story(&told);
     assert!(
         story.contains(&"n1 its timer expires: is now primary, epoch 2 and violates one-primary".to_owned()),
         "{story:#?}"
@@ -269,7 +282,7 @@ fn words_that_begin_alike_have_cells_that_do_not() {
 
 #[test]
 fn hostile_and_empty_traces_are_explained_all_the_same() {
-    let told = explained(&written(&[], "x"));
+    let told = explained(&written::<&str>(&[], "x"));
     assert!(told.moment.is_none() && told.columns.lines.is_empty());
     let evil = "\u{1b}[2J\u{7}\r".repeat(100);
     let lines = [
@@ -285,7 +298,6 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
         .iter()
         .map(|line| line.replace("EVIL", escaped.trim_matches('"')))
         .collect();
-    let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let trace = written(&lines, &evil);
     let told = explained(&trace);
     let whole = format!("{}", serde_json::to_value(&told).unwrap());

@@ -5,13 +5,41 @@ use checker::internal::linearizability::check_history;
 use checker::linearizability::Options;
 use serde_json::Value;
 use simulator::internal::trace::format::{self, Trace};
-use squall_story::export::*;
+use squall_story::chronicle::Chronicle;
+use squall_story::export::edn::EdnWriter;
+use squall_story::export::{ExportError, csv, mermaid, perfetto, shiviz};
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
 
-fn exported(trace: &Trace, format: Format, key: Option<&str>) -> String {
+fn capture(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> String {
     let mut out = Vec::new();
-    write(trace, format, key, &mut out).unwrap_or_else(|error| panic!("{error}"));
+    write(&mut out).unwrap();
     String::from_utf8(out).unwrap()
+}
+
+fn exported(trace: &Trace, write: fn(&Chronicle, &mut dyn Write) -> io::Result<()>) -> String {
+    capture(|out| write(&Chronicle::new(trace), out))
+}
+
+fn to_jsonl(trace: &Trace) -> String {
+    capture(|out| format::write(out, &trace.header, &trace.events, &trace.footer))
+}
+
+fn to_csv(trace: &Trace) -> String {
+    capture(|out| {
+        csv::head(out)?;
+        trace.events.iter().try_for_each(|event| csv::line(event, out))
+    })
+}
+
+fn to_edn(trace: &Trace, key: Option<&str>) -> Result<String, ExportError> {
+    let mut out = Vec::new();
+    let mut writer = EdnWriter::new(key, &mut out)?;
+    for event in &trace.events {
+        writer.push(event.clone())?;
+    }
+    writer.finish()?;
+    Ok(String::from_utf8(out).unwrap())
 }
 
 /// Converts microseconds with three decimals to nanoseconds.
@@ -31,13 +59,13 @@ fn what_a_system_calls_its_nodes_is_exported_and_nothing_of_logs() {
         r#"{"seq":5,"t":50,"node":0,"kind":"crash","action":"crash"}"#,
     ];
     let trace = written(&lines, "pass");
-    let perfetto = exported(&trace, Format::Perfetto, None);
+    let perfetto = exported(&trace, perfetto::write);
     assert!(
         perfetto.contains(r#""name":"primary E3""#) && perfetto.contains(r#""name":"stand""#),
         "{perfetto}"
     );
     assert!(perfetto.contains(r#""name":"epoch""#), "a counter: {perfetto}");
-    let mermaid = exported(&trace, Format::Mermaid, None);
+    let mermaid = exported(&trace, mermaid::write);
     assert!(
         !perfetto.contains("term") && !perfetto.contains("commit") && !mermaid.contains("term"),
         "{perfetto}\n{mermaid}"
@@ -48,7 +76,7 @@ fn what_a_system_calls_its_nodes_is_exported_and_nothing_of_logs() {
 #[test]
 fn perfetto_slices_do_not_overlap_and_every_arrow_binds_to_two_of_them() {
     let (trace, _) = traced("storm", 1, None);
-    let document: Value = serde_json::from_str(&exported(&trace, Format::Perfetto, None)).unwrap();
+    let document: Value = serde_json::from_str(&exported(&trace, perfetto::write)).unwrap();
     let events = document["traceEvents"].as_array().unwrap();
     let named: BTreeSet<u64> = events
         .iter()
@@ -104,7 +132,7 @@ fn perfetto_slices_do_not_overlap_and_every_arrow_binds_to_two_of_them() {
 #[test]
 fn shiviz_clocks_count_their_own_events_and_an_arrival_has_seen_its_send() {
     let (trace, _) = traced("storm", 1, None);
-    let text = exported(&trace, Format::Shiviz, None);
+    let text = exported(&trace, shiviz::write);
     let mut lines = text.lines();
     let pattern = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
     assert_eq!((lines.next(), lines.next()), (Some(pattern), Some("")));
@@ -157,7 +185,7 @@ fn cells(line: &str) -> Vec<String> {
 #[test]
 fn no_text_in_a_csv_is_a_formula() {
     let line = r#"{"seq":1,"t":0,"kind":"=1+1","type":" @A1","from":"-2+3","to":"a;+b\t=c","note":"x;=1;y"}"#;
-    let text = exported(&written(&[line], "pass"), Format::Csv, None);
+    let text = to_csv(&written(&[line], "pass"));
     let row = cells(text.lines().nth(1).unwrap());
     assert_eq!(row[3..8], ["'=1+1", "", "' @A1", "'-2+3", "a;'+b\t'=c"]);
     assert_eq!(row[8], r#"{"note":"x\u003b=1;y"}"#);
@@ -166,7 +194,7 @@ fn no_text_in_a_csv_is_a_formula() {
 #[test]
 fn csv_has_a_line_for_each_event_and_nothing_is_lost() {
     let (trace, _) = traced("storm", 1, None);
-    let text = exported(&trace, Format::Csv, None);
+    let text = to_csv(&trace);
     let mut lines = text.split_terminator("\r\n").map(cells);
     let head = lines.next().unwrap();
     assert_eq!(head.last().map(String::as_str), Some("detail"));
@@ -194,7 +222,7 @@ fn csv_has_a_line_for_each_event_and_nothing_is_lost() {
 #[test]
 fn jsonl_is_the_trace() {
     let (trace, _) = traced("calm", 1, None);
-    let text = exported(&trace, Format::Jsonl, None);
+    let text = to_jsonl(&trace);
     assert_eq!(format::read(text.as_bytes()).unwrap(), trace);
 }
 
@@ -202,7 +230,7 @@ fn jsonl_is_the_trace() {
 fn mermaid_tells_the_story_among_those_who_take_part() {
     let (mut trace, _) = traced("leader-isolation", 1, raft_kv::bug("L2").ok());
     trace.header.scenario = "x\nn0->>n1: forged".to_owned();
-    let text = exported(&trace, Format::Mermaid, None);
+    let text = exported(&trace, mermaid::write);
     let mut lines = text.lines();
     assert!(lines.next().unwrap().starts_with("%% x n0-#gt;#gt;n1: forged seed "));
     assert_eq!(lines.next(), Some("sequenceDiagram"));
@@ -239,7 +267,7 @@ fn judged(history: &History) -> (bool, usize) {
 #[test]
 fn edn_is_read_back_with_the_same_verdict() {
     let read = |text: &str| judged(&History::read(text.as_bytes()).unwrap_or_else(|error| panic!("{error}\n{text}")));
-    let stale = exported(&written(&STALE, "linearizable/kv"), Format::Edn, None);
+    let stale = to_edn(&written(&STALE, "linearizable/kv"), None).unwrap();
     assert_eq!(read(&stale), (false, 3), "{stale}");
     assert!(
         stale.contains(":value \"a\", :time 10, :index 0}") && stale.contains(":index 5}"),
@@ -249,8 +277,8 @@ fn edn_is_read_back_with_the_same_verdict() {
         .iter()
         .map(|line| line.replace(r#"{"value":"a"}"#, r#"{"value":"b"}"#))
         .collect();
-    let fresh = written(&fresh.iter().map(String::as_str).collect::<Vec<_>>(), "pass");
-    assert_eq!(read(&exported(&fresh, Format::Edn, Some("k1"))), (true, 3));
+    let fresh = written(&fresh, "pass");
+    assert_eq!(read(&to_edn(&fresh, Some("k1")).unwrap()), (true, 3));
     let (trace, report) = traced("calm", 1, None);
     let whole = report.history;
     assert!(judged(&whole).0);
@@ -259,7 +287,7 @@ fn edn_is_read_back_with_the_same_verdict() {
         .map(|operation| whole.value(operation.op.key()).to_string())
         .collect();
     for key in &keys {
-        let text = exported(&trace, Format::Edn, Some(key.trim_matches('"')));
+        let text = to_edn(&trace, Some(key.trim_matches('"'))).unwrap();
         let (is_linearizable, operations) = read(&text);
         assert!(is_linearizable && operations > 5, "{key} {operations}");
     }
@@ -268,36 +296,32 @@ fn edn_is_read_back_with_the_same_verdict() {
 #[test]
 fn a_history_of_several_keys_asks_which() {
     let (trace, _) = traced("calm", 1, None);
-    let error = |key| {
-        write(&trace, Format::Edn, key, &mut Vec::new())
-            .unwrap_err()
-            .to_string()
-    };
+    let error = |key| to_edn(&trace, key).unwrap_err().to_string();
     assert!(
         error(None).contains("choose it with --key, one of k0"),
         "{}",
         error(None)
     );
     assert!(error(Some("zebra")).starts_with("the history has no key `zebra`; it has k0"));
-    let none = write(&written(&[], "pass"), Format::Edn, None, &mut Vec::new())
-        .unwrap_err()
-        .to_string();
+    let none = to_edn(&written::<&str>(&[], "pass"), None).unwrap_err().to_string();
     assert!(none.starts_with("the trace has no client operations"), "{none}");
 }
 
 #[test]
 fn own_events_changes_of_state_and_log_records_are_exported() {
     let trace = written(&REMARKED, "pass");
-    for (format, texts) in [
+    for (all, texts) in [
         (
-            Format::Perfetto,
+            exported(&trace, perfetto::write),
             [r#""cat":"event","name":"crash""#, "view: 0 → 1", "WARN vr: late"],
         ),
-        (Format::Shiviz, ["crash type=7", "view: 0 → 1", "WARN vr: late"]),
-        (Format::Csv, ["own:crash", r#"""path"":[""view""]"#, "late"]),
-        (Format::Jsonl, ["own:crash", r#""path":["view"]"#, "late"]),
+        (
+            exported(&trace, shiviz::write),
+            ["crash type=7", "view: 0 → 1", "WARN vr: late"],
+        ),
+        (to_csv(&trace), ["own:crash", r#"""path"":[""view""]"#, "late"]),
+        (to_jsonl(&trace), ["own:crash", r#""path":["view"]"#, "late"]),
     ] {
-        let all = exported(&trace, format, None);
         assert!(texts.iter().all(|text| all.contains(text)), "{all}");
     }
 }

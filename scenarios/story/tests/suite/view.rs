@@ -5,6 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use simulator::internal::trace::format::Trace;
+use squall_story::chronicle::Chronicle;
 use squall_story::view::*;
 use std::io::Read as _;
 
@@ -24,6 +25,10 @@ fn data(html: &str) -> Value {
         .read_to_string(&mut text)
         .unwrap();
     serde_json::from_str(&text).unwrap()
+}
+
+fn compare(a: &Trace, b: &Trace, size_max: usize) -> Page {
+    Chronicle::new(a).render_comparison(&Chronicle::new(b), size_max)
 }
 
 fn head(html: &str) -> Value {
@@ -192,7 +197,7 @@ fn noisy(count: u64) -> Trace {
             seq % 2
         ));
     }
-    written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), "broken/here")
+    written(&lines, "broken/here")
 }
 
 #[test]
@@ -240,7 +245,7 @@ fn even_what_matters_is_left_out_when_it_is_too_much() {
 
 #[test]
 fn an_empty_trace_has_a_page() {
-    let page = page(&written(&[], "pass"), SIZE_MAX);
+    let page = page(&written::<&str>(&[], "pass"), SIZE_MAX);
     assert_eq!((page.events, data(&page.html)["focus"].clone()), (0, Value::Null));
 }
 
@@ -255,7 +260,7 @@ fn two_traces_stand_on_one_page_from_where_they_part_on() {
         event.t += 1_000;
     }
     b.footer.verdict = "x/y".to_owned();
-    let page = comparison(&a, &b, SIZE_MAX);
+    let page = compare(&a, &b, SIZE_MAX);
     assert_eq!((page.events, page.shown), (2 * a.events.len(), 2 * a.events.len()));
     assert!(page.html.len() <= SIZE_MAX);
     let (data, head) = (data(&page.html), head(&page.html));
@@ -306,20 +311,20 @@ fn two_traces_stand_on_one_page_from_where_they_part_on() {
     let focus = data["focus"].as_u64().unwrap() as usize;
     assert_eq!((sides[focus], numbers[focus] as u64), (0, a.events[at].seq));
     assert_eq!(data["lives"].as_array().unwrap().len(), 6);
-    let least = comparison(&a, &b, SIZE_LEAST);
+    let least = compare(&a, &b, SIZE_LEAST);
     assert!(
         least.html.len() <= SIZE_LEAST && (101..least.events).contains(&least.shown),
         "{} {}",
         least.html.len(),
         least.shown
     );
-    let same = comparison(&a, &a, SIZE_MAX);
+    let same = compare(&a, &a, SIZE_MAX);
     assert!(same.html.contains("\"differs\":false"));
 }
 
 #[test]
 fn a_page_has_the_line_that_does_it_again_for_a_seed_and_for_a_capsule() {
-    let mut trace = written(&[], "x/y");
+    let mut trace = written::<&str>(&[], "x/y");
     let replay = |trace: &Trace| head(&page(trace, SIZE_MAX).html)["replay"].clone();
     let run = |more: Value| {
         let mut run = serde_json::json!({"name": "storm", "toml": "", "set": [["a.b", "c d"]], "bug": "L2"});
@@ -353,7 +358,6 @@ fn what_an_event_says_of_time_is_in_seconds() {
         .enumerate()
         .map(|(index, event)| format!("{{\"seq\":{0},\"t\":{0},{event}}}", index + 1))
         .collect();
-    let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let trace = written(&lines, "broken/here");
     let data = data(&page(&trace, SIZE_MAX).html);
     let details: Vec<Value> = data["events"]["detail"]
@@ -386,7 +390,7 @@ fn two_traces_of_which_one_is_cut_short_are_not_said_to_be_the_same_or_to_differ
     let (header, footer) = reader.ends();
     let cut = Trace { header, events, footer };
     for (a, b) in [(&whole, &cut), (&cut, &whole), (&cut, &cut)] {
-        let head = head(&comparison(a, b, SIZE_MAX).html);
+        let head = head(&compare(a, b, SIZE_MAX).html);
         let compared = &head["compared"];
         assert_eq!(
             (&compared["equal"], &compared["differs"], &compared["open"]),

@@ -150,15 +150,6 @@ impl NodeState {
     pub fn is_up(&self) -> bool {
         !matches!(self.stand, DisplayStatus::Absent | DisplayStatus::Crashed)
     }
-
-    /// Describes the status and, where applicable, the epoch: `leader of term 3`, `primary, epoch 3`, `up`.
-    pub fn in_words(&self, reported: ReportedState) -> String {
-        match self.own {
-            Some(own) if reported.epochs => format!("{}, epoch {}", self.name(), own.epoch),
-            None if reported.roles => format!("{} of term {}", self.name(), self.term),
-            _ => self.name().to_owned(),
-        }
-    }
 }
 
 /// The kinds of state that nodes report in a trace. Tools omit the others.
@@ -534,18 +525,18 @@ mod tests {
         let life = &list_lives(&timeline)[0];
         let said = |row: Row| {
             let state = life.state_at(row);
-            (state.in_words(reported), state.leads(), state.epoch())
+            (state.name().to_owned(), state.leads(), state.epoch())
         };
         let words = |text: &str, leads, epoch| (text.to_owned(), leads, epoch);
         assert_eq!(said(0), words("up", false, 0));
-        assert_eq!(said(1), words("primary, epoch 3", true, 3));
+        assert_eq!(said(1), words("primary", true, 3));
         assert_eq!(said(2), words("crashed", false, 0));
         assert_eq!(
             said(3),
             words("up", false, 0),
             "what it was before its crash it is no more"
         );
-        assert_eq!(said(4), words("a word of a good many more byt, epoch 4", false, 4));
+        assert_eq!(said(4), words("a word of a good many more byt", false, 4));
         assert_eq!(said(5), words("up", false, 0));
     }
 

@@ -1,28 +1,11 @@
 //! Tests that a story about two leaders shows the election of each.
 
 use super::*;
-use simulator::internal::trace::format::Trace;
-
-fn tell_within(trace: &Trace, lines: usize) -> Explanation {
-    Chronicle::new(trace).explain_within(QUESTION, lines).unwrap().0
-}
-
-/// Returns the traces of the first two seeds that break `property`.
-fn list_failures(scenario: &str, name: &str, property: &str) -> Vec<Trace> {
-    let breaks = |seed: &u64| {
-        let failure = run_of(scenario, *seed, bug(name), false).failure;
-        failure.is_some_and(|failure| failure.property == property)
-    };
-    let seeds = (0..60).filter(breaks).take(2);
-    let traces: Vec<Trace> = seeds.map(|seed| traced(scenario, seed, bug(name)).0).collect();
-    assert!(!traces.is_empty(), "{name} breaks {property} in none of the seeds");
-    traces
-}
 
 #[test]
 fn a_short_story_has_the_election_of_each_node_that_leads() {
-    for trace in list_failures("leader-isolation", "L2", "read-freshness") {
-        let told = tell_within(&trace, 14);
+    for trace in list_failures("leader-isolation", "L2", "read-freshness", 2) {
+        let (told, _) = tell_within(&trace, 14);
         let leaders: Vec<_> = told.nodes.iter().filter(|node| node.stand == "leader").collect();
         assert!(leaders.len() >= 2, "{:?}", told.remarks);
         for leader in leaders {
@@ -54,7 +37,7 @@ fn write_succession() -> Trace {
 #[test]
 fn the_election_of_a_witness_that_no_longer_leads_is_told_if_both_fit() {
     let trace = write_succession();
-    let list_steps = |lines| -> Vec<u64> { tell_within(&trace, lines).story.iter().map(|one| one.seq).collect() };
+    let list_steps = |lines| -> Vec<u64> { tell_within(&trace, lines).0.story.iter().map(|one| one.seq).collect() };
     assert_eq!(list_steps(3), [1, 7, 9]);
     assert_eq!(list_steps(4), [1, 4, 7, 9]);
     // With room for only one, the witnesses come first.

@@ -2,11 +2,6 @@
 
 use super::*;
 
-fn tell_within(lines: &[String], verdict: &str, length: usize) -> (Explanation, Reported) {
-    let trace = written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), verdict);
-    Chronicle::new(&trace).explain_within(QUESTION, length).unwrap()
-}
-
 #[test]
 fn what_repeats_without_progress_is_told_once_with_its_count() {
     let change = |field, after: u64| {
@@ -24,7 +19,7 @@ fn what_repeats_without_progress_is_told_once_with_its_count() {
         .zip(events)
         .map(|(seq, event)| format!(r#"{{"seq":{seq},"t":{seq},{event}}}"#))
         .collect();
-    let (told, reported) = tell_within(&lines, "recovers/serve-not-served", LINES);
+    let (told, reported) = tell_within(&written(&lines, "recovers/serve-not-served"), LINES);
     assert!(reported.story_is_abridged);
     let text = story(&told);
     assert!(
@@ -46,10 +41,9 @@ fn a_story_is_abridged_only_if_it_omits_a_step() {
     let lines = [
         r#"{"seq":1,"t":1,"node":1,"kind":"deliver","from":"n0","to":"n1","type":"ping"}"#,
         r#"{"seq":2,"t":2,"node":0,"kind":"request","from":"c0","to":"n0","type":"read"}"#,
-    ]
-    .map(String::from);
-    assert!(tell_within(&lines, "fresh/no", 1).1.story_is_abridged);
-    assert!(!tell_within(&lines, "fresh/no", LINES).1.story_is_abridged);
+    ];
+    assert!(tell_within(&written(&lines, "fresh/no"), 1).1.story_is_abridged);
+    assert!(!tell_within(&written(&lines, "fresh/no"), LINES).1.story_is_abridged);
 }
 
 #[test]
@@ -63,6 +57,6 @@ fn a_read_that_is_answered_at_once_is_told_with_the_last_replies() {
         r#"{"seq":6,"t":90,"node":0,"kind":"request","from":"c0","to":"n0","type":"read"}"#,
         r#"{"seq":7,"t":90,"node":0,"kind":"send","cause":6,"from":"n0","to":"n1","type":"probe"}"#,
     ];
-    let (told, _) = tell_within(&lines.map(String::from), "fresh/no", LINES);
+    let (told, _) = tell_within(&written(&lines, "fresh/no"), LINES);
     assert!(story(&told).contains("n0 receives yes from n1"), "{}", story(&told));
 }

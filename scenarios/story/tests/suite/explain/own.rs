@@ -32,8 +32,8 @@ fn lost_in_a_view_change() -> Vec<String> {
     lines
 }
 
-fn trace_of(lines: &[String]) -> simulator::internal::trace::format::Trace {
-    written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), "kept/lost")
+fn trace_of(lines: &[impl AsRef<str>]) -> Trace {
+    written(lines, "kept/lost")
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_large_and_hostile_state_is_bounded_and_stays_text() {
         fields.join(",")
     );
     let trace = trace_of(&[boot]);
-    let state = Chronicle::new(&trace).explain_within(QUESTION, LINES).unwrap().1.state;
+    let state = tell_within(&trace, LINES).1.state;
     let text = serde_json::to_string(&state).unwrap();
     assert!(
         state.len() == 12 && text.len() < 2_000 && !text.contains("\\u001b"),
@@ -118,7 +118,7 @@ fn a_restart_that_loses_the_value_is_told_with_its_crash() {
         r#"{"seq":5,"t":3,"node":0,"kind":"timer"}"#,
         r#"{"seq":6,"t":3,"node":0,"kind":"violation","cause":5,"property":"kept","rule":"lost","message":"n0 lacks \"c1.1----\"","event":5,"at":3,"nodes":[0],"entries":[],"operations":[]}"#,
     ];
-    let story = story(&explained(&trace_of(&lines.map(String::from))));
+    let story = story(&explained(&trace_of(&lines)));
     assert!(
         story.contains("n0 crashes at a disk operation of its last step"),
         "{story}"

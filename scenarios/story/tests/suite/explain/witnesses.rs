@@ -68,8 +68,7 @@ impl Script {
 
     fn tell_of(&self, verdict: &str, length: usize) -> (Explanation, Reported) {
         let lines: Vec<String> = self.events.iter().map(Value::to_string).collect();
-        let trace = written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), verdict);
-        Chronicle::new(&trace).explain_within(QUESTION, length).unwrap()
+        tell_within(&written(&lines, verdict), length)
     }
 }
 
