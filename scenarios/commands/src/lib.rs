@@ -37,8 +37,6 @@ mod terminal;
 mod view;
 mod worker;
 
-pub use squall_report::wording;
-
 use crate::bugs::BugsArgs;
 use crate::campaign::CampaignArgs;
 use crate::check::CheckArgs;

@@ -12,8 +12,7 @@ use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
 use squall_engine::internal::capsule::Capsule;
 use squall_story::chronicle::Chronicle;
-pub use squall_story::explain::render_sentences as sentences;
-use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence};
+use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence, render_sentences};
 use squall_story::timeline::seconds;
 use std::fmt::Write as _;
 use std::iter::once;
@@ -81,7 +80,7 @@ impl Parts {
             hint,
             ..
         } = self;
-        let steps = sentences(&self.steps, layout);
+        let steps = render_sentences(&self.steps, layout);
         format!("{before}\n{DIM}How it happened{DIM:#}\n{omissions}{steps}{hint}")
     }
 
@@ -142,7 +141,7 @@ pub fn render_end(
 
 /// Renders sentences, with what runs on each machine of a system file beside its name.
 pub fn render_named(told: &[Sentence], chronicle: &Chronicle, layout: Layout) -> String {
-    sentences(&name_places(told, chronicle), layout)
+    render_sentences(&name_places(told, chronicle), layout)
 }
 
 fn name_places(told: &[Sentence], chronicle: &Chronicle) -> Vec<Sentence> {

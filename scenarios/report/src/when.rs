@@ -1,13 +1,12 @@
 //! The moment at which a failure became inevitable, as JSON and as text.
 
-use crate::explanation;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::DIM;
 use squall_base::text::table::Table;
 use squall_search::forks::{Checkpoint, Forks};
 use squall_story::chronicle::Chronicle;
-use squall_story::explain::{Sentence, fold_repeats, span};
+use squall_story::explain::{Sentence, fold_repeats, render_sentences, span};
 use std::fmt::Write as _;
 
 /// The maximum number of events shown between those two moments.
@@ -91,7 +90,7 @@ impl WhenResult {
                     seconds(low)
                 );
                 let between = fold_repeats(&self.between);
-                text += &explanation::sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
+                text += &render_sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
             }
             (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
             _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",

@@ -10,8 +10,7 @@ use indicatif::ProgressFinish;
 use squall_base::file_error::FileError;
 use squall_base::originals;
 use squall_search::error::LoadError;
-use squall_search::input::{Input, Kind};
-use squall_search::store::files;
+use squall_search::input::{Input, Kind, open_file};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -128,7 +127,7 @@ impl<'g> Inputs<'g> {
             originals::note_input(Path::new("/dev/stdin"));
             return Ok(Box::new(io::stdin()));
         }
-        let file = files::open(path)?;
+        let file = open_file(path)?;
         let size = file.metadata().map_or(0, |metadata| metadata.len());
         if size < LARGE_HISTORY || self.is_trial {
             return Ok(Box::new(file));

@@ -13,6 +13,7 @@ use squall_base::program;
 use squall_base::shell::quote;
 use squall_base::text::counted;
 use squall_search::error::LoadError;
+use squall_search::input::open_file;
 use squall_search::store::draft::Draft;
 use squall_search::store::files;
 use std::path::{Path, PathBuf};
@@ -130,7 +131,7 @@ fn copy_program(inputs: &Path) -> Result<PathBuf, CliError> {
     // The directory's name depends on the build, so a file there is this program, and jobs may be running it.
     if !copy.exists() {
         files::create_folder(&folder)?;
-        Draft::create(&copy)?.copy(&mut files::open(&original)?)?;
+        Draft::create(&copy)?.copy(&mut open_file(&original)?)?;
     }
     #[cfg(unix)]
     {

@@ -16,7 +16,8 @@ use squall_search::findings::program::is_same_command;
 use squall_search::findings::record::Record;
 use squall_search::findings::retry::{Patience, RetryRequest, RetryResult};
 use squall_search::findings::{Findings, StoredFinding};
-use squall_search::store::{failures, files};
+use squall_search::input::open_file;
+use squall_search::store::failures;
 use squall_search::subject::Subject;
 use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
@@ -120,7 +121,7 @@ fn select_open(mut findings: Vec<StoredFinding>) -> Vec<StoredFinding> {
 /// Returns the error for a directory without an open failure.
 fn refuse_empty(findings: Findings<'_>, out: &Path) -> CliError {
     // The likely cause is a wrong `--out`, and then the file that every sweep writes is missing.
-    if let Err(error) = files::open(&out.join("results.json"))
+    if let Err(error) = open_file(&out.join("results.json"))
         && !findings.exist()
     {
         return error.into();

@@ -13,19 +13,29 @@ fn measured(bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugRepo
     measured_in("leader-isolation", bugs, runs, ranges)
 }
 
-fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
-    let plan = Plan {
+/// Plans one trial of each bug, which only its number of runs limits.
+fn plan<'a>(bugs: &'a [&'static PlantedBug], scenarios: &'a [Scenario], runs: u64) -> Plan<'a> {
+    Plan {
         bugs,
-        scenarios: &[scenario(name)],
+        scenarios,
         budget: NEVER,
         blind_budget: NEVER,
         strategy: None,
         ablation: None,
         runs,
-        ranges,
+        ranges: 1,
         first_range: 0,
-        blind: true,
+        blind: false,
         jobs: 1,
+    }
+}
+
+fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
+    let scenarios = [scenario(name)];
+    let plan = Plan {
+        ranges,
+        blind: true,
+        ..plan(bugs, &scenarios, runs)
     };
     measure(&plan, &AtomicBool::new(false), |_| {})
 }
@@ -81,19 +91,9 @@ fn quantiles_put_censored_trials_last_and_never_drop_them() {
 
 #[test]
 fn an_interrupted_measurement_gives_what_is_there() {
-    let plan = Plan {
-        bugs: &[&raft_kv::info().bugs[0]],
-        scenarios: &[scenario("calm")],
-        budget: Duration::from_secs(1),
-        blind_budget: Duration::from_secs(1),
-        strategy: None,
-        ablation: None,
-        runs: 1,
-        ranges: 1,
-        first_range: 0,
-        blind: false,
-        jobs: 1,
-    };
+    let bugs = [&raft_kv::info().bugs[0]];
+    let scenarios = [scenario("calm")];
+    let plan = plan(&bugs, &scenarios, 1);
     let reports = measure(&plan, &AtomicBool::new(true), |_| {});
     assert!(reports[0].trials.len() <= 1);
 }
@@ -156,19 +156,8 @@ fn a_run_that_fails_without_the_bug_too_is_told_and_does_not_find_it() {
     let text = "schema = \"squall-scenario/1\"\nname = \"wiped\"\n[cluster]\nnodes = 1\n[time]\nchaos = \"1s\"\n\
         [[fault]]\nkind = \"wipe\"\nidentity = \"old\"\ntarget = \"n0\"\nat = \"500ms\"\nfor = \"100ms\"";
     let wiped = parse("wiped", text, &[], &raft_kv::known()).unwrap();
-    let plan = Plan {
-        bugs: &[squall_run::run::registry::of(&wiped).bug("L2").unwrap()],
-        scenarios: std::slice::from_ref(&wiped),
-        budget: NEVER,
-        blind_budget: Duration::ZERO,
-        strategy: None,
-        ablation: None,
-        runs: 3,
-        ranges: 1,
-        first_range: 0,
-        blind: false,
-        jobs: 1,
-    };
+    let bugs = [squall_run::run::registry::of(&wiped).bug("L2").unwrap()];
+    let plan = plan(&bugs, std::slice::from_ref(&wiped), 3);
     let mut told = Vec::new();
     let tell = |finding: &Finding| told.push(finding.seed);
     let reports = resume(&plan, &[], &AtomicBool::new(false), |_, _, _| {}, tell);

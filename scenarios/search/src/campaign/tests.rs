@@ -40,15 +40,8 @@ fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch
         came: Record::of(&SweepReport {
             scenarios: vec![tally],
             groups: failed.iter().map(group).collect(),
-            beyond: Vec::new(),
-            thin: Vec::new(),
-            stopped_early: false,
-            out_of_time: 0,
-            interrupted: false,
-            wall: std::time::Duration::ZERO,
-            cpu: None,
             is_time_whole: true,
-            scenario_times: Vec::new(),
+            ..SweepReport::default()
         }),
     }
 }

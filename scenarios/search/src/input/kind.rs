@@ -7,7 +7,6 @@ use std::fmt;
 
 /// What a file holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Kind {
     /// A run with all its inputs.
     Capsule,

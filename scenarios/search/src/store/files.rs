@@ -10,8 +10,6 @@ use squall_run::binding::{self, Origin};
 
 use std::path::{Path, PathBuf};
 
-pub use crate::input::open_file as open;
-
 /// The maximum size of a list of digests or of bugs, in bytes.
 const LIST_BYTES_MAX: usize = 16 << 20;
 
@@ -29,7 +27,7 @@ pub fn find(folder: &Path, name: &str) -> Option<PathBuf> {
 
 /// Returns whether a file is compressed or in UTF-16. A pipe is not looked into, since that would use up its text.
 fn is_packed(path: &Path) -> Result<bool, FileError> {
-    Ok(path.is_file() && input::is_packed(open(path)?))
+    Ok(path.is_file() && input::is_packed(input::open_file(path)?))
 }
 
 /// Reads a text with one item on each line. `noun` says in errors what it should be, as in "a list of bugs".

@@ -6,9 +6,7 @@
 //! *Conformance checks* are properties that notice a change of behaviour even if it does no harm. They cost time, so a
 //! long sweep makes them on a sample of its seeds.
 
-pub use crate::code::build;
-
-use crate::code::{Code, PROGRAM_HASH, find_program};
+use crate::code::{Code, PROGRAM_HASH, build, find_program};
 use crate::commit;
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};

@@ -78,7 +78,6 @@ const VERDICTS: [&str; 3] = ["history", "violation", "verdict"];
 const VERDICTS_MAX: usize = 16;
 
 /// A trace, or its last part.
-#[non_exhaustive]
 pub struct TracePart {
     /// The events that are kept. If some are not, the scenario's name says so.
     pub trace: Trace,

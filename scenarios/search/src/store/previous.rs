@@ -3,6 +3,7 @@
 //! `trace.jsonl.zst` becomes `trace.previous.jsonl.zst`, the next one `trace.previous.2.jsonl.zst`, and so on. Files
 //! that belong together get the same number.
 
+use crate::input::open_file;
 use crate::store::draft::Draft;
 use crate::store::files;
 use serde_json::Value;
@@ -86,7 +87,7 @@ pub fn make_way_for_results(out: &Path, next: &Value, notices: &dyn Notices) -> 
     }
     // They are copied, so that `results.json` is never missing.
     for (path, kept) in plan(out, &[RESULTS, "report.html"]) {
-        Draft::create(&kept)?.copy(&mut files::open(&path)?)?;
+        Draft::create(&kept)?.copy(&mut open_file(&path)?)?;
         let [path, kept] = [path.display(), kept.display()];
         notices.notice(&format_args!("{path} is from another sweep: kept as {kept}"));
     }

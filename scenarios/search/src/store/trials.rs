@@ -9,6 +9,7 @@
 //! by a kill or a full disk is dropped.
 
 use crate::bugs::{FinishedTrial, Plan};
+use crate::code::build;
 use crate::explore::Strategy;
 use crate::input::Kind;
 use crate::store::{files, header};
@@ -57,7 +58,7 @@ impl TrialsHeader {
         Self {
             schema: SCHEMA.to_owned(),
             tool: TOOL.to_owned(),
-            build: header::build(),
+            build: build(),
             bugs: plan.bugs.iter().map(|bug| bug.id.to_owned()).collect(),
             scenarios: scenarios.collect(),
             strategy: plan.strategy,
@@ -186,7 +187,7 @@ impl Trials {
             let ended = serde_json::from_slice(&line);
             known.push(ended.map_err(|error| reader.reject(format!("invalid trial: {error}")))?);
         }
-        let is_of_other_build = stored.tool != TOOL || stored.build != header::build();
+        let is_of_other_build = stored.tool != TOOL || stored.build != build();
         if is_of_other_build {
             if !is_complete(plan, &known) {
                 return Err(unfinished);

@@ -412,26 +412,26 @@ impl SweepState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sweep::tests::{outcome, plan};
     use crate::sweep::{Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, resume, sweep};
     use raft_kv::find;
     use squall_scenario::scenario::{Scenario, parse};
-    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::atomic::AtomicBool;
 
-    /// Saves records as text and interrupts the sweep after a given number of them.
-    struct Keeper<'a> {
+    /// Saves records as text.
+    #[derive(Default)]
+    struct Keeper {
         lines: Vec<String>,
         told: Vec<String>,
-        stop: (&'a AtomicBool, usize),
     }
 
-    impl SweepObserver for Keeper<'_> {
+    impl SweepObserver for Keeper {
         fn progress(&mut self, _: &SweepProgress) {}
         fn found(&mut self, group: &Group) {
             self.told.push(group.failure.signature.clone());
         }
         fn keep(&mut self, record: &Record) {
             self.lines.push(serde_json::to_string(record).unwrap());
-            self.stop.0.store(self.lines.len() >= self.stop.1, Ordering::Relaxed);
         }
     }
 
@@ -446,21 +446,14 @@ mod tests {
         let load = |name: &str| parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap();
         let scenarios: [Scenario; 2] = [load("calm"), load("leader-isolation")];
         let plan = Sweep {
-            scenarios: &scenarios,
-            seeds: Seeds::Range { first: 0, count: 4 },
             bug: Some(raft_kv::bug("L2").unwrap()),
             jobs: 2,
-            time: None,
             max_fail: 0,
             verify_every: 10,
-            isolation: None,
+            ..plan(&scenarios, Seeds::Range { first: 0, count: 4 })
         };
         let never = AtomicBool::new(false);
-        let mut all = Keeper {
-            lines: Vec::new(),
-            told: Vec::new(),
-            stop: (&never, usize::MAX),
-        };
+        let mut all = Keeper::default();
         let whole = sweep(&plan, &never, &mut all);
         assert!(!whole.groups.is_empty() && all.lines.len() > 1, "{:?}", all.lines);
         for kept in 0..=all.lines.len() {
@@ -468,19 +461,7 @@ mod tests {
             for line in &all.lines[..kept] {
                 begun.add(serde_json::from_str(line).unwrap()).unwrap();
             }
-            same(
-                &whole,
-                &resume(
-                    &plan,
-                    begun,
-                    &never,
-                    &mut Keeper {
-                        lines: Vec::new(),
-                        told: Vec::new(),
-                        stop: (&never, usize::MAX),
-                    },
-                ),
-            );
+            same(&whole, &resume(&plan, begun, &never, &mut Keeper::default()));
         }
         // Record boundaries depend on the machine, but a later record is never valid on its own.
         let alone = |line: &String| SweepState::new(2).add(serde_json::from_str(line).unwrap());
@@ -495,33 +476,15 @@ mod tests {
     fn what_is_known_early_is_not_run_again_and_counts_in_its_turn() {
         let scenarios = [parse("calm", find("calm").unwrap().text, &[], &raft_kv::known()).unwrap()];
         let plan = Sweep {
-            scenarios: &scenarios,
-            seeds: Seeds::Range { first: 0, count: 6 },
-            bug: None,
-            jobs: 1,
-            time: None,
             max_fail: 0,
-            verify_every: 0,
-            isolation: None,
+            ..plan(&scenarios, Seeds::Range { first: 0, count: 6 })
         };
         // This failure is made up, so it can only come from the record.
-        let failure = Failure::new(squall_run::verdict::FailureKind::Safety, "p", "q", String::new());
-        let outcome = JobOutcome {
-            tally: Tally {
-                runs: 1,
-                failed: 1,
-                ..Tally::default()
-            },
-            failure: Some(failure),
-        };
+        let outcome = outcome(Some("q"));
         let mut begun = SweepState::new(1);
         begun.add(Record::Early(Box::new(Early::new(4, &outcome)))).unwrap();
         let never = AtomicBool::new(false);
-        let mut keeper = Keeper {
-            lines: Vec::new(),
-            told: Vec::new(),
-            stop: (&never, usize::MAX),
-        };
+        let mut keeper = Keeper::default();
         let report = resume(&plan, begun, &never, &mut keeper);
         assert_eq!((report.scenarios[0].runs, report.scenarios[0].failed), (6, 1));
         assert_eq!((report.groups.len(), report.groups[0].seed), (1, Some(4)));

@@ -163,8 +163,7 @@ impl SweepState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::{JobOutcome, Tally};
-    use squall_run::verdict::{Failure, FailureKind};
+    use crate::sweep::tests::outcome;
 
     #[test]
     fn a_failure_that_a_killed_part_printed_ahead_of_its_turn_is_not_lost() {
@@ -178,15 +177,7 @@ mod tests {
 
     fn assert_early_failure_counts(took: Option<Took>) {
         let mut begun = SweepState::new(2);
-        let outcome = JobOutcome {
-            tally: Tally {
-                runs: 1,
-                failed: 1,
-                ..Tally::default()
-            },
-            failure: Some(Failure::new(FailureKind::Safety, "a", "b", String::new())),
-        };
-        begun.early.insert(7, outcome);
+        begun.early.insert(7, outcome(Some("b")));
         let mut merged = MergedSweep::new(2);
         merged.add(&Seeds::Range { first: 100, count: 10 }, SweepPart { begun, took });
         let found: Vec<_> = merged

@@ -20,7 +20,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
 use squall_base::signatures::covers;
-pub use squall_engine::internal::divergence;
 use squall_engine::internal::expectation::{self, MissedGoal};
 use squall_engine::internal::judge::{self, Evidence, Policy};
 use squall_engine::internal::tally::Tally;
@@ -164,7 +163,6 @@ pub struct SweepReport {
 
 /// A run of a sweep that has not ended.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct UnfinishedRun {
     /// The index of its scenario.
     pub scenario: usize,
@@ -387,15 +385,9 @@ fn build_report(scenarios: &[Scenario], mut tallies: Vec<Tally>, groups: Vec<Gro
     let mut report = SweepReport {
         scenarios: tallies,
         groups,
-        beyond: Vec::new(),
         thin,
-        stopped_early: false,
-        out_of_time: 0,
-        interrupted: false,
-        wall: Duration::ZERO,
-        cpu: None,
         is_time_whole: true,
-        scenario_times: Vec::new(),
+        ..SweepReport::default()
     };
     let omissions = judge::list_omissions(&report.to_evidence(scenarios), policy);
     report.groups.extend(omissions.into_iter().map(Group::of_omission));

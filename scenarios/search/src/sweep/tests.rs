@@ -2,6 +2,7 @@ use super::*;
 use proptest::prelude::*;
 use raft_kv::find;
 use simulator::{TraceEvent, TraceSink};
+use squall_engine::internal::divergence;
 use squall_run::run::{RunOptions, RunRequest, guarded};
 use squall_run::verdict::FailureKind;
 use squall_scenario::scenario::parse;
@@ -24,7 +25,7 @@ pub(super) fn plan(scenarios: &[Scenario], seeds: Seeds) -> Sweep<'_> {
     }
 }
 
-fn outcome(signature: Option<&str>) -> JobOutcome {
+pub(super) fn outcome(signature: Option<&str>) -> JobOutcome {
     let failure = signature.map(|place| Failure::new(FailureKind::Safety, "p", place, String::new()));
     let tally = Tally {
         runs: 1,

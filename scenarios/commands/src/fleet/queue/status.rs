@@ -11,8 +11,8 @@ use squall_base::text::style::BAD;
 use squall_base::text::{counted, grouped};
 use squall_base::{exit, plain};
 use squall_queue::{Backlog, Finding, Host, Queue, State, Sweep};
+use squall_search::code::build;
 use squall_search::commit;
-use squall_search::store::header::build;
 use std::fmt::Write as _;
 
 /// The maximum number of hosts listed by name without `--verbose`.

@@ -11,7 +11,7 @@ use squall_base::exit;
 use squall_base::json_log::line_of;
 use squall_base::text::counted;
 use squall_queue::{Queue, State, Sweep};
-use squall_search::store::header::build;
+use squall_search::code::build;
 use squall_search::{commit, host};
 use std::time::Duration;
 
