@@ -12,7 +12,7 @@ use squall::system::PlantedBug;
 use squall::verdict::{Failure, FailureKind};
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::{Explanation, NodeSummary, Question};
-use squall_story::export::{self, Format};
+use squall_story::export::{mermaid, perfetto};
 use squall_story::timeline::faults;
 use squall_story::timeline::state::{self, life::Life};
 use squall_story::view;
@@ -465,11 +465,11 @@ impl Told<'_> {
 
     /// Checks the Perfetto counters and the violation in the Mermaid diagram.
     fn exported(&mut self, trace: &Trace) {
-        let written = |format| {
+        let written = |write: fn(&Chronicle, &mut dyn std::io::Write) -> std::io::Result<()>| {
             let mut out = Vec::new();
-            export::write(trace, format, None, &mut out).map(|()| String::from_utf8(out).expect("text"))
+            write(&Chronicle::new(trace), &mut out).map(|()| String::from_utf8(out).expect("text"))
         };
-        let perfetto: Value = serde_json::from_str(&written(Format::Perfetto).expect("it is written")).expect("JSON");
+        let perfetto: Value = serde_json::from_str(&written(perfetto::write).expect("it is written")).expect("JSON");
         let mut wrong = Vec::new();
         let (mut at, mut last) = (0_usize, vec![None; self.timeline.nodes()]);
         for event in perfetto["traceEvents"]
@@ -493,7 +493,7 @@ impl Told<'_> {
                 ));
             }
         }
-        let mermaid = written(Format::Mermaid).expect("it is written");
+        let mermaid = written(mermaid::write).expect("it is written");
         let is_change = self.report.failure.as_ref().is_some_and(Failure::is_conformance);
         let shows = mermaid.contains(if is_change {
             ": BEHAVIOUR CHANGED "
