@@ -85,7 +85,7 @@ fn a_stale_read_is_told_from_both_elections() {
 /// Returns each step of a story, with its place.
 fn list_story(told: &Explanation) -> Vec<String> {
     let steps = told.story.iter();
-    steps.map(|one| format!("{} {}", one.place, one.text)).collect()
+    steps.map(|one| format!("{} {one}", one.place)).collect()
 }
 
 /// Renders a story with one line per step.

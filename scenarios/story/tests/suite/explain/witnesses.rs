@@ -140,7 +140,7 @@ fn a_stale_reply_of_a_service_is_told_as_such_and_echoes_do_not_hide_a_log_line(
     script.add(json!({ "node": 1, "kind": "reply", "cause": timer, "from": "seq-kv", "with": body, "holds": 727 }));
     script.fail(&Value::Null);
     assert_eq!(
-        script.tell(LINES).0.story[0].text,
+        script.tell(LINES).0.story[0].to_string(),
         "seq-kv answers 718 from an old state (it holds 727); log: THE CAUSE"
     );
 }

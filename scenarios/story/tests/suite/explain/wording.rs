@@ -4,7 +4,7 @@ use super::*;
 
 /// Returns the sentence of a trace's last step.
 fn last_step(lines: &[&str]) -> String {
-    explained(&written(lines, "pass")).moment.unwrap().text
+    explained(&written(lines, "pass")).moment.unwrap().to_string()
 }
 
 #[test]
