@@ -4,9 +4,10 @@
 //! here what the user gave for it, and whoever loads a scenario or a stored run calls [`bind`]. The system then writes
 //! its findings into the scenario, from where they reach journals, traces and capsules. This is no stable interface.
 
-pub use crate::system::hooks::{Declaration, Origin, Traits};
+pub use crate::system::hooks::Origin;
 
 use crate::run::registry::{self, Info};
+use crate::system::hooks::{Declaration, Traits};
 use squall_scenario::scenario::{Scenario, SettingValue};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;

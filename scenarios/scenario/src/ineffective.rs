@@ -14,8 +14,7 @@ use crate::spec::sections::{Damage, PermanentLoss};
 use crate::spec::setting::{Setting, SettingValue};
 use crate::syntax::document;
 use crate::syntax::error::{ReadError, ScenarioError};
-use simulator::Domain;
-use simulator::{DiskEffect, FaultClass};
+use simulator::{DiskEffect, Domain, FaultClass};
 use squall_base::program;
 use std::fmt;
 
@@ -82,12 +81,10 @@ struct Prerequisites {
     pre_vote: bool,
     pauses: bool,
     cuts: bool,
-    /// Whether any fault terminates processes, including through disk failure.
+    /// Whether any fault terminates processes, including through disk failure. Only then is unsynced data at risk.
     ends: bool,
     /// The same, without the faults by which a disk only lies or stalls.
     ends_beside_lies: bool,
-    /// Whether any fault cuts a disk's power or fails a sync.
-    unsynced: bool,
     /// The maximum number of nodes, including spares.
     nodes: u32,
     /// Whether the budget allows damage to at least one disk.
@@ -109,7 +106,6 @@ impl Prerequisites {
             !is_set || scenario.options(setting).into_iter().any(is_such)
         };
         let is_on = |value| value == SettingValue::Flag(true);
-        let ends = has_crashed || any(ends_processes) || scenario.disk.error_ppm > 0;
         Self {
             operator: scenario.operator.is_some() || !scenario.orders.is_empty(),
             snapshots: may_be(&log::SNAPSHOT_THRESHOLD, |after| after != SettingValue::Number(0)),
@@ -118,9 +114,8 @@ impl Prerequisites {
             pre_vote: may_be(&log::PRE_VOTE, is_on) || flips_pre_vote,
             pauses: any(|kind| kind.may_cause(FaultClass::Pause)),
             cuts: any(cuts_links),
-            ends,
+            ends: has_crashed || any(ends_processes) || scenario.disk.error_ppm > 0,
             ends_beside_lies: has_crashed || ends_beside_lies(scenario),
-            unsynced: ends,
             nodes: cluster.nodes.largest() + cluster.spares.largest(),
             damage: scenario.budget.damage == Damage::Unlimited
                 || fewest >= 3
@@ -155,7 +150,7 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
         ),
     ];
     for (key, ppm, default_ppm, class) in of_crashes {
-        if ppm > 0 && ppm != default_ppm && !prerequisites.unsynced {
+        if ppm > 0 && ppm != default_ppm && !prerequisites.ends {
             all.push(Ineffective {
                 subject: class.to_owned(),
                 path: format!("disk.{key}"),
@@ -167,7 +162,7 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
     let model = scenario.disk.model;
     let mut kinds = scenario.faults.iter().map(|fault| fault.kind);
     let has_errors = scenario.disk.error_ppm > 0 || kinds.any(|kind| kind.may_cause(FaultClass::SyncError));
-    if !model.kill.is_zero() && !prerequisites.unsynced {
+    if !model.kill.is_zero() && !prerequisites.ends {
         all.push(Ineffective {
             subject: DiskEffect::RestartedFromCache.name().to_owned(),
             path: "disk.kill".to_owned(),
@@ -188,7 +183,6 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
 
 /// Returns the reason a fault cannot have an effect, if there is one.
 fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fault: &Fault) -> Option<Ineffective> {
-    let is_off = fault.fires == Fires::Off;
     let idle = |key: &str, why: &str, remedy: &str| {
         Some(Ineffective {
             subject: format!("fault.{index}"),
@@ -197,7 +191,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
             remedy: remedy.to_owned(),
         })
     };
-    if is_off {
+    if fault.fires == Fires::Off {
         return None;
     }
     const COUNTED_LATER: &str = "outcome-unknown";
@@ -227,6 +221,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
         );
     }
     let alone = prerequisites.nodes == 1;
+    let more_nodes = "write nodes = 2 or more in [cluster]";
     if fault.kind.victims().is_some() && !prerequisites.damage {
         let why = "with fewer than three voters there is no minority whose disks may be damaged";
         return idle("", why, &scenario.advise_more_voters());
@@ -244,37 +239,29 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
             let why = format!("the node keeps its links to all of {} nodes", prerequisites.nodes);
             idle(".keeps", &why, "lower `keeps`, or write clients = true, or more nodes")
         }
-        FaultKind::OneWay { clients: false, .. } | FaultKind::Clog { clients: false, .. } | FaultKind::Hold { .. }
-            if alone =>
-        {
-            idle(
-                "",
-                "there is one node, and no link between nodes",
-                "write nodes = 2 or more in [cluster]",
-            )
-        }
+        FaultKind::OneWay { clients: false, .. }
+        | FaultKind::Clog { clients: false, .. }
+        | FaultKind::ClogLink { .. }
+        | FaultKind::Hold { .. }
+        | FaultKind::Impair {
+            links: Impaired::Around { clients: false, .. },
+            ..
+        } if alone => idle("", "there is one node, and no link between nodes", more_nodes),
         FaultKind::Impair {
-            links: Impaired::Around { clients, .. },
+            links: Impaired::Around { .. },
             by,
             ..
         } if alone => {
             let only_loses = by.latency.max_ns == 0 && by.bandwidth.is_none();
-            let remedy = "write nodes = 2 or more in [cluster]";
-            match clients {
-                false => idle("", "there is one node, and no link between nodes", remedy),
-                true if only_loses && scenario.network.client_connections => idle(
-                    ".loss",
-                    "there is one node, and client connections lose no messages",
-                    remedy,
-                ),
-                true => None,
+            if !(only_loses && scenario.network.client_connections) {
+                return None;
             }
+            idle(
+                ".loss",
+                "there is one node, and client connections lose no messages",
+                more_nodes,
+            )
         }
-        FaultKind::ClogLink { .. } if alone => idle(
-            "",
-            "there is one node, and no link between nodes",
-            "write nodes = 2 or more in [cluster]",
-        ),
         FaultKind::Hold {
             message: Some(message), ..
         } => {
@@ -463,10 +450,10 @@ fn can_fire(class: &str, scenario: &Scenario, prerequisites: &Prerequisites) -> 
         FaultClass::Corrupt => links.corrupt_ppm > 0,
         FaultClass::Crash => loses_nodes || faults.iter().any(|fault| ends_processes(&fault.kind)),
         FaultClass::Restart => loses_nodes || prerequisites.ends,
-        FaultClass::LostWrite => disk.lost_ppm > 0 && prerequisites.unsynced,
-        FaultClass::KeptWrite => disk.lost_ppm + disk.torn_ppm < 1_000_000 && prerequisites.unsynced,
-        FaultClass::TornWrite => disk.torn_ppm > 0 && prerequisites.unsynced,
-        FaultClass::ReorderedWrite => disk.reorder_ppm > 0 && prerequisites.unsynced,
+        FaultClass::LostWrite => disk.lost_ppm > 0 && prerequisites.ends,
+        FaultClass::KeptWrite => disk.lost_ppm + disk.torn_ppm < 1_000_000 && prerequisites.ends,
+        FaultClass::TornWrite => disk.torn_ppm > 0 && prerequisites.ends,
+        FaultClass::ReorderedWrite => disk.reorder_ppm > 0 && prerequisites.ends,
         FaultClass::SlowSync => disk.slow_ppm > 0,
         FaultClass::SyncError => disk.error_ppm > 0,
         FaultClass::ClockOffset => clock.offset_max_ns > 0,

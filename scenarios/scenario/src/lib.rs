@@ -20,7 +20,7 @@
 //! | `warnings` | what a user must know before the first run of a valid scenario |
 //! | `swarm` | what a seed draws from a scenario with `[swarm]` |
 //! | `knobs` | which keys enable which class of faults, for `squall list faults` |
-//! | `format` | the public names, which are `squall::scenario` |
+//! | `scenario` | the names that other crates use; `squall::scenario` offers some of them to users |
 //! | `harness` | the names that only the run loop and the engine use |
 
 #![warn(unreachable_pub)]
@@ -29,20 +29,16 @@ mod assumptions;
 pub mod budget;
 pub mod features;
 pub mod fitting;
-// Were it hidden, rustdoc would drop every link to its items, also under the name `scenario`.
-pub mod format;
 pub mod harness;
 mod ineffective;
 mod keys;
 pub mod knobs;
 pub mod mixing;
 pub mod parameters;
+pub mod scenario;
 mod source;
 mod spec;
 pub mod swarm;
 mod syntax;
 mod text;
 mod warnings;
-
-#[doc(inline)]
-pub use format as scenario;

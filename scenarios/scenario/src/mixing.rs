@@ -3,7 +3,6 @@
 //! A list in a scenario draws one key. A busy server or a chain of faults is several keys that must agree, and is to be
 //! drawn for every built-in scenario alike. The result is an ordinary scenario, as that of a swarm is.
 
-use crate::keys::time::raise_bounds;
 use crate::spec::fault::Fault;
 use crate::spec::limits::MAX_FAULTS;
 use crate::spec::scenario::Scenario;
@@ -30,11 +29,6 @@ pub fn register_mixer(system: &'static str, mixer: &'static Mixer) {
 pub(crate) fn find_mixer(given: &Scenario) -> Option<&'static Mixer> {
     let mixers = MIXERS.read().unwrap_or_else(PoisonError::into_inner);
     mixers.get(given.known.system).copied()
-}
-
-pub(crate) fn mix(mixer: &Mixer, given: &Scenario, drawn: &mut Scenario, seed: u64) {
-    mixer(given, drawn, seed);
-    raise_bounds(drawn);
 }
 
 /// Returns whether an override has set the key at a dotted path, even if to the value that it had.

@@ -54,9 +54,7 @@ impl Parameters {
         draw.damageable = Damageable::draw(scenario, draw.nodes, draw.all_nodes(), seed);
         draw
     }
-}
 
-impl Parameters {
     /// Pins these values in `scenario`, so that every seed draws them.
     pub fn fix(&self, scenario: &mut Scenario) {
         let cluster = &mut scenario.cluster;

@@ -11,8 +11,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-pub use crate::encoding::encode_into;
-pub use crate::encoding::{decode, encode, require};
+pub use crate::encoding::{decode, encode, encode_into, require};
 #[doc(inline)]
 pub use crate::{__kit_defaults as defaults, __kit_settings as settings};
 pub use defaults::{assume_peers, can_lose, scenarios_with_peers};

@@ -2,8 +2,7 @@
 
 use super::{Planner, translate_target};
 use simulator::{FaultAction, NodeId, Target, Time};
-use squall_scenario::harness::Thaw;
-use squall_scenario::scenario::{FaultKind, OffsetRange};
+use squall_scenario::scenario::{FaultKind, OffsetRange, Thaw};
 
 impl Planner<'_> {
     /// Draws a baseline drift for every clock.

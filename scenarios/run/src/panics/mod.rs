@@ -6,8 +6,7 @@
 
 mod backtraces;
 
-pub use backtraces::find_backtrace;
-pub use backtraces::{add_backtrace, find_new_backtrace};
+pub use backtraces::{add_backtrace, find_backtrace, find_new_backtrace};
 
 use crate::verdict::{Failure, FailureKind};
 use squall_base::names::portable_path;

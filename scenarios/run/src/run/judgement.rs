@@ -157,8 +157,8 @@ impl<'s> Judgement<'s> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operation::record::OperationRecord;
     use crate::operation::{Operation, Reply};
-    use crate::workloads::client::OperationRecord;
     use crate::workloads::history::EffectIndexes;
     use simulator::Time;
 

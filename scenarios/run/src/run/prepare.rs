@@ -16,8 +16,7 @@ use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
 use simulator::{ConfigError, Time, TraceSink};
-use squall_scenario::harness::ProgressDemand;
-use squall_scenario::scenario::{Cue, Flip, Scenario};
+use squall_scenario::scenario::{Cue, Flip, ProgressDemand, Scenario};
 
 /// Builds a run that is ready for its first event.
 pub(super) fn prepare<'a, S: Runnable>(

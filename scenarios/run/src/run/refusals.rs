@@ -4,9 +4,10 @@
 //! report what they execute, the effect is a failure even if nobody has seen it.
 
 use super::Run;
+use crate::operation::record::OperationRecord;
 use crate::system::Runnable;
 use crate::verdict::{Failure, FailureKind};
-use crate::workloads::client::{Client, OperationRecord};
+use crate::workloads::client::Client;
 
 /// The property's name in a failure.
 const REFUSALS: &str = "refusals";

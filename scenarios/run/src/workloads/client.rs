@@ -12,14 +12,13 @@ mod aimed;
 mod own;
 pub(crate) mod writes;
 
-pub use crate::operation::record::OperationRecord;
-
 use super::ActorContext;
 use super::chains::Chains;
 use super::edge_values::EdgeValues;
 use super::history::{count_new_bytes, count_read_bytes};
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
+use crate::operation::record::OperationRecord;
 use crate::operation::{Operation, Reply};
 use crate::system::{Answer, Attempt, Runnable};
 use serde_json::Value;

@@ -1,11 +1,11 @@
 //! Builds a history from the clients' records and checks it against the scenario's model.
 
-use super::client::OperationRecord;
 use super::offsets::{self, Place};
 use crate::operation::objects::{
     ACCOUNTS, BankCall, Call, CallResult, CounterCall, Datum, ListCall, LockCall, LogCall, OPENING_BALANCE, OrderCall,
     OrderState, PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
 };
+use crate::operation::record::OperationRecord;
 use crate::operation::{Key, Operation, Reply};
 use checker::history::{Clock, History, Op, OperationId, Output, OwnedValue, Value};
 use checker::internal::linearizability::{Guide, Precompiled, check_guided};

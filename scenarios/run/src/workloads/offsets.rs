@@ -3,8 +3,8 @@
 //! This is for a system that reports no order of its own. Without it, the search would try the appends of unknown
 //! outcome in every order. The checker replays the suggestion, so a wrong one costs only time.
 
-use super::client::OperationRecord;
 use crate::operation::objects::{Call, CallResult, Datum, LogCall};
+use crate::operation::record::OperationRecord;
 use crate::operation::{Key, Operation, Reply};
 use std::collections::BTreeMap;
 

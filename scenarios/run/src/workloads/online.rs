@@ -6,8 +6,9 @@
 //! checked at the end of the run.
 
 use super::boxed_model::BoxedModel;
-use super::client::{Client, OperationRecord};
+use super::client::Client;
 use super::history::{CheckerOp, bank, is_query, output, owned_value};
+use crate::operation::record::OperationRecord;
 use checker::history::{History, Op, Output, Value};
 use checker::internal::linearizability::InOrder;
 use checker::internal::models::{EventLog, Orders, Transactions};

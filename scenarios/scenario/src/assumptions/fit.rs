@@ -38,7 +38,9 @@ impl SystemShape {
             fitted.recovery.lasting = PermanentLoss::None;
         }
         if !self.has_clients() {
-            fitted.retain_faults(|_, fault| !matches!(fault.kind, FaultKind::CutClients { .. }));
+            fitted
+                .faults
+                .retain(|fault| !matches!(fault.kind, FaultKind::CutClients { .. }));
         }
         if let Some(timeout) = self.own_timeout_ns {
             slow_down_clients(&mut fitted, timeout);
@@ -105,9 +107,9 @@ fn remove_disk_faults(scenario: &mut Scenario) {
 fn remove_unfit_faults(scenario: &mut Scenario) {
     let whole = scenario.clone();
     if reread(&whole.name, &whole, &[]).is_err() {
-        scenario.retain_faults(|index, _| {
+        scenario.faults.retain(|fault| {
             let mut alone = whole.clone();
-            alone.retain_faults(|other, _| other == index);
+            alone.faults = vec![*fault];
             reread(&alone.name, &alone, &[]).is_ok()
         });
     }

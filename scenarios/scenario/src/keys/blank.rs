@@ -150,13 +150,7 @@ const BLANK_EXPECT: Expect = Expect {
 
 pub(super) const BLANK_OPERATOR: Operator = Operator {
     every: NO_TIME,
-    mix: OrderMix {
-        change: 0,
-        replace: 0,
-        transfer: 0,
-        campaign: 0,
-        single: 0,
-    },
+    mix: OrderMix::NONE,
     min_voters: 0,
     timeout_ns: 0,
 };

@@ -6,7 +6,7 @@ use crate::spec::scenario::Scenario;
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::units::WHOLE;
 
-/// Declares the keys that [`Swarm`](crate::format::Swarm) holds. Reading them makes the scenario a swarm.
+/// Declares the keys that [`Swarm`](crate::scenario::Swarm) holds. Reading them makes the scenario a swarm.
 pub(super) fn declare_swarm(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
     let known = &scenario.known;
     let swarm = scenario.swarm.get_or_insert(BLANK_SWARM);

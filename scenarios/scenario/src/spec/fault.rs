@@ -11,6 +11,7 @@ pub use kinds::{Direction, FaultKind, Identity, RotForm, Thaw};
 
 use crate::spec::group::NodeGroup;
 use crate::spec::impair::Impaired;
+use crate::spec::known::KnownNames;
 use crate::spec::range::DurationRange;
 use crate::spec::rate::Rate;
 use crate::spec::target::Target;
@@ -63,6 +64,11 @@ impl Fault {
             fires: Fires::Off,
             ..Self::new(when, kind)
         }
+    }
+
+    /// Returns whether its `when` is a situation that the system never reaches.
+    pub(crate) fn waits_in_vain(&self, known: &KnownNames) -> bool {
+        matches!(self.when, When::Reached(trigger) if !known.can_await(trigger.situation))
     }
 }
 

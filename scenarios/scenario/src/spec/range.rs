@@ -5,7 +5,7 @@ use crate::syntax::units::MILLISECOND;
 /// A count, a flag, a size or a setting that can be "off", for which a scenario gives one value or a list; each seed
 /// draws one from the list.
 ///
-/// Never empty, and at most [`MAX_CHOICES`](crate::format::MAX_CHOICES) long. A value that is listed twice is drawn
+/// Never empty, and at most [`MAX_CHOICES`](crate::scenario::MAX_CHOICES) long. A value that is listed twice is drawn
 /// twice as often.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choice<T> {

@@ -20,7 +20,7 @@ pub const DEADLINES: [&str; 5] = [
 
 /// A scenario: a cluster, its environment, the client workload, the faults to inject and the properties that must hold.
 ///
-/// A value of this type has passed every check that [`parse`](crate::format::parse) makes, so the bounds stated on the
+/// A value of this type has passed every check that [`parse`](crate::scenario::parse) makes, so the bounds stated on the
 /// fields hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -52,9 +52,9 @@ pub struct Scenario {
     pub workload: Workload,
     /// `[operator]`: random membership changes and leadership transfers; `None` if the section is absent.
     pub operator: Option<Operator>,
-    /// `[[operator]]` with `at`: scripted commands, in file order; at most [`MAX_ORDERS`](crate::format::MAX_ORDERS).
+    /// `[[operator]]` with `at`: scripted commands, in file order; at most [`MAX_ORDERS`](crate::scenario::MAX_ORDERS).
     pub orders: Vec<ScriptedOrder>,
-    /// `[[fault]]`, in the order of the file; at most [`MAX_FAULTS`](crate::format::MAX_FAULTS).
+    /// `[[fault]]`, in the order of the file; at most [`MAX_FAULTS`](crate::scenario::MAX_FAULTS).
     pub faults: Vec<Fault>,
     /// `[recovery]`: the conditions and deadlines of the recovery phase.
     pub recovery: Recovery,

@@ -17,7 +17,7 @@ pub struct Recovery {
     /// 100,000; default 20.
     ///
     /// All four deadlines count from the end of the fault phase and are capped by `time.settle`. None is shorter than
-    /// [`Pace`](crate::format::Pace) requires, and the last three are extended while the remaining work keeps
+    /// [`Pace`](crate::scenario::Pace) requires, and the last three are extended while the remaining work keeps
     /// shrinking.
     pub elect: u32,
     /// `converge`: the deadline for all members to reach the leader's state, in election timeouts; default 40.
@@ -60,13 +60,13 @@ pub struct Swarm {
     pub turnover_ppm: u32,
     /// `beyond_assumptions`: whether seeds may draw what the system does not claim to survive; default false.
     pub is_beyond_assumptions: bool,
-    /// The overrides passed to [`parse`](crate::format::parse), except those for `[swarm]`. They apply to the drawn
+    /// The overrides passed to [`parse`](crate::scenario::parse), except those for `[swarm]`. They apply to the drawn
     /// scenario.
     pub overrides: Vec<(String, String)>,
 }
 
 /// `[cluster]`: the nodes and the settings common to all systems. System-specific ones are in
-/// [`Scenario::settings`](crate::format::Scenario::settings).
+/// [`Scenario::settings`](crate::scenario::Scenario::settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Cluster {
@@ -450,6 +450,15 @@ impl Order {
 }
 
 impl OrderMix {
+    /// An operator that does nothing, as a base for a mix.
+    pub(crate) const NONE: Self = Self {
+        change: 0,
+        replace: 0,
+        transfer: 0,
+        campaign: 0,
+        single: 0,
+    };
+
     /// The sum of the weights; never zero in a validated scenario, and at most 5,000.
     pub fn total(&self) -> u32 {
         self.change + self.replace + self.transfer + self.campaign + self.single

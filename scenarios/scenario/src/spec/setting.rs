@@ -5,7 +5,7 @@
 //! swarm draws, shrinking, the schema and `squall list settings`.
 //!
 //! The system looks the value up by name, with `Cluster::flag` and similar methods.
-//! [`log`](crate::format::log) declares the settings common to replicated logs.
+//! [`log`](crate::scenario::log) declares the settings common to replicated logs.
 
 use crate::syntax::date;
 use crate::syntax::quantity::{self, DURATION, Family, RATIO, SIZE};
@@ -44,7 +44,7 @@ pub(crate) enum SettingKind {
     Text,
     /// A date, held as a [`SettingValue::Word`].
     Date,
-    /// The text of [`NamedChoices`](crate::format::NamedChoices), held as a [`SettingValue::Word`].
+    /// The text of [`NamedChoices`](crate::scenario::NamedChoices), held as a [`SettingValue::Word`].
     Choices,
     Number(SettingUnit, u64, u64),
     /// A number, or `"off"`.

@@ -15,8 +15,8 @@ use simulator::Domain;
 /// The size of a large value, in bytes.
 pub(super) const LARGE: u64 = 16 << 10;
 
-/// Draws the masks, given the enabled fault classes. Masks added later use the separate stream `late`, so that they do
-/// not shift existing draws.
+/// Draws the masks, given the enabled fault classes. Some use the separate stream `late`, so that they do not shift
+/// the other draws.
 pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> SwarmMask {
     let has = |class: &str| on.contains(&class);
     let needs_lease = has("lease-restart") || has("lease-transfer");

@@ -22,6 +22,7 @@ mod classes;
 mod design;
 mod draws;
 pub mod ingredients;
+mod kinds;
 mod masks;
 mod pairwise;
 pub(crate) mod probe;
@@ -94,27 +95,29 @@ fn resolve_at_pace<'a>(
     added: &[usize],
     find_pace: FindPace,
 ) -> Result<Cow<'a, Scenario>, ScenarioError> {
-    let mut drawn = resolve_unmixed(scenario, seed, added, find_pace)?;
+    let mut drawn = scenario.of_seed(seed)?;
+    if let Some(swarm) = &scenario.swarm {
+        drawn = Cow::Owned(expand(&drawn, swarm, seed, added, find_pace)?);
+    }
     if let Some(mixer) = mixing::find_mixer(scenario) {
-        mixing::mix(mixer, scenario, drawn.to_mut(), seed);
+        mixer(scenario, drawn.to_mut(), seed);
+        raise_bounds(drawn.to_mut());
     }
     Ok(drawn)
 }
 
-fn resolve_unmixed<'a>(
-    scenario: &'a Scenario,
+/// Expands the `[swarm]` of a scenario whose lists have been `chosen` from.
+fn expand(
+    chosen: &Scenario,
+    swarm: &Swarm,
     seed: u64,
     added: &[usize],
     find_pace: FindPace,
-) -> Result<Cow<'a, Scenario>, ScenarioError> {
-    let chosen = scenario.of_seed(seed)?;
-    let Some(swarm) = &scenario.swarm else {
-        return Ok(chosen);
-    };
-    let mut drawn = draw(&chosen, swarm, seed, added, find_pace);
+) -> Result<Scenario, ScenarioError> {
+    let mut drawn = draw(chosen, swarm, seed, added, find_pace);
     if !swarm.overrides.is_empty() {
-        fit_min_voters(&mut drawn, &chosen, swarm);
-        fit_delays(&mut drawn, &chosen, swarm);
+        fit_min_voters(&mut drawn, chosen, swarm);
+        fit_delays(&mut drawn, chosen, swarm);
         drawn = overridden(drawn, swarm, seed)?;
     }
     let is_demanded = is_set(swarm, "expect.properties") || drawn.expect.verdict == Verdict::LivenessViolation;
@@ -123,10 +126,10 @@ fn resolve_unmixed<'a>(
     }
     within::withdraw_idle_triggers(&mut drawn);
     if !swarm.is_beyond_assumptions {
-        within::cut_back(&mut drawn, &chosen, seed);
+        within::cut_back(&mut drawn, chosen, seed);
     }
     raise_bounds(&mut drawn);
-    Ok(Cow::Owned(drawn))
+    Ok(drawn)
 }
 
 /// Returns whether members are removed without pre-vote. A node that missed its removal then raises terms forever.
@@ -183,9 +186,7 @@ fn fit_delays(drawn: &mut Scenario, given: &Scenario, swarm: &Swarm) {
 fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario, ScenarioError> {
     keep_check_quorum(&mut drawn, &swarm.overrides);
     // Some classes wait for situations that this system never reaches, which the parser would reject.
-    let known = drawn.known;
-    drawn
-        .retain_faults(|_, fault| !matches!(fault.when, When::Reached(trigger) if !known.can_await(trigger.situation)));
+    drawn.faults.retain(|fault| !fault.waits_in_vain(&drawn.known));
     // A drawn `workload.refusals` yields to clients that may be given datagrams.
     drawn.workload.is_refusal_final &= !is_set(swarm, "network.clients");
     // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
@@ -238,7 +239,7 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize], find_pac
     within::protect_leases(&mut drawn);
     drawn.expect.is_growth_bounded = true;
     // With a large `share`, there can be more faults than a file may have.
-    drawn.retain_faults(|index, _| index < MAX_FAULTS);
+    drawn.faults.truncate(MAX_FAULTS);
     drawn.failover_ns = None;
     drawn
 }
@@ -280,11 +281,11 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
 /// Describes what lists and a mixer have drawn.
 fn describe_without_swarm(base: &Scenario, drawn: &Scenario) -> Vec<String> {
     let mut own = drawn.clone();
-    own.retain_faults(|index, _| index < base.faults.len());
+    own.faults.truncate(base.faults.len());
     let mut said = drawn_from_lists(&base.to_toml(), &own.to_toml());
     if drawn.faults.len() > base.faults.len() {
         let mut added = drawn.clone();
-        added.retain_faults(|index, _| index >= base.faults.len());
+        added.faults.drain(..base.faults.len());
         let text = added.to_toml();
         let is_told = |(section, line): &(&str, &str)| *section == FAULT && !line.starts_with("fires");
         said.extend(describe_lines(lines(&text).into_iter().filter(is_told).collect()));

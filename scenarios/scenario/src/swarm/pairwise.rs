@@ -2,7 +2,6 @@
 //! defaults, so that one tight limit does not keep a run from reaching another.
 
 use crate::features::{self, CHANGES, Feature};
-use crate::spec::fault::When;
 use crate::spec::limits::{MAX_NODES, SMALL_FOUNDERS_MAX, SMALL_NODES_MAX};
 use crate::spec::log;
 use crate::spec::range::Choice;
@@ -42,13 +41,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[u
         scenario.set(setting, setting.default());
     }
     masks::sync_times(scenario, &mut draws);
-    let mut orders = OrderMix {
-        change: 0,
-        replace: 0,
-        transfer: 0,
-        campaign: 0,
-        single: 0,
-    };
+    let mut orders = OrderMix::NONE;
     for feature in chosen.iter().filter_map(|one| one.feature) {
         enable(feature, scenario, &mut orders, &chosen, &mut draws);
     }
@@ -64,10 +57,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[u
     if let Some(operator) = scenario.operator.as_mut().filter(|_| has_any(&chosen, DESTRUCTIVE)) {
         operator.min_voters = operator.min_voters.max(scenario.cluster.nodes.smallest().min(3));
     }
-    scenario.retain_faults(|_, fault| match fault.when {
-        When::Reached(trigger) => known.can_await(trigger.situation),
-        When::At { .. } | When::Every(_) => true,
-    });
+    scenario.faults.retain(|fault| !fault.waits_in_vain(&known));
 }
 
 fn mask(scenario: &Scenario) -> SwarmMask {

@@ -5,17 +5,15 @@
 //! seed and no planted bug, so the same code always has the same pace. Its verdict is ignored.
 
 use crate::spec::cue::Cue;
-use crate::spec::fault::FaultKind;
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::{ProgressDemand, Workload};
 use crate::spec::target::Target;
 use crate::swarm::classes::cued::{add_after, at_cue, end_last};
+use crate::swarm::kinds;
 use crate::swarm::scales::{Scales, around, within};
-use crate::syntax::units::MILLISECOND;
+use crate::syntax::units::{MILLISECOND, SECOND};
 use std::sync::{Mutex, OnceLock, PoisonError};
-
-const SECOND: u64 = 1_000 * MILLISECOND;
 
 /// The lengths of the probes. A longer one is made only if the one before has seen too few leaders.
 const LENGTHS: [u64; 3] = [3 * SECOND, 12 * SECOND, 48 * SECOND];
@@ -118,7 +116,7 @@ fn write_probe(scenario: &Scenario, nodes: u32, length: u64) -> Scenario {
     probe.swarm = None;
     probe.operator = None;
     probe.orders.clear();
-    probe.retain_faults(|_, _| false);
+    probe.faults.clear();
     probe.expect.properties.clear();
     probe.expect.never.clear();
     probe.cluster.nodes = Choice::one(nodes);
@@ -143,12 +141,7 @@ fn write_probe(scenario: &Scenario, nodes: u32, length: u64) -> Scenario {
     probe.expect.progress = ProgressDemand::Off;
     probe.expect.catch_up = ProgressDemand::Off;
     probe.network.infers_leader = true;
-    let cut = FaultKind::Isolate {
-        target: Target::Observed,
-        lasts: around(2 * length),
-        clients: false,
-        keeps: 0,
-    };
+    let cut = kinds::isolate(Target::Observed, around(2 * length), 0);
     add_after(
         &mut probe,
         at_cue(Cue::NewLeader, 100, 100),

@@ -7,6 +7,9 @@ use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 use crate::syntax::units::MILLISECOND;
 
+/// The longest `workload.think` that a file may have, in nanoseconds.
+pub(super) const THINK_MAX: u64 = 60_000_000_000;
+
 /// How long things take in a scenario, in nanoseconds.
 #[derive(Clone, Copy)]
 pub struct Scales {

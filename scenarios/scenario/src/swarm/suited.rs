@@ -34,8 +34,8 @@ const OF_RECOVERY: &[&str] = &[
 enum Need {
     Situation(&'static str),
     Setting(&'static Setting),
-    /// The system claims to survive one of these.
-    Loss(&'static [DataLoss]),
+    /// The system claims to survive this.
+    Loss(DataLoss),
     /// The system claims to survive this part of the disk model.
     Disk(fn(&Assumptions) -> bool),
 }
@@ -64,13 +64,13 @@ const NEEDS: &[(&[&str], Need)] = &[
     (&["recovery"], Need::Situation("restarted-with-tail")),
     (&["upgrade"], Need::Setting(&log::PRE_VOTE)),
     (&["codec"], Need::Setting(&log::CODEC)),
-    (&["disk-lie", "aimed-lie"], Need::Loss(&[DataLoss::Lie])),
+    (&["disk-lie", "aimed-lie"], Need::Loss(DataLoss::Lie)),
     (
         &["disk-rot", "tail-rot", "after-rot", "aimed-rot"],
-        Need::Loss(&[DataLoss::Rot]),
+        Need::Loss(DataLoss::Rot),
     ),
-    (&["disk-misdirect"], Need::Loss(&[DataLoss::Misdirect])),
-    (&["wipe", "after-wipe"], Need::Loss(&[DataLoss::Wipe])),
+    (&["disk-misdirect"], Need::Loss(DataLoss::Misdirect)),
+    (&["wipe", "after-wipe"], Need::Loss(DataLoss::Wipe)),
     (&["kill", "phantom"], Need::Disk(Assumptions::survives_cache)),
     (&["directory-sync"], Need::Disk(Assumptions::survives_directory_sync)),
 ];
@@ -132,7 +132,7 @@ impl Need {
             Self::Setting(setting) => known.settings.iter().any(|own| own.name == setting.name),
             Self::Disk(_) | Self::Loss(_) if swarm.is_beyond_assumptions => true,
             Self::Disk(is_survived) => is_survived(assumptions),
-            Self::Loss(losses) => losses.iter().any(|loss| assumptions.may_survive(*loss)),
+            Self::Loss(loss) => assumptions.may_survive(loss),
         }
     }
 }

@@ -6,7 +6,7 @@
 use crate::assumptions::Assumptions;
 use crate::assumptions::breach::Breach;
 use crate::parameters::Parameters;
-use crate::spec::fault::{Fault, FaultKind, When};
+use crate::spec::fault::FaultKind;
 use crate::spec::flips::Flip;
 use crate::spec::log;
 use crate::spec::scenario::Scenario;
@@ -65,9 +65,7 @@ pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
     if has_log && !situations.iter().any(|name| OF_A_LOG.contains(name)) {
         return;
     }
-    let known = drawn.known;
-    let is_idle = |fault: &Fault| matches!(fault.when, When::Reached(on) if !known.can_await(on.situation));
-    while let Some(index) = drawn.faults.iter().position(is_idle) {
+    while let Some(index) = drawn.faults.iter().position(|fault| fault.waits_in_vain(&drawn.known)) {
         drawn.withdraw_fault(index);
     }
 }
@@ -115,7 +113,7 @@ pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
         scenario.cluster.nodes = given.cluster.nodes.clone();
         scenario.cluster.spares = given.cluster.spares.clone();
         scenario.operator = given.operator;
-        scenario.retain_faults(|index, _| index < given.faults.len());
+        scenario.faults.truncate(given.faults.len());
         scenario.apart = given.apart.clone();
     });
 }

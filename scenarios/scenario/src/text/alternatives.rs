@@ -1,6 +1,6 @@
 //! Lists in place of single values. Each seed draws one element, from a stream named after the setting.
 //!
-//! Settings of type [`Choice`](crate::format::Choice) store their own list. For any other setting, a list makes the
+//! Settings of type [`Choice`](crate::scenario::Choice) store their own list. For any other setting, a list makes the
 //! file describe several scenarios, and [`Scenario::of_seed`] picks one per seed. Every combination is validated up
 //! front, so no contradiction can surface in the middle of a sweep. System settings that are not checked against other
 //! settings are left out of the combinations.

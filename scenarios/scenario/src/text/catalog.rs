@@ -73,7 +73,7 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "swarm",
 ];
 
-/// The scenarios that a system gets only if its shape [claims progress](crate::format::SystemShape::keeps_progress).
+/// The scenarios that a system gets only if its shape [claims progress](crate::scenario::SystemShape::keeps_progress).
 pub const FOR_CLAIMED_PROGRESS: &[(&str, &str)] = files!["healed-majority"];
 
 impl Builtin {

@@ -5,7 +5,7 @@ use crate::text::derived;
 use crate::text::write::write_every_key;
 
 impl Scenario {
-    /// Returns TOML that [`parse`](crate::format::parse) reads back as an equal scenario. Comments from the original
+    /// Returns TOML that [`parse`](crate::scenario::parse) reads back as an equal scenario. Comments from the original
     /// file are lost, and defaults are spelled out unless they fit only some values of a list.
     pub fn to_toml(&self) -> String {
         let mut text = write_every_key(self);

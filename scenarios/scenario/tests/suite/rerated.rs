@@ -1,5 +1,6 @@
 //! The rates that a swarm is expected to reach follow its overrides.
 
+use crate::to_overrides;
 use squall_engine::scenario::parse;
 use squall_scenario::scenario::*;
 
@@ -8,8 +9,7 @@ const FILE: &str = "schema = \"squall-scenario/1\"\nname = \"few\"\n[swarm]\nsha
                         reach = [{ name = \"two-leaders\", rate = \"1/1000\" }]\n";
 
 fn read(overrides: &[(&str, &str)]) -> Scenario {
-    let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let overrides: Vec<_> = overrides.iter().map(owned).collect();
+    let overrides = to_overrides(overrides);
     let read = parse("few", FILE, &overrides, &raft_kv::known()).unwrap();
     // The scenario survives a round trip through TOML, as in a journal.
     assert_eq!(

@@ -1,5 +1,6 @@
 //! Tests that drawn scenarios are valid, determined by the seed, varied and overridable.
 
+use crate::to_overrides;
 use raft_kv::find;
 use squall_run::verdict::RECOVERS;
 use squall_scenario::scenario::{self, FaultKind, Flip, Operator, Scenario, SettingValue, log};
@@ -11,8 +12,7 @@ fn swarm(overrides: &[(&str, &str)]) -> Scenario {
 }
 
 fn builtin(name: &str, overrides: &[(&str, &str)]) -> Scenario {
-    let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let overrides: Vec<_> = overrides.iter().map(owned).collect();
+    let overrides = to_overrides(overrides);
     parse(name, find(name).unwrap().text, &overrides, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
 }
 

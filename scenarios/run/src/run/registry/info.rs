@@ -43,7 +43,7 @@ pub struct Info {
     pub(super) runner: &'static dyn Runner,
     /// Where its runs are made, if not on the caller's thread.
     pub(super) sandbox: Option<&'static dyn Sandbox>,
-    pub(super) shares: &'static [(&'static str, u32)],
+    shares: &'static [(&'static str, u32)],
     /// Its own properties, each with whether it is a conformance check.
     pub(super) conformance: Vec<(&'static str, bool)>,
     pub(super) shorthands: Option<&'static Shorthands>,
@@ -72,12 +72,7 @@ fn leak(names: Vec<&'static str>) -> &'static [&'static str] {
 /// Returns every model. The default is `kv`, with which a scenario may have any key of `[workload]`.
 fn list_all_models() -> &'static [Model] {
     let mut models = vec![Model::Kv];
-    models.extend(
-        Model::ALL
-            .iter()
-            .map(|(_, model)| *model)
-            .filter(|model| *model != Model::Kv),
-    );
+    models.extend(Model::EVERY.iter().filter(|model| **model != Model::Kv));
     models.leak()
 }
 
@@ -192,7 +187,8 @@ impl Info {
 
     /// Returns a scenario's [share](crate::system::System::shares).
     pub fn share_of(&self, scenario: &str) -> u32 {
-        super::find_share(self.name, scenario).map_or(1, |share| share.clamp(1, SHARE_MAX))
+        let declared = self.shares.iter().find(|(name, _)| *name == scenario);
+        declared.map_or(1, |&(_, share)| share.clamp(1, SHARE_MAX))
     }
 
     /// Returns the properties that were written for this system alone. The others are *generic*: those of replicated

@@ -100,13 +100,6 @@ pub(super) fn runner(scenario: &Scenario) -> &'static dyn Runner {
         .unwrap_or_else(|| panic!("the system `{name}` is not registered in this program: see `squall::register`"))
 }
 
-/// Returns the share of a sweep's seeds that a system has declared for one of its scenarios.
-pub(super) fn find_share(system: &str, scenario: &str) -> Option<u32> {
-    let shares = look_up(system)?.shares;
-    let (_, share) = shares.iter().find(|(name, _)| *name == scenario)?;
-    Some(*share)
-}
-
 /// Returns whether some system has this property, and all that have it call it a conformance check.
 fn is_conformance(property: &str) -> bool {
     let mut is_known = false;

@@ -6,10 +6,8 @@ use crate::spec::named::{Groups, NamedLinks};
 use crate::spec::range::{DurationRange, OffsetRange};
 use crate::spec::target::{Side, Target};
 use crate::syntax::words::{list_words, meaning_of, word_for};
-use simulator::Domain;
-use simulator::StopSignal;
 use simulator::internal::fault::Hazard;
-use simulator::{FaultClass, FileId, FileRegion};
+use simulator::{Domain, FaultClass, FileId, FileRegion, StopSignal};
 use std::ops::RangeInclusive;
 
 /// The facts about one kind of `[[fault]]`.

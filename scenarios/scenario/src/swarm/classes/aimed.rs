@@ -8,6 +8,7 @@ use crate::spec::scenario::Scenario;
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::class::{Class, add_repeating};
 use crate::swarm::draws::Draws;
+use crate::swarm::kinds;
 use crate::swarm::scales::{Scales, around, within};
 
 /// The situations in which a node has just written something other than ordinary entries.
@@ -94,12 +95,7 @@ pub(super) const SHORT_REIGNS: Class = Class {
     about: "one leader after another is cut off within a few round trips of its election",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
-        let kind = FaultKind::Isolate {
-            target: Target::Observed,
-            lasts: around(scales.election),
-            clients: false,
-            keeps: draws.of(&[0, 0, 1]),
-        };
+        let kind = kinds::isolate(Target::Observed, around(scales.election), draws.of(&[0, 0, 1]));
         let after = within(scales.round_trip * draws.of(&[1, 2, 6]));
         add_triggered(scenario, "leader-elected", (900_000, 20), after, kind);
     },
@@ -110,20 +106,10 @@ pub(super) const DUEL: Class = Class {
     about: "candidates go unheard until a rival campaigns in the same term, and voters restart right after voting",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
-        let clog = FaultKind::Clog {
-            target: Target::Observed,
-            side: Side::Out,
-            lasts: around(scales.timeout / draws.of(&[1, 2])),
-            clients: false,
-        };
+        let clog = kinds::clog(Target::Observed, around(scales.timeout / draws.of(&[1, 2])), Side::Out);
         add_triggered(scenario, "term-not-durable", (500_000, 20), within(0), clog);
         add_triggered(scenario, "vote-granted", (500_000, 20), within(0), bounce(scales));
-        let cut = FaultKind::Isolate {
-            target: Target::Observed,
-            lasts: around(scales.election),
-            clients: false,
-            keeps: 1,
-        };
+        let cut = kinds::isolate(Target::Observed, around(scales.election), 1);
         add_triggered(scenario, "two-candidates", (500_000, 20), within(0), cut);
         add_repeating(scenario, draws, bounce(scales).aimed(Target::Leader));
     },
@@ -179,46 +165,22 @@ pub(super) const AMBUSH: Class = Class {
 
 /// A crash after which the node is back before the messages in flight have arrived.
 pub(super) fn bounce(scales: Scales) -> FaultKind {
-    FaultKind::Crash {
-        target: Target::Observed,
-        lasts: around(scales.round_trip / 16),
-        max_down: None,
-    }
+    kinds::crash(Target::Observed, around(scales.round_trip / 16))
 }
 
 pub(super) fn any_fault(scales: Scales, draws: &mut Draws) -> FaultKind {
     let target = draws.of(&[Target::Observed, Target::Observed, Target::Leader]);
     let lasts = scales.any(draws);
-    let clients = false;
     draws.of(&[
         bounce(scales),
-        FaultKind::Crash {
-            target,
-            lasts,
-            max_down: None,
-        },
+        kinds::crash(target, lasts),
         FaultKind::PowerLoss {
             lasts: around(scales.round_trip),
         },
         FaultKind::Pause { target, lasts },
-        FaultKind::Isolate {
-            target,
-            lasts,
-            clients,
-            keeps: 0,
-        },
-        FaultKind::OneWay {
-            target,
-            direction: Direction::Any,
-            lasts,
-            clients,
-        },
-        FaultKind::Clog {
-            target,
-            side: Side::Both,
-            lasts,
-            clients,
-        },
+        kinds::isolate(target, lasts, 0),
+        kinds::one_way(target, Direction::Any, lasts),
+        kinds::clog(target, lasts, Side::Both),
         FaultKind::DiskStall { target, lasts },
         FaultKind::ReplayOld { messages: 20 },
     ])

@@ -5,6 +5,7 @@ use crate::spec::scenario::Scenario;
 use crate::spec::sections::{Operator, OrderMix};
 use crate::spec::target::Target;
 use crate::swarm::draws::Draws;
+use crate::swarm::kinds;
 use crate::swarm::scales::around;
 use crate::syntax::units::MILLISECOND;
 
@@ -18,11 +19,7 @@ pub struct Class {
 }
 
 pub(super) fn crash(draws: &mut Draws, targets: &[Target]) -> FaultKind {
-    FaultKind::Crash {
-        target: draws.of(targets),
-        lasts: draws.lasts(),
-        max_down: None,
-    }
+    kinds::crash(draws.of(targets), draws.lasts())
 }
 
 /// Draws a fault that cuts off the node on which a situation was observed, in one or both directions.

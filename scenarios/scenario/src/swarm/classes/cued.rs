@@ -11,16 +11,8 @@ use crate::spec::setting::{Setting, SettingValue};
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::class::order;
 use crate::swarm::draws::Draws;
+use crate::swarm::kinds;
 use crate::swarm::scales::{Scales, around, within};
-
-/// An operator that does nothing, as a base for a mix.
-pub(super) const NO_ORDERS: OrderMix = OrderMix {
-    change: 0,
-    replace: 0,
-    transfer: 0,
-    campaign: 0,
-    single: 0,
-};
 
 /// Returns a trigger that fires at once, `percent` of the time.
 pub(crate) fn at_cue(cue: Cue, percent: u32, limit: u32) -> Trigger {
@@ -64,15 +56,7 @@ pub(crate) fn end_last(scenario: &mut Scenario, until: &'static str, linger: Dur
 
 /// Returns a hold of the messages that set off its trigger: one alone, which a second attempt overtakes, or all.
 pub(super) fn hold_observed(draws: &mut Draws, side: Side, lasts: DurationRange) -> FaultKind {
-    FaultKind::Hold {
-        target: Target::Observed,
-        side,
-        message: None,
-        skip: 0,
-        count: draws.of(&[1, 1, 3, 100]),
-        lasts,
-        reversed: false,
-    }
+    kinds::hold(side, draws.of(&[1, 1, 3, 100]), lasts)
 }
 
 /// Adds a hold of messages in the middle of an exchange, around their sender or their receiver.
@@ -84,12 +68,7 @@ pub(super) fn add_hold(scenario: &mut Scenario, draws: &mut Draws, side: Side, l
 
 /// Returns a cut around the leader that its clients do not notice.
 pub(super) fn isolate_leader(lasts: DurationRange) -> FaultKind {
-    FaultKind::Isolate {
-        target: Target::Leader,
-        lasts,
-        clients: false,
-        keeps: 0,
-    }
+    kinds::isolate(Target::Leader, lasts, 0)
 }
 
 /// Draws a fault that lasts about as long as the others need to replace the leader.
@@ -98,19 +77,10 @@ pub(super) fn depose(scales: Scales, draws: &mut Draws) -> FaultKind {
     let lasts = around(scales.election);
     draws.of(&[
         isolate_leader(lasts),
-        FaultKind::OneWay {
-            target,
-            direction: Direction::Out,
-            lasts,
-            clients: false,
-        },
+        kinds::one_way(target, Direction::Out, lasts),
         FaultKind::Pause { target, lasts },
-        FaultKind::Crash {
-            target,
-            // However short the crash, a leader comes back as a follower.
-            lasts: around(scales.heartbeat),
-            max_down: None,
-        },
+        // However short the crash, a leader comes back as a follower.
+        kinds::crash(target, around(scales.heartbeat)),
     ])
 }
 
@@ -121,7 +91,7 @@ pub(super) fn provoke_transfers(scenario: &mut Scenario, draws: &mut Draws, camp
         let mix = OrderMix {
             transfer: 2,
             campaign,
-            ..NO_ORDERS
+            ..OrderMix::NONE
         };
         order(scenario, draws, mix);
     }
@@ -151,11 +121,6 @@ pub(super) fn provoke_snapshots(scenario: &mut Scenario, draws: &mut Draws) {
 /// Cuts one backup off now and then, for long enough to fall behind.
 pub(super) fn add_laggard(scenario: &mut Scenario, draws: &mut Draws) {
     let scales = Scales::of(scenario);
-    let cut = FaultKind::Isolate {
-        target: Target::Backup,
-        lasts: around(scales.timeout),
-        clients: false,
-        keeps: 0,
-    };
+    let cut = kinds::isolate(Target::Backup, around(scales.timeout), 0);
     add(scenario, When::Every(scales.interval(draws)), cut);
 }

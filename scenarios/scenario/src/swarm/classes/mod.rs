@@ -1,6 +1,6 @@
 //! A swarm's fault classes. Each seed turns a class on or off as a whole and draws its intensity.
 //!
-//! This module holds the list and the original classes. The remaining classes are in submodules.
+//! This module holds the list and the simplest classes. The others are in submodules.
 
 mod aimed;
 pub(super) mod class;
@@ -17,6 +17,7 @@ use crate::spec::scenario::Scenario;
 use crate::spec::sections::OrderMix;
 use crate::spec::target::Target;
 use crate::swarm::draws::{Draws, SwarmMask};
+use crate::swarm::kinds;
 use crate::syntax::units::MILLISECOND;
 use class::{Class, add_repeating, crash, order, when};
 
@@ -202,9 +203,8 @@ pub const CLASSES: &[Class] = &[
             let mix = OrderMix {
                 change: draws.of(&[0, 2]),
                 replace: draws.of(&[0, 1]),
-                transfer: 0,
-                campaign: 0,
                 single: draws.of(&[1, 3]),
+                ..OrderMix::NONE
             };
             order(scenario, draws, mix);
         },
@@ -214,11 +214,9 @@ pub const CLASSES: &[Class] = &[
         about: "an operator transfers leadership and makes nodes campaign",
         apply: |scenario, draws| {
             let mix = OrderMix {
-                change: 0,
-                replace: 0,
                 transfer: draws.of(&[1, 3]),
                 campaign: draws.of(&[0, 1]),
-                single: 0,
+                ..OrderMix::NONE
             };
             order(scenario, draws, mix);
         },
@@ -237,12 +235,7 @@ pub const CLASSES: &[Class] = &[
         about: "the network partitions, or the voter crashes, right after a vote",
         apply: |scenario, draws| {
             let crash = crash(draws, &[Target::Observed]);
-            let cut = FaultKind::Partition {
-                lasts: draws.lasts(),
-                split: Split::Random,
-                clients: false,
-                is_around_observed: false,
-            };
+            let cut = kinds::partition(draws.lasts(), Split::Random);
             let kind = draws.of(&[crash, cut]);
             when(scenario, draws, "vote-granted", 200_000, kind);
         },
@@ -261,12 +254,7 @@ pub const CLASSES: &[Class] = &[
         apply: |scenario, draws| {
             let target = Target::Observed;
             let lasts = draws.lasts();
-            let cut = FaultKind::Isolate {
-                target,
-                lasts,
-                clients: false,
-                keeps: 0,
-            };
+            let cut = kinds::isolate(target, lasts, 0);
             let kind = draws.of(&[cut, FaultKind::Pause { target, lasts }]);
             when(scenario, draws, "lease-half-spent", 100_000, kind);
         },
@@ -288,9 +276,7 @@ pub const CLASSES: &[Class] = &[
             let mix = OrderMix {
                 change: 1,
                 replace: 2,
-                transfer: 0,
-                campaign: 0,
-                single: 0,
+                ..OrderMix::NONE
             };
             order(scenario, draws, mix);
             let kind = crash(draws, &[Target::Leader]);

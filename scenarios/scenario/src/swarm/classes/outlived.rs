@@ -4,16 +4,17 @@
 //! next boot, reign or transfer is well under way.
 
 use crate::spec::cue::{Cue, Kinds};
-use crate::spec::fault::{FaultKind, When};
+use crate::spec::fault::When;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::OrderMix;
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::class::{Class, order};
 use crate::swarm::classes::cued::{
-    NO_ORDERS, add, add_after, add_hold, add_laggard, at_cue, depose, end_last, hold_observed, isolate_leader,
-    provoke_snapshots, provoke_transfers,
+    add, add_after, add_hold, add_laggard, at_cue, depose, end_last, hold_observed, isolate_leader, provoke_snapshots,
+    provoke_transfers,
 };
 use crate::swarm::draws::Draws;
+use crate::swarm::kinds;
 use crate::swarm::scales::{Scales, around, within};
 
 const SIDES: [Side; 2] = [Side::Out, Side::In];
@@ -24,11 +25,8 @@ pub(super) const PAST_RESTART: Class = Class {
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         hold_until(scenario, draws, Cue::Restarted.name());
-        let crash = FaultKind::Crash {
-            target: Target::Observed,
-            lasts: around(draws.of(&[scales.round_trip / 16, scales.round_trip, scales.timeout])),
-            max_down: None,
-        };
+        let lasts = around(draws.of(&[scales.round_trip / 16, scales.round_trip, scales.timeout]));
+        let crash = kinds::crash(Target::Observed, lasts);
         add_after(scenario, at_cue(Cue::Held, 80, 10), within(scales.round_trip), crash);
     },
 };
@@ -73,15 +71,7 @@ pub(super) const PAST_TRANSFER: Class = Class {
         let scales = Scales::of(scenario);
         provoke_transfers(scenario, draws, 0);
         // All of them, since a second attempt would complete the transfer.
-        let hold = FaultKind::Hold {
-            target: Target::Observed,
-            side: Side::Out,
-            message: None,
-            skip: 0,
-            count: 100,
-            lasts: around(2 * scales.election),
-            reversed: false,
-        };
+        let hold = kinds::hold(Side::Out, 100, around(2 * scales.election));
         add(scenario, When::Reached(at_cue(Cue::Sent(Kinds::Rare), 30, 2)), hold);
         end_last(
             scenario,
@@ -121,7 +111,7 @@ pub(super) const PAST_MEMBERS: Class = Class {
             change: 2,
             replace: draws.of(&[0, 1]),
             single: draws.of(&[0, 2]),
-            ..NO_ORDERS
+            ..OrderMix::NONE
         };
         order(scenario, draws, mix);
         let until = draws.of(&["joint-configuration", "joint-configuration", "node-returned"]);

@@ -54,29 +54,19 @@ pub(super) const WIPE: Class = Class {
             Identity::Old
         };
         if identity == Identity::New {
-            order(
-                scenario,
-                draws,
-                OrderMix {
-                    change: 0,
-                    replace: 0,
-                    transfer: 1,
-                    campaign: 0,
-                    single: 0,
-                },
-            );
+            let mix = OrderMix {
+                transfer: 1,
+                ..OrderMix::NONE
+            };
+            order(scenario, draws, mix);
         }
-        let lasts = draws.lasts();
-        add_repeating(
-            scenario,
-            draws,
-            FaultKind::Wipe {
-                lasts,
-                identity,
-                victims: Target::Any,
-                max_down: None,
-            },
-        );
+        let kind = FaultKind::Wipe {
+            lasts: draws.lasts(),
+            identity,
+            victims: Target::Any,
+            max_down: None,
+        };
+        add_repeating(scenario, draws, kind);
         scenario.disk.is_wipe_said_once = true;
     },
 };

@@ -12,10 +12,8 @@ use crate::swarm::classes::cued::{
     provoke_transfers,
 };
 use crate::swarm::draws::Draws;
-use crate::swarm::scales::{Scales, around, within};
-
-/// The longest `workload.think` that a file may have, in nanoseconds.
-const THINK_MAX: u64 = 60_000_000_000;
+use crate::swarm::kinds;
+use crate::swarm::scales::{Scales, THINK_MAX, around, within};
 
 pub(super) const MID_EXCHANGE: Class = Class {
     name: "mid-exchange",
@@ -166,12 +164,8 @@ fn hide_epochs(scenario: &mut Scenario) {
 
 /// Returns a cut that leaves the leader just a majority, until the other nodes have begun to campaign.
 fn leave_bare_quorum(scenario: &Scenario) -> FaultKind {
-    FaultKind::Isolate {
-        target: Target::Leader,
-        lasts: around(Scales::of(scenario).election),
-        clients: false,
-        keeps: scenario.cluster.nodes.smallest() / 2,
-    }
+    let keeps = scenario.cluster.nodes.smallest() / 2;
+    kinds::isolate(Target::Leader, around(Scales::of(scenario).election), keeps)
 }
 
 /// Adds some of what is hardest on a node that has just come back without its data.

@@ -7,13 +7,13 @@
 //!
 //! All times are percentages of the failover.
 
-use super::kinds::{LIMIT, clog, isolate, partition};
-use super::{PERCENT, Turnover};
+use super::{LIMIT, PERCENT, Turnover};
 use crate::spec::cue::Cue;
 use crate::spec::fault::{Direction, FaultKind, Split, When};
 use crate::spec::range::DurationRange;
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::cued::{add, add_after, at_cue, end_last};
+use crate::swarm::kinds::{clog, isolate, one_way, partition};
 use crate::swarm::scales::{around, within};
 use Deposition::{Clogged, Contested, Deaf, Minority, Muted, Ring, Shuffled};
 
@@ -215,12 +215,7 @@ impl Turnover<'_> {
             // It is one follower short of a majority, or it competes with its rivals for that one.
             Contested if nodes > 2 => isolate(target, lasts, self.draws.of(&[(nodes / 2 - 1).max(1), nodes / 2])),
             Clogged if self.allows("clog") => clog(target, lasts, Side::Both),
-            Muted if self.has("one-way", 60) => FaultKind::OneWay {
-                target,
-                direction: Direction::Out,
-                lasts,
-                clients: false,
-            },
+            Muted if self.has("one-way", 60) => one_way(target, Direction::Out, lasts),
             Muted if self.allows("clog") => clog(target, lasts, Side::Out),
             Deaf if self.allows("clog") => clog(target, lasts, Side::In),
             // Three nodes are all each other's neighbours.

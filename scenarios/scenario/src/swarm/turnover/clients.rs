@@ -6,10 +6,7 @@ use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Model;
 use crate::swarm::probe;
-use crate::swarm::scales::within;
-
-/// The longest `workload.think` that a file may have, in nanoseconds.
-const THINK_MAX: u64 = 60_000_000_000;
+use crate::swarm::scales::{THINK_MAX, within};
 
 /// Many clients wait at any time, and each leader should still get requests.
 const CLIENTS: u32 = 24;

@@ -1,13 +1,13 @@
 //! The faults of a seed with a high turnover of leaders. Each is drawn only if the swarm may draw its class.
 
-use super::kinds::{LIMIT, clog, hold, isolate, partition};
 use super::themes::{Links, Pattern, Size};
-use super::{PERCENT, Turnover};
+use super::{LIMIT, PERCENT, Turnover};
 use crate::spec::cue::{Cue, Kinds};
 use crate::spec::fault::{FaultKind, Split, When};
 use crate::spec::range::DurationRange;
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::cued::{add, add_after, at_cue, end_last};
+use crate::swarm::kinds::{self, clog, hold, isolate, partition};
 use crate::swarm::scales::{Scales, around, within};
 
 /// The longest delay of a message, in nanoseconds. It may outlast the faults, and so shortens the time to converge.
@@ -136,11 +136,7 @@ impl Turnover<'_> {
     /// Restarts nodes so quickly that the exchange in which they have just taken part is still going on.
     fn bounce(&mut self) {
         let round_trip = Scales::of(self.scenario).round_trip;
-        let crash = FaultKind::Crash {
-            target: Target::Observed,
-            lasts: around(round_trip / 16),
-            max_down: None,
-        };
+        let crash = kinds::crash(Target::Observed, around(round_trip / 16));
         if self.draws.flag() {
             let has_spoken = at_cue(Cue::Sent(Kinds::Rare), 25, LIMIT);
             add_after(self.scenario, has_spoken, within(round_trip / 4), crash);

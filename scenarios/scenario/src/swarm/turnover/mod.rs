@@ -9,7 +9,6 @@
 mod chase;
 mod clients;
 mod faults;
-mod kinds;
 mod stale;
 mod themes;
 
@@ -26,6 +25,9 @@ use crate::syntax::units::SECOND;
 use themes::{Pattern, Theme};
 
 const PERCENT: u32 = 10_000;
+
+/// How often a fault may follow its cue. A system without a leader gives far more cues than there are failovers.
+const LIMIT: u32 = 40;
 
 /// The classes that go well with changes of leader, each with the percentage of seeds that have it.
 const COMPANIONS: [(&str, u32); 14] = [

@@ -5,11 +5,11 @@
 //!
 //! All times are percentages of the failover.
 
-use super::Turnover;
-use super::kinds::{LIMIT, hold};
+use super::{LIMIT, Turnover};
 use crate::spec::cue::Cue;
 use crate::spec::target::Side;
 use crate::swarm::classes::cued::{add_after, at_cue, end_last};
+use crate::swarm::kinds::hold;
 use crate::swarm::scales::{around, within};
 
 /// Which messages are held, and until when.

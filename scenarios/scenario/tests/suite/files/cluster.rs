@@ -1,9 +1,10 @@
 //! Parsing, defaults and error messages for `[operator]` and for `[cluster]` keys other than its size.
 
-use super::errors::{HEAD, refused, says};
-use super::{KNOWN, MS, read};
+use super::errors::{refused, says};
+use super::{KNOWN, MS, range_in_ms, read};
+use crate::HEAD;
 use squall_scenario::scenario::SettingValue::{Flag, Number, Off};
-use squall_scenario::scenario::{Choice, DurationRange, OrderMix, log, parse};
+use squall_scenario::scenario::{Choice, OrderMix, log, parse};
 
 #[test]
 fn by_default_nothing_changes_the_cluster() {
@@ -42,10 +43,7 @@ fn an_operator_has_defaults_and_a_mix_names_what_it_wants() {
         let operator = read(&format!("{HEAD}[operator]\n{keys}")).operator.unwrap();
         (operator.every, operator.mix, operator.min_voters, operator.timeout_ns)
     };
-    let every = DurationRange {
-        min_ns: 1_000 * MS,
-        max_ns: 3_000 * MS,
-    };
+    let every = range_in_ms(1_000, 3_000);
     let mix = OrderMix {
         change: 3,
         replace: 1,
@@ -55,10 +53,7 @@ fn an_operator_has_defaults_and_a_mix_names_what_it_wants() {
     };
     assert_eq!(operator(""), (every, mix, 1, 2_000 * MS));
     let keys = "every = \"300ms\"\nmix = { replace = 2 }\nmin_voters = 3\ntimeout = \"1s\"\n";
-    let every = DurationRange {
-        min_ns: 300 * MS,
-        max_ns: 300 * MS,
-    };
+    let every = range_in_ms(300, 300);
     let mix = OrderMix {
         change: 0,
         replace: 2,

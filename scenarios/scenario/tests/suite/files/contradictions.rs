@@ -1,6 +1,7 @@
 //! Exact error messages for invalid faults, conflicting values and bad overrides.
 
-use super::errors::{HEAD, refused, says};
+use super::errors::{refused, says};
+use crate::HEAD;
 
 /// A valid fault, occupying lines 3 to 6.
 const FAULT: &str = "[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\n";

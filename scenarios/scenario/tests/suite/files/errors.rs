@@ -2,9 +2,7 @@
 //! combinations of values and overrides are tested in `contradictions.rs`.
 
 use super::overridden;
-
-/// Every file here starts with this, so that the line under test is the third or a later one.
-pub(super) const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
+use crate::HEAD;
 
 /// Asserts that `text` is rejected with `expected`. A trailing " …" makes it a prefix match, for messages that end in a
 /// list that grows with the format.

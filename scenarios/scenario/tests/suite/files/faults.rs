@@ -1,11 +1,10 @@
 //! Parsing, bounds and round trips for link faults, message holds and process faults.
 
 use super::{overridden, read};
+use crate::HEAD;
 use squall_scenario::scenario::{
     DurationRange, FaultKind, Flip, Identity, Impaired, Impairment, SettingValue, Shape, Side, Target, Thaw, log,
 };
-
-const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
 
 #[test]
 fn links_are_plain_unless_the_file_says_otherwise() {

@@ -10,6 +10,7 @@ mod node_overrides;
 mod removals;
 mod stored;
 
+use crate::{HEAD, to_overrides};
 use proptest::prelude::*;
 use raft_kv::{builtin, find};
 use squall_scenario::scenario::*;
@@ -78,33 +79,28 @@ pub(super) const KNOWN: KnownNames = KnownNames {
     swarm_classes: &["crash", "loss"],
 };
 
-const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
-
 fn read(text: &str) -> Scenario {
     parse("mine.toml", text, &[], &KNOWN).unwrap_or_else(|error| panic!("{error}"))
 }
 
 pub(super) fn overridden(text: &str, overrides: &[(&str, &str)]) -> Result<Scenario, ScenarioError> {
-    let overrides: Vec<_> = overrides
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
-    parse("mine.toml", text, &overrides, &KNOWN)
+    parse("mine.toml", text, &to_overrides(overrides), &KNOWN)
 }
 
 const MS: u64 = 1_000_000;
+
+fn range_in_ms(min: u64, max: u64) -> DurationRange {
+    DurationRange {
+        min_ns: min * MS,
+        max_ns: max * MS,
+    }
+}
 
 #[test]
 fn two_lines_are_a_scenario_and_the_rest_is_default() {
     let scenario = read(HEAD);
     assert_eq!(scenario.cluster.nodes, Choice::one(3));
-    assert_eq!(
-        scenario.cluster.election,
-        DurationRange {
-            min_ns: 150 * MS,
-            max_ns: 300 * MS
-        }
-    );
+    assert_eq!(scenario.cluster.election, range_in_ms(150, 300));
     assert_eq!(
         scenario.setting(&log::MAX_BYTES_PER_APPEND),
         SettingValue::Number(65_536)
@@ -143,10 +139,7 @@ fn lists_are_choices_and_one_value_is_a_choice_of_one() {
 fn each_kind_of_fault_is_read_with_its_settings() {
     let every = "every = \"2s..4s\"\n";
     let fault = |keys: &str| read(&format!("{HEAD}[[fault]]\n{every}{keys}")).faults[0].kind;
-    let lasts = DurationRange {
-        min_ns: 500 * MS,
-        max_ns: 1_000 * MS,
-    };
+    let lasts = range_in_ms(500, 1_000);
     let lasting = |keys: &str| fault(&format!("for = \"500ms..1s\"\n{keys}"));
     assert_eq!(
         lasting("kind = \"partition\"\nsplit = \"even\"\nclients = true"),
@@ -208,7 +201,7 @@ fn each_kind_of_fault_is_read_with_its_settings() {
             lasts
         }
     );
-    let gap = DurationRange { min_ns: 0, max_ns: 0 };
+    let gap = range_in_ms(0, 0);
     assert_eq!(
         lasting("kind = \"rolling-restart\"\ngap = \"0ms\""),
         FaultKind::RollingRestart {
@@ -233,10 +226,7 @@ fn a_fault_waits_for_a_situation() {
     let trigger = Trigger {
         situation: "two-leaders",
         probability_ppm: 50_000,
-        after: DurationRange {
-            min_ns: 0,
-            max_ns: 7 * MS,
-        },
+        after: range_in_ms(0, 7),
         limit: 3,
     };
     assert_eq!(
@@ -258,13 +248,7 @@ fn a_fault_waits_for_a_situation() {
 fn a_fault_strikes_once_or_again_and_again() {
     let when = |key: &str| read(&format!("{HEAD}[[fault]]\nkind = \"power-loss\"\nfor = \"1s\"\n{key}")).faults[0].when;
     assert_eq!(when("at = \"3s\""), When::At { ns: 3_000 * MS });
-    assert_eq!(
-        when("every = \"1s\""),
-        When::Every(DurationRange {
-            min_ns: 1_000 * MS,
-            max_ns: 1_000 * MS
-        })
-    );
+    assert_eq!(when("every = \"1s\""), When::Every(range_in_ms(1_000, 1_000)));
 }
 
 #[test]
@@ -296,13 +280,7 @@ fn overrides_replace_and_add() {
     )
     .unwrap();
     assert_eq!(scenario.cluster.nodes, Choice::one(7));
-    assert_eq!(
-        scenario.faults[0].when,
-        When::Every(DurationRange {
-            min_ns: 2_000 * MS,
-            max_ns: 4_000 * MS
-        })
-    );
+    assert_eq!(scenario.faults[0].when, When::Every(range_in_ms(2_000, 4_000)));
     assert_eq!(scenario.faults[0].kind.target(), Some(Target::Node(6)));
     assert_eq!(scenario.workload.sticky.options(), [true, false]);
     assert_eq!(

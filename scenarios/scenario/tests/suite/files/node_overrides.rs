@@ -1,25 +1,20 @@
 //! Per-node overrides of settings.
 
-use super::errors::HEAD;
+use crate::read_body;
 use raft_kv::{RaftKv, known};
 use simulator::NodeId;
 use squall_engine::system::{Cluster, System};
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::json_schema;
-use squall_scenario::scenario::{Scenario, ScenarioError, log, parse};
-
-fn read(text: &str) -> Result<Scenario, ScenarioError> {
-    parse("mine.toml", &format!("{HEAD}{text}"), &[], &known())
-}
+use squall_scenario::scenario::{json_schema, log, parse};
 
 fn refused(text: &str) -> String {
-    read(text).expect_err("it does not fit").to_string()
+    read_body(text).expect_err("it does not fit").to_string()
 }
 
 #[test]
 fn a_node_boots_with_what_it_has_apart() {
     let text = "[cluster]\nmax_inflight = 8\n[[node]]\nnodes = [\"n1\", \"n2\"]\nmax_inflight = 1\nquiesce = \"1s\"\n";
-    let scenario = read(text).unwrap();
+    let scenario = read_body(text).unwrap();
     let draw = Parameters::new(&scenario, 0);
     let booted = |node| {
         let node = NodeId(node);
@@ -38,7 +33,7 @@ fn a_node_boots_with_what_it_has_apart() {
 fn what_nodes_have_apart_is_held_against_the_rest() {
     let lease = "[cluster]\nlease = \"1%\"\n[[node]]\nnodes = [\"n1\"]\ncheck_quorum = false\n";
     assert!(refused(lease).contains("`check_quorum` may be false"));
-    let rules = read("[[node]]\nnodes = [\"n1\"]\npre_vote = false\n")
+    let rules = read_body("[[node]]\nnodes = [\"n1\"]\npre_vote = false\n")
         .unwrap()
         .log_rules();
     assert!(!rules.pre_vote && rules.some_pre_vote);

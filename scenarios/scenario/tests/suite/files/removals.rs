@@ -1,6 +1,7 @@
 //! Removing members when neither pre-vote nor check-quorum is always on.
 
-use super::errors::{HEAD, says};
+use super::errors::says;
+use crate::read_body;
 use raft_kv::builtin;
 use squall_scenario::scenario::parse;
 
@@ -8,12 +9,11 @@ const UPGRADE: &str = "[[fault]]\nkind = \"upgrade\"\nevery = \"2s\"\nfor = \"10
 const CHANGES: &str = "[operator]\nmix = { change = 1, transfer = 1 }\n";
 
 fn refused(text: &str) -> String {
-    let read = parse("mine.toml", &format!("{HEAD}{text}"), &[], &raft_kv::known());
-    read.expect_err("nobody promises progress").to_string()
+    read_body(text).expect_err("nobody promises progress").to_string()
 }
 
 fn is_read(text: &str) {
-    if let Err(error) = parse("mine.toml", &format!("{HEAD}{text}"), &[], &raft_kv::known()) {
+    if let Err(error) = read_body(text) {
         panic!("{error}");
     }
 }

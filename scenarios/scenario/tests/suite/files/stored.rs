@@ -1,6 +1,6 @@
 //! Texts that outlive the release that wrote them.
 
-use super::errors::HEAD;
+use crate::HEAD;
 use raft_kv::known;
 use squall_scenario::harness::{parse_of_capsule, to_source};
 use squall_scenario::scenario::{KnownNames, Setting, SettingValue, has_key, keys, parse, parse_stored};

@@ -1,11 +1,25 @@
-//! The kinds of fault that patterns are made of. None affects the links to clients, who must reach a deposed leader.
+//! The kinds of fault that swarms add most often. None affects the links to clients, who must reach a deposed leader.
 
-use crate::spec::fault::{FaultKind, Split};
+use crate::spec::fault::{Direction, FaultKind, Split};
 use crate::spec::range::DurationRange;
 use crate::spec::target::{Side, Target};
 
-/// How often a fault may follow its cue. A system without a leader gives far more cues than there are failovers.
-pub(super) const LIMIT: u32 = 40;
+pub(super) fn crash(target: Target, lasts: DurationRange) -> FaultKind {
+    FaultKind::Crash {
+        target,
+        lasts,
+        max_down: None,
+    }
+}
+
+pub(super) fn one_way(target: Target, direction: Direction, lasts: DurationRange) -> FaultKind {
+    FaultKind::OneWay {
+        target,
+        direction,
+        lasts,
+        clients: false,
+    }
+}
 
 pub(super) fn partition(lasts: DurationRange, split: Split) -> FaultKind {
     FaultKind::Partition {
