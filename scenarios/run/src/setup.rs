@@ -14,8 +14,7 @@ use simulator::{
     ClientId, ClockConfig, ConfigError, DecisionSource, DiskConfig, Duration, FaultAction, Latency, LinkConfig,
     NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
-use squall_scenario::harness::small;
-use squall_scenario::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
+use squall_scenario::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario, small};
 
 pub use squall_scenario::parameters::Parameters;
 

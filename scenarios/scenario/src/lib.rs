@@ -21,7 +21,6 @@
 //! | `swarm` | what a seed draws from a scenario with `[swarm]` |
 //! | `knobs` | which keys enable which class of faults, for `squall list faults` |
 //! | `scenario` | the names that other crates use; `squall::scenario` offers some of them to users |
-//! | `harness` | the names that only the run loop and the engine use |
 
 #![warn(unreachable_pub)]
 
@@ -29,7 +28,6 @@ mod assumptions;
 pub mod budget;
 pub mod features;
 pub mod fitting;
-pub mod harness;
 mod ineffective;
 mod keys;
 pub mod knobs;

@@ -3,8 +3,7 @@
 //! A cue is an event that a fault can wait for, such as a restart or a message of some kind.
 
 use simulator::{CutId, Departure, NodeId};
-use squall_scenario::harness::Kinds;
-use squall_scenario::scenario::Cue;
+use squall_scenario::scenario::{Cue, Kinds};
 
 /// A kind is rare while at most one message in this many has been of it.
 const RARE: u64 = 16;

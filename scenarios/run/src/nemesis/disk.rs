@@ -3,8 +3,7 @@
 
 use super::{FaultOrigin, Planner, translate_target};
 use simulator::{DiskFault, FaultAction, FaultAim, PlannedFault, Target, Time};
-use squall_scenario::harness::find_aim;
-use squall_scenario::scenario::{self, FaultKind, RotForm, Scenario};
+use squall_scenario::scenario::{self, FaultKind, RotForm, Scenario, find_aim};
 
 /// Returns the aims of the actions in `plan`, each with the action's index. Actions that need none are left out.
 ///

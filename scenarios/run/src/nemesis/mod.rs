@@ -30,9 +30,8 @@ use checker::internal::sort;
 use lasting::Lasting;
 use simulator::Domain;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
-use squall_scenario::harness::HostedProcess;
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
+use squall_scenario::scenario::{DurationRange, Fault, FaultKind, HostedProcess, Scenario, Target, When};
 
 /// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
 pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFault> {

@@ -3,8 +3,7 @@
 use super::{Planner, translate_target};
 use simulator::Stop;
 use simulator::{FaultAction, NodeId, Time};
-use squall_scenario::harness::HostedProcess;
-use squall_scenario::scenario::{DurationRange, Signalling, Target};
+use squall_scenario::scenario::{DurationRange, HostedProcess, Signalling, Target};
 
 impl Planner<'_> {
     /// Plans one `stop` at the time `at`.

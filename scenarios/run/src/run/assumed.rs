@@ -4,9 +4,8 @@ use super::Run;
 use crate::system::{Cluster, Runnable};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
-use squall_scenario::harness::register_assumptions;
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{Assumptions, Scenario};
+use squall_scenario::scenario::{Assumptions, Scenario, register_assumptions};
 
 const VOLATILE: &str = "A node has restarted, and no node has anything on its disk. If the system is not meant to \
                         survive that, return `SystemShape::default().volatile()` from its `shape`. If it needs \

@@ -8,8 +8,7 @@ use crate::system::Runnable;
 use serde::Serialize;
 use simulator::NodeId;
 use simulator::{Duration, SkipReason};
-use squall_scenario::harness::order_path;
-use squall_scenario::scenario::{FaultKind, Fires, Order, When};
+use squall_scenario::scenario::{FaultKind, Fires, Order, When, order_path};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.

@@ -5,8 +5,7 @@
 use super::request::RunRequest;
 use super::{RunOptions, find_own_workload, registry};
 use simulator::FaultAction;
-use squall_scenario::harness::{Prober, install_prober};
-use squall_scenario::scenario::{Model, Scenario};
+use squall_scenario::scenario::{Model, Prober, Scenario, install_prober};
 
 pub(super) fn install() {
     install_prober(Prober {

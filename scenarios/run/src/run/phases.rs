@@ -13,8 +13,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use simulator::internal::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
-use squall_scenario::harness::find_aim;
-use squall_scenario::scenario::PermanentLoss;
+use squall_scenario::scenario::{PermanentLoss, find_aim};
 use std::collections::BTreeSet;
 
 /// Tells `fire_due_faults` that no event is left at this instant, so that no fault waits for one.

@@ -4,8 +4,7 @@
 //! these in, and nothing has to ask which kind it is.
 
 use super::shorthands::Overrides;
-use squall_scenario::harness::HostedProcess;
-use squall_scenario::scenario::Scenario;
+use squall_scenario::scenario::{HostedProcess, Scenario};
 
 /// The traits of one system. [`Traits::USUAL`] has those of a state machine in Rust.
 #[derive(Debug)]

@@ -20,8 +20,8 @@ pub const DEADLINES: [&str; 5] = [
 
 /// A scenario: a cluster, its environment, the client workload, the faults to inject and the properties that must hold.
 ///
-/// A value of this type has passed every check that [`parse`](crate::scenario::parse) makes, so the bounds stated on the
-/// fields hold.
+/// A value of this type has passed every check that [`parse`](crate::scenario::parse) makes, so the bounds stated on
+/// the fields hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Scenario {

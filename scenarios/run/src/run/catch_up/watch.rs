@@ -8,9 +8,8 @@ use crate::verdict::{Failure, FailureKind};
 use simulator::internal::condition::{LinkCondition, NodeCondition};
 use simulator::{Duration, NodeId, Step, Time};
 use squall_base::names::CATCH_UP;
-use squall_scenario::harness::{ProgressTimes, WORKING_LOSS_MAX_PPM};
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{DurationRange, Scenario};
+use squall_scenario::scenario::{DurationRange, ProgressTimes, Scenario, WORKING_LOSS_MAX_PPM};
 use std::collections::VecDeque;
 
 const MILLION: u64 = 1_000_000;

@@ -9,7 +9,7 @@ use crate::situations::{MemberMasks, NodeMask, bit};
 use crate::system::NodeProgress;
 use simulator::internal::condition::{LinkCondition, NodeCondition};
 use simulator::{ClientId, Duration, Endpoint, NodeId, Time};
-use squall_scenario::harness::WORKING_LOSS_MAX_PPM;
+use squall_scenario::scenario::WORKING_LOSS_MAX_PPM;
 
 /// A moment, by three clocks that never run backwards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,9 +10,8 @@ use crate::workloads::client::Client;
 use crate::workloads::client::writes::{WriteCursor, WriteEvent};
 use simulator::{ClientId, Duration, NodeId, Step, Time};
 use squall_base::names::PROGRESS;
-use squall_scenario::harness::ProgressTimes;
 use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{DurationRange, Scenario};
+use squall_scenario::scenario::{DurationRange, ProgressTimes, Scenario};
 
 /// How often the run looks at the world within one bound, besides after each fault.
 const LOOKS_PER_BOUND: u64 = 64;

@@ -7,9 +7,9 @@ use crate::system::hooks::Traits;
 use crate::system::runnable::Description;
 use crate::system::shorthands::Shorthands;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, UnknownBug};
-use squall_scenario::harness::FOR_CLAIMED_PROGRESS;
 use squall_scenario::scenario::{
-    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, find_successor, nearest,
+    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, FOR_CLAIMED_PROGRESS, KnownNames, Model, Setting, UnknownScenario,
+    find_successor, nearest,
 };
 use std::fmt;
 

@@ -14,8 +14,7 @@ use crate::system::hooks::{Origin, Traits};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
-use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
-use squall_scenario::scenario::Scenario;
+use squall_scenario::scenario::{Scenario, find_untestable_catching_up, find_untestable_progress};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 /// In the order of registration, so the default system is first.

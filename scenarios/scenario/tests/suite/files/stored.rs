@@ -2,8 +2,9 @@
 
 use crate::HEAD;
 use raft_kv::known;
-use squall_scenario::harness::{parse_of_capsule, to_source};
-use squall_scenario::scenario::{KnownNames, Setting, SettingValue, has_key, keys, parse, parse_stored};
+use squall_scenario::scenario::{
+    KnownNames, Setting, SettingValue, has_key, keys, parse, parse_of_capsule, parse_stored, to_source,
+};
 
 #[test]
 fn a_written_scenario_has_every_key_of_its_sections() {
