@@ -11,7 +11,7 @@ use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Durability, Workload};
-use squall_scenario::harness::HostedProcess;
+use squall_scenario::scenario::HostedProcess;
 use squall_scenario::mixing::register_mixer;
 use std::rc::Rc;
 use std::sync::Arc;

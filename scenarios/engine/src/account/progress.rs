@@ -7,8 +7,7 @@ use serde::Serialize;
 use squall_base::counts::counted;
 use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_run::run::activity::{Activity, Counter};
-use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
-use squall_scenario::scenario::{Scenario, Verdict};
+use squall_scenario::scenario::{Scenario, Verdict, find_untestable_catching_up, find_untestable_progress};
 
 /// A scenario that is made for its demand tests it in most runs. Fewer than this may all miss it by chance.
 const RUNS_ENOUGH: u64 = 20;

@@ -18,8 +18,7 @@ use squall_run::run::registry;
 use squall_run::setup::Parameters;
 use squall_run::system::UnknownBug;
 use squall_run::workloads::script::Script;
-use squall_scenario::harness::{ScenarioSource, parse_of_capsule};
-use squall_scenario::scenario::{Flip, Flips, Model, Scenario, ScenarioError};
+use squall_scenario::scenario::{Flip, Flips, Model, Scenario, ScenarioError, ScenarioSource, parse_of_capsule};
 use std::sync::Arc;
 
 /// The format that this version reads and writes.

@@ -35,8 +35,7 @@ use squall_run::setup::Parameters;
 use squall_run::system::PlantedBug;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::{binding, panics};
-use squall_scenario::harness::{ScenarioSource, to_source};
-use squall_scenario::scenario::{self, Scenario};
+use squall_scenario::scenario::{self, Scenario, ScenarioSource, to_source};
 use squall_scenario::swarm;
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@ use squall_base::recorded_scenario::RecordedScenario;
 use squall_run::run::registry;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{Cut, PROCESS};
-use squall_scenario::harness::to_source;
+use squall_scenario::scenario::to_source;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

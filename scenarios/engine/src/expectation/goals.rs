@@ -3,8 +3,7 @@
 use super::Rate;
 use simulator::FaultClass;
 use squall_run::situations::Situation;
-use squall_scenario::harness::DiskDefaults;
-use squall_scenario::scenario::{Fault, FaultKind, Fires, Scenario, When};
+use squall_scenario::scenario::{DiskDefaults, Fault, FaultKind, Fires, Scenario, When};
 
 /// A coverage goal with its expected rate.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -19,8 +19,7 @@ pub use tags::tags;
 use crate::tally::Tally;
 use squall_run::situations::Situation;
 use squall_run::verdict::{Failure, FailureKind};
-use squall_scenario::harness;
-use squall_scenario::scenario::{self, Ineffective, Rate, Scenario, Verdict};
+use squall_scenario::scenario::{self, Ineffective, Rate, Scenario, Verdict, idle_after_runs, numbered};
 
 /// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
 ///
@@ -81,7 +80,7 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     }
     // What cannot have an effect is a finding after any number of runs.
     let has_crashed = tally.exposure.count(simulator::FaultClass::Crash) > 0;
-    let ineffective = harness::idle_after_runs(scenario, has_crashed);
+    let ineffective = idle_after_runs(scenario, has_crashed);
     for part in &ineffective {
         let failure = describe_ineffective(scenario, part);
         // Several parts may be about one subject, which is reported once.
@@ -167,7 +166,7 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
         }
         Goal::Fault(number) => {
             let kind = scenario.faults[number].kind.name();
-            let fault = harness::numbered("fault", number);
+            let fault = numbered("fault", number);
             // A warning about one of this fault's keys may say why it had no effect.
             let own = format!("fault.{number}.");
             let warning = scenario::find_warnings(scenario)

@@ -9,8 +9,7 @@ use simulator::{ClientId, CutId, DecisionScope, Duration, Endpoint, FaultAction,
 use squall_run::operation::Operation;
 use squall_run::setup::Parameters;
 use squall_run::workloads::tasks::Tasks;
-use squall_scenario::harness::raise_progress_bound;
-use squall_scenario::scenario::{Choice, Damage};
+use squall_scenario::scenario::{Choice, Damage, raise_progress_bound};
 use std::sync::Arc;
 
 /// The shortest fault phase that a scenario may have, in nanoseconds.

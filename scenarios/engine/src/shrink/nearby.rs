@@ -15,8 +15,7 @@ use crate::capsule::Capsule;
 use simulator::{DecisionScope, DecisionSource, Decisions, Ratio, Stream, Topic};
 use squall_run::run::{RunOptions, RunReport, guarded};
 use squall_run::workloads::tasks::Tasks;
-use squall_scenario::harness::raise_progress_bound;
-use squall_scenario::scenario::{Choice, Scenario};
+use squall_scenario::scenario::{Choice, Scenario, raise_progress_bound};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 

@@ -6,8 +6,7 @@
 
 use super::change::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
-use squall_scenario::harness::raise_progress_bound;
-use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log};
+use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log, raise_progress_bound};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
 pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {

@@ -5,8 +5,7 @@
 
 use simulator::Ratio;
 use squall_run::binding::traits_of;
-use squall_scenario::harness::raise_progress_bound;
-use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log};
+use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log, raise_progress_bound};
 
 /// The longest `time.settle` that a scenario can have.
 const SETTLE_MAX: u64 = 600_000_000_000;
