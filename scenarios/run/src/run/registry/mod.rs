@@ -14,8 +14,7 @@ use crate::system::hooks::{Origin, Traits};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
-use squall_scenario::harness::{find_untestable_catching_up, find_untestable_progress};
-use squall_scenario::scenario::Scenario;
+use squall_scenario::scenario::{Scenario, find_untestable_catching_up, find_untestable_progress};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 /// In the order of registration, so the default system is first.
@@ -98,13 +97,6 @@ pub(super) fn runner(scenario: &Scenario) -> &'static dyn Runner {
     let name = scenario.known.system;
     find_runner(scenario)
         .unwrap_or_else(|| panic!("the system `{name}` is not registered in this program: see `squall::register`"))
-}
-
-/// Returns the share of a sweep's seeds that a system has declared for one of its scenarios.
-pub(super) fn find_share(system: &str, scenario: &str) -> Option<u32> {
-    let shares = look_up(system)?.shares;
-    let (_, share) = shares.iter().find(|(name, _)| *name == scenario)?;
-    Some(*share)
 }
 
 /// Returns whether some system has this property, and all that have it call it a conformance check.
