@@ -1,4 +1,4 @@
-//! What users may see of `checker-history`.
+//! What the checks use of `checker-history`.
 
 pub use checker_history::{
     Atom, ClientName, Clock, DISTURBANCES_MAX, Disturbance, History, Import, LIST_DEPTH_MAX, List, ListId, Note,

@@ -13,8 +13,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use crate::sort;
-use checker_core::internal::PackedAtom;
-use checker_core::internal::{Access, Hint, access, accesses};
+use checker_core::internal::{Access, Hint, PackedAtom, access, accesses};
 
 /// The virtual transaction that wrote the initial state.
 pub(super) const START: u32 = 0;

@@ -10,8 +10,7 @@ use squall_hosting::settings::SOAK;
 use squall_hosting::workload::settings::{
     CAS, COMMITS, CONVERGE, ISOLATION, RATE, read_number, read_optional, read_word,
 };
-use squall_hosting::workload::{self, Service};
-use squall_hosting::workload::{DURABLE, Durability};
+use squall_hosting::workload::{self, DURABLE, Durability, Service};
 use squall_run::binding::{self, Origin};
 use squall_run::prelude::*;
 use squall_run::setup::Parameters;

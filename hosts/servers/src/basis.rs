@@ -3,9 +3,9 @@
 
 use crate::file::{File, Phase};
 use simulator::{Exposure, FaultClass};
-use std::collections::BTreeSet;
 use squall_run::run::activity::{Activity, Basis, Counter};
 use squall_scenario::scenario::Scenario;
+use std::collections::BTreeSet;
 
 /// With fewer operations of a kind, a run says nothing about how they fare.
 const OPERATIONS_MIN: u64 = 4;

@@ -6,11 +6,11 @@ use crate::settings::{FILE, IMAGES};
 use squall_base::counts::counted;
 use squall_base::names::intern;
 use squall_base::plain;
-use squall_hosting::workload;
 use squall_engine::internal::capsule::system_text;
+use squall_hosting::workload;
+use squall_run::binding::Origin;
 use squall_run::prelude::SettingValue;
 use squall_scenario::scenario::{Fault, FaultKind, Scenario};
-use squall_run::binding::Origin;
 
 /// A run's kernels share one file in memory, which has room for this many.
 const MACHINES_MAX: u32 = 126;

@@ -12,9 +12,9 @@ use squall_hosting::hosted::MachineContext;
 use squall_linux::Reading;
 use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
+use squall_run::verdict::Failure;
 use std::io;
 use std::rc::Rc;
-use squall_run::verdict::Failure;
 
 /// The servers get this long to see the connections of the last test close.
 const AFTER_LAST_TEST: Duration = Duration::from_millis(500);

@@ -4,11 +4,11 @@
 
 use crate::endings::place_on;
 use simulator::NodeId;
+use squall_engine::internal::account::NOT_EXERCISED;
 use squall_hosting::endings::quote_output_tail;
 use squall_linux::JobId;
-use std::collections::BTreeMap;
-use squall_engine::internal::account::NOT_EXERCISED;
 use squall_run::verdict::{Failure, FailureKind};
+use std::collections::BTreeMap;
 
 #[derive(Clone, Default)]
 pub(crate) struct Dependencies {

@@ -1,11 +1,11 @@
 //! A disk that no fault reaches, and whose syncs take no time. Clients have one, and so do nodes until a run begins.
 
+use simulator::internal::volume::{Drive, SyncEnding};
 use simulator::{DiskConfig, DiskEffect, DiskModel, FaultClass, Ratio, Stream, SyncToken, Time, Topic};
 use squall_fs::{Controller, Directory, Entry, Extent, FileError, Files, Opening, REGULAR, Volume};
 use std::pin::pin;
 use std::sync::PoisonError;
 use std::task::{Context, Poll, Waker};
-use simulator::internal::volume::{Drive, SyncEnding};
 
 /// Only a machine's own user gets access, which satisfies programs that guard their keys.
 const PLAIN_MODE: u32 = 0o600;

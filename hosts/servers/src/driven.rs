@@ -3,25 +3,24 @@
 //! If it exits or hangs, the outcome of its request is unknown, and it is started again. If its reply is malformed, the
 //! run is inconclusive. If it crashes, the run fails: the library that it calls is under test too.
 
-use crate::endings;
 use crate::file::Command;
 use crate::machine::Machine;
-use crate::replies;
 use crate::servers::{Ending, find_excuse_of_client};
+use crate::{endings, replies};
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Duration, NodeId, Time};
 use squall_base::plain;
+use squall_engine::internal::account::NOT_EXERCISED;
 use squall_hosting::endings::{Crash, JobEnd, describe_exit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::workload::protocol::is_result;
 use squall_hosting::workload::to_answer;
 use squall_linux::JobId;
-use std::sync::Once;
-use squall_engine::internal::account::NOT_EXERCISED;
 use squall_run::binding;
 use squall_run::system::caller::Outcome;
 use squall_run::verdict::{Failure, FailureKind};
+use std::sync::Once;
 
 pub(crate) const JOB: JobId = 0;
 const NAME: &str = "client";

@@ -5,6 +5,7 @@ use crate::setup::Setup;
 use simulator::{Endpoint, NodeId};
 use squall_base::{plain, shell};
 use squall_fs::{Directory, Entry, Files, REGULAR, Volume};
+use squall_run::binding;
 use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::fs;
@@ -12,7 +13,6 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
-use squall_run::binding;
 
 /// The part of a mode that says what kind of file it is.
 const KIND: u32 = 0o170_000;

@@ -9,17 +9,17 @@ use simulator::Endpoint;
 use simulator::trace::{EventLine, HeldLines, TraceSink};
 use squall_base::names::PROCESS;
 use squall_base::plain;
+use squall_engine::internal::account::describe_timer;
 use squall_linux::{BadLoop, Kernel, KnownLoop, KnownLoops, Loop, Remedy};
+use squall_run::run::RunReport;
+use squall_run::run::activity::Basis;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_run::{binding, watchdog};
+use squall_scenario::scenario::{Scenario, SettingValue};
 use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use squall_engine::internal::account::describe_timer;
-use squall_run::run::RunReport;
-use squall_run::run::activity::Basis;
-use squall_scenario::scenario::{Scenario, SettingValue};
-use squall_run::{binding, watchdog};
-use squall_run::verdict::{Failure, FailureKind};
 
 /// Each loop costs one, after a wait for the whole limit on computing.
 const RESTARTS_MAX: usize = 16;

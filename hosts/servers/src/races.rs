@@ -4,11 +4,11 @@ use crate::file::File;
 use crate::settings::HOLDS;
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_linux::{Injection, Kernel, Races};
+use squall_run::run::activity::{Activity, Basis};
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::{Scenario, SettingValue};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use squall_run::run::activity::{Activity, Basis};
-use squall_scenario::scenario::{Scenario, SettingValue};
-use squall_run::verdict::Failure;
 
 const MAY_CHECK_ITSELF: &str = "This run has put breakpoints into the servers' code. If a program checks its own \
                                 code, set `system.holds = false`.";

@@ -2,8 +2,8 @@
 
 use crate::file::File;
 use crate::secrets;
-use squall_linux::{Fact, Observation};
 use squall_engine::internal::real_files::{self, Found};
+use squall_linux::{Fact, Observation};
 
 /// Notes the processor, and the program that the `PATH` has for each name in a command.
 pub(crate) fn begin_run(file: &File) {

@@ -13,11 +13,11 @@ use simulator::{Endpoint, NodeId};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Incidents;
 use squall_linux::{JobId, Observation};
+use squall_run::run::activity::{Activity, Basis, Counter};
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::Scenario;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
-use squall_run::run::activity::{Activity, Basis, Counter};
-use squall_scenario::scenario::Scenario;
-use squall_run::verdict::{Failure, FailureKind};
 
 pub(crate) const ASSERTION: &str = "assertion";
 /// The properties that a scenario can leave out.

@@ -13,17 +13,17 @@ use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
 use crate::{loops, secrets, shown, verdict};
+use simulator::internal::supervisor::{Order, Restart};
 use simulator::{Endpoint, Exposure, Topic};
 use squall_fs::{FileError, Volume};
 use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};
 use squall_hosting::network::Network;
-use std::cell::RefCell;
-use std::rc::Rc;
-use simulator::internal::supervisor::{Order, Restart};
 use squall_run::prelude::*;
 use squall_run::run::activity::Activity;
 use squall_run::system::caller::Outcome;
 use squall_run::verdict::Failure;
+use std::cell::RefCell;
+use std::rc::Rc;
 
 /// The nanoseconds by which a node may be late to read a connection after a pause.
 const LATE_READ_MAX: u64 = 50_000_000;

@@ -6,18 +6,18 @@
 use crate::boot::cache;
 use crate::boot::progress::Progress;
 use crate::{dump, loops};
+use simulator::internal::pulse::Pulse;
 use simulator::trace::TraceSink;
 use squall_base::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
+use squall_engine::internal::real_files::{self, FilesRead};
 use squall_linux::with_shared_traps;
+use squall_run::run::Steering;
+use squall_run::run::sandbox::{Job, JobResult, Sandbox};
+use squall_run::watchdog;
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use simulator::internal::pulse::Pulse;
-use squall_engine::internal::real_files::{self, FilesRead};
-use squall_run::run::Steering;
-use squall_run::run::sandbox::{Job, JobResult, Sandbox};
-use squall_run::watchdog;
 
 /// How often the watchdog is told how far a run has come.
 const TICK: Duration = Duration::from_millis(20);

@@ -1,15 +1,15 @@
 //! The keys of `[system]`, and the other names that a scenario of real servers may use.
 
 use simulator::{DiskEffect, FaultClass};
+use squall_engine::internal::capsule::system_text;
+use squall_engine::internal::machine;
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, SOAK, TASK_DELAYS};
 use squall_hosting::workload::{self, Durability};
-use std::sync::LazyLock;
-use squall_engine::internal::capsule::system_text;
+use squall_run::situations::Situation;
 use squall_scenario::scenario::SettingValue::{self, Number};
 use squall_scenario::scenario::{KnownNames, Scenario, Setting};
-use squall_run::situations::Situation;
-use squall_engine::internal::machine;
 use squall_scenario::swarm;
+use std::sync::LazyLock;
 
 /// A stored run has this, so that a replay can say whether the file has changed.
 pub(crate) const FILE: Setting = Setting::text(

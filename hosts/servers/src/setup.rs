@@ -3,20 +3,20 @@
 use crate::file::{File, Names};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
+use simulator::internal::supervisor::Restart;
 use simulator::{Duration, Endpoint, Time};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux;
 use squall_hosting::network::Network;
 use squall_linux::Launcher;
 use squall_net::addresses::{Directory, to_ip};
+use squall_run::prelude::Cluster;
+use squall_run::setup::Parameters;
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::{NamedChoices, Scenario};
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::io;
 use std::rc::Rc;
-use simulator::internal::supervisor::Restart;
-use squall_run::prelude::Cluster;
-use squall_scenario::scenario::{NamedChoices, Scenario};
-use squall_run::setup::Parameters;
-use squall_run::verdict::Failure;
 
 pub(crate) struct Setup {
     pub file: &'static File,

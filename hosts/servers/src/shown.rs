@@ -4,9 +4,9 @@
 
 use crate::file::File;
 use crate::secrets;
+use squall_run::verdict::Failure;
 use std::borrow::Cow;
 use std::cell::Cell;
-use squall_run::verdict::Failure;
 
 thread_local! {
     /// The system file of this thread's latest run. The mask of a trace is a plain function, which cannot hold it.

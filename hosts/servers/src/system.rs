@@ -11,18 +11,17 @@ use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
 use squall_hosting::workload::{self, Durability, Workload};
-use squall_scenario::scenario::HostedProcess;
-use squall_scenario::mixing::register_mixer;
-use std::rc::Rc;
-use std::sync::Arc;
-use squall_run::prelude::*;
-use squall_scenario::scenario::{self, Scenario};
 use squall_run::binding::list_given_overrides;
+use squall_run::prelude::*;
+use squall_run::run::registry;
+use squall_run::run::registry::Info;
 use squall_run::system::hooks::{Declaration, Origin, Traits};
 use squall_run::system::own_workload::OwnWorkload;
 use squall_run::system::runnable::Description;
-use squall_run::run::registry::Info;
-use squall_run::run::registry;
+use squall_scenario::mixing::register_mixer;
+use squall_scenario::scenario::{self, HostedProcess, Scenario};
+use std::rc::Rc;
+use std::sync::Arc;
 
 /// About how many runs a default sweep makes. For a small cluster that takes minutes.
 const RUNS: u64 = 100;

@@ -11,9 +11,9 @@ use crate::settings::{KNOWN, OVERRIDES};
 use simulator::{Endpoint, NodeId};
 use squall_base::names::intern;
 use squall_hosting::workload::settings::read_word;
-use std::sync::{Mutex, OnceLock, PoisonError};
 use squall_run::prelude::SystemShape;
 use squall_scenario::scenario::{self, KnownNames, Scenario, SettingValue};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 /// The file with one list of overrides.
 pub(crate) struct Variant {

@@ -1,22 +1,21 @@
 //! The end of a run: whether a pass rests on anything, whose fault a failure is, and what the nodes know of it.
 
-use crate::boot;
 use crate::driven::{describe_slow, describe_unserved};
 use crate::endings::TEST;
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
-use crate::{loops, races};
+use crate::{boot, loops, races};
+use simulator::internal::supervisor::Restart;
 use simulator::{Duration, NodeId};
 use squall_base::plain;
 use squall_base::signatures::covers;
+use squall_engine::internal::account::NOT_EXERCISED;
 use squall_fs::Volume;
 use squall_hosting::add_lines;
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::workload::Durability;
-use simulator::internal::supervisor::Restart;
-use squall_engine::internal::account::NOT_EXERCISED;
 use squall_run::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
 
 /// How many of each process's last lines the failure of a stalled cluster shows.

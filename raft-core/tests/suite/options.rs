@@ -3,8 +3,10 @@
 use crate::common::alone::{core, from_2};
 use crate::common::orders::{defaults, outputs, refused};
 use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
-use raft_core::{Body, Config, Configuration, EntryId, NodeId, Options, Outcome, Output, Refusal, RequestStamp, Role};
-use raft_core::{DurableState, Raft, Time};
+use raft_core::{
+    Body, Config, Configuration, DurableState, EntryId, NodeId, Options, Outcome, Output, Raft, Refusal, RequestStamp,
+    Role, Time,
+};
 
 /// Three nodes with the `options`, led by node 1.
 pub fn led(options: Options, configure: fn(&mut Config)) -> Cluster {

@@ -2,8 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde::ser::SerializeMap as _;
-use serde::ser::Serializer;
+use serde::ser::{SerializeMap as _, Serializer};
 use simulator::Exposure;
 use squall_base::names::intern;
 use squall_base::text::grouped;

@@ -1,7 +1,6 @@
 //! The items most often needed to implement a system: `use squall::prelude::*`.
 
-pub use crate::operation::objects;
-pub use crate::operation::{Command, Key, Operation, Reply, Store, Value};
+pub use crate::operation::{Command, Key, Operation, Reply, Store, Value, objects};
 pub use crate::records::Records;
 pub use crate::situations::{ServiceSignal, Situation, Sometimes};
 pub use crate::system::{

@@ -155,10 +155,12 @@ impl Thread {
     /// Returns whether its call ends when its process is stopped by a signal. signal(7) lists those that do. Any other
     /// goes on waiting after `SIGCONT`.
     pub(crate) fn is_interrupted_by_stop(&self) -> bool {
-        use libc::{SYS_accept, SYS_accept4, SYS_connect, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait};
-        use libc::{SYS_io_getevents, SYS_preadv2, SYS_pwritev2, SYS_read, SYS_readv, SYS_write, SYS_writev};
-        use libc::{SYS_recvfrom, SYS_recvmmsg, SYS_recvmsg, SYS_rt_sigtimedwait};
-        use libc::{SYS_sendfile, SYS_sendmmsg, SYS_sendmsg, SYS_sendto, SYS_splice};
+        use libc::{
+            SYS_accept, SYS_accept4, SYS_connect, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait, SYS_io_getevents,
+            SYS_preadv2, SYS_pwritev2, SYS_read, SYS_readv, SYS_recvfrom, SYS_recvmmsg, SYS_recvmsg,
+            SYS_rt_sigtimedwait, SYS_sendfile, SYS_sendmmsg, SYS_sendmsg, SYS_sendto, SYS_splice, SYS_write,
+            SYS_writev,
+        };
         let always = [
             SYS_epoll_wait,
             SYS_epoll_pwait,

@@ -19,7 +19,12 @@ const ORDINARY: [&str; 3] = ["clock-freeze", "clog-link", "swizzle-clog"];
 fn list_sources_naming(kind: &str) -> String {
     let output = Command::new("grep")
         .args(["-rliE", "--include=*.rs", "--exclude=tests.rs"])
-        .args(["--exclude-dir=tests", "--exclude-dir=test-support", "--exclude-dir=target", "--exclude-dir=.git"])
+        .args([
+            "--exclude-dir=tests",
+            "--exclude-dir=test-support",
+            "--exclude-dir=target",
+            "--exclude-dir=.git",
+        ])
         .arg(kind.replace('-', "[-_]?"))
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
         .output()

@@ -5,7 +5,6 @@ use super::bugs::{ServiceBug, mutate};
 use super::config::{Codec, Driving, NodeConfig};
 use super::contract::{Contract, FileUse};
 use super::footprint::Sizes;
-use super::frame;
 use super::liberties::{self, DiskEnds, Liberties};
 use super::log_file::{LogFile, Prefix, Rewritten};
 use super::mutant::{Mutant, restore_core};
@@ -15,8 +14,8 @@ use super::shared::{self, SharedCommand};
 use super::sound::sound;
 use super::storage::Storage;
 use super::store::{Command, Store, Written};
-use super::traced;
 use super::tracker::{CoreState, is_reported};
+use super::{frame, traced};
 use raft_core::{
     Answer, Content, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, Refusal, RequestId, Role,
     Snapshot, Time,

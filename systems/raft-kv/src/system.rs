@@ -1,11 +1,10 @@
 //! Connects the service to Squall's engine.
 
-use super::bugs;
 use super::config::{Codec, Driving, NodeConfig};
 use super::node::KvNode;
 use super::protocol::{Request, Response};
 use super::storage::VOUCH_AFTER;
-use super::{assumptions, benefits, liberties, limits, properties, recovery, scenarios};
+use super::{assumptions, benefits, bugs, liberties, limits, properties, recovery, scenarios};
 use checker::properties::PROPERTIES;
 use raft_core::{Body, Config, Options};
 use simulator::{Duration, LocalTime, NodeId};

@@ -6,10 +6,9 @@
 //! once it runs again. The bounds allow for a leader that reads its clock once per interval, and that skips a heartbeat
 //! within a quarter interval of another message.
 
-use super::PropertyInfo;
-use super::Timing;
 use super::ghost::Ghost;
 use super::violation::{PropertyResult, Step, span};
+use super::{PropertyInfo, Timing};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "heartbeat-pause",

@@ -14,11 +14,10 @@
 //! quorum that cannot hear it elects another, and connectivity is up to the network. Promises that a node made before a
 //! restart are covered by `lease-promise`.
 
-use super::PropertyInfo;
-use super::Timing;
 use super::ghost::Ghost;
 use super::names::names;
 use super::violation::{PropertyResult, Step, span};
+use super::{PropertyInfo, Timing};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "no-disruption",

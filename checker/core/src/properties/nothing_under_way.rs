@@ -8,10 +8,9 @@
 //! A counter that stays too high narrows the window until the next leader, or forever. Counters that are too low, and
 //! the limits themselves, are not checked.
 
-use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::names;
 use super::violation::{PropertyResult, Step};
+use super::{PropertyInfo, names};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "nothing-under-way",

@@ -1,7 +1,6 @@
 //! Errors in history files, worded for the person who has to fix the file.
 
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 /// A position in a file. Displays as `line 3, column 14 (byte 233)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

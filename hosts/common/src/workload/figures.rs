@@ -2,8 +2,7 @@
 //!
 //! The definitions are those of Maelstrom's `:servers :msgs-per-op` and of Jepsen's `:stable-latencies`.
 
-use super::Service;
-use super::Settings;
+use super::{Service, Settings};
 use checker::history::{Atom, History, Op, Operation, Output};
 use squall_base::text::{counted, span};
 use squall_run::run::activity::{Activity, Counter};

@@ -1,7 +1,6 @@
 //! Writes the clients' requests and responses as a history in the checker's terms.
 
-use super::Settings;
-use super::{Service, list_items, to_body, to_response};
+use super::{Service, Settings, list_items, to_body, to_response};
 use checker::history::{Clock, History, Op, Output, OwnedValue, Value as Atom};
 use serde_json::{Value, json};
 use squall_run::system::own_workload::OperationRecord;

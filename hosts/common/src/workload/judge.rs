@@ -1,8 +1,7 @@
 //! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
 
 use super::history::Exchange;
-use super::levels;
-use super::{Service, Workload, list_items};
+use super::{Service, Workload, levels, list_items};
 use checker::eventual;
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};

@@ -2,10 +2,9 @@
 //! became of each request in the ledger, from which the run's availability is computed.
 
 use super::failure::Fault;
-use super::grading;
 use super::ledger::Answer;
 use super::line::{Envelope, Line, parse_name};
-use super::{Ctx, Node, services, setup};
+use super::{Ctx, Node, grading, services, setup};
 use crate::maelstrom::schema;
 use crate::text::quote;
 use simulator::ClientId;

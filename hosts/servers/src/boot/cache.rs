@@ -10,21 +10,21 @@ use crate::secrets::{self, SentCredentials};
 use crate::setup::Setup;
 use crate::{loops, real_view};
 use simulator::LocalTime;
+use squall_engine::internal::machine::DATE;
+use squall_engine::internal::{machine, real_files};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_hosting::settings::TIMER_SLACK;
 use squall_linux::{KnownLoop, KnownLoops, Launcher, SavedMemory};
 use squall_net::sockets::LinkCopies;
+use squall_run::watchdog;
+use squall_scenario::scenario::{Setting, SettingValue};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io;
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
-use squall_engine::internal::machine::DATE;
-use squall_scenario::scenario::{Setting, SettingValue};
-use squall_engine::internal::{machine, real_files};
-use squall_run::watchdog;
 
 /// The runs of one boot come in a row, except for those whose clocks differ. A cluster can take hundreds of megabytes.
 const KEPT_MAX: usize = 2;

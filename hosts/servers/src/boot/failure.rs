@@ -9,11 +9,10 @@ use crate::servers::{Servers, Slot};
 use simulator::{Duration, Endpoint};
 use squall_base::names::{BOOT, MUST_NOT_HAPPEN};
 use squall_base::signatures::covers;
-use squall_hosting::add_lines;
-use squall_hosting::endings::KEEPS_RUNNING;
-use squall_hosting::endings::{describe_exit, quote_output_tail};
-use squall_linux::End;
 use squall_engine::internal::account::NOT_EXERCISED;
+use squall_hosting::add_lines;
+use squall_hosting::endings::{KEEPS_RUNNING, describe_exit, quote_output_tail};
+use squall_linux::End;
 use squall_run::verdict::{Failure, FailureKind};
 
 const STAY_IN_FOREGROUND: &str = "it must stay in the foreground, so turn off any option like `daemonize`. If it is \

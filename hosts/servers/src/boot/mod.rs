@@ -22,15 +22,15 @@ use crate::machine::Start;
 use crate::servers::{STARTING_FOR, Servers, Slot};
 use crate::setup::Setup;
 use failure::FailedBoot;
+use simulator::internal::pulse::Pulse;
 use simulator::{Client as _, ClientId, Duration, LocalTime, NodeId, Time, TraceEvent};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_linux::Reading;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::Setting;
 use std::rc::Rc;
 use world::{BootWorld, BootingClient, Machines, START_SPREAD};
-use simulator::internal::pulse::Pulse;
-use squall_scenario::scenario::Setting;
-use squall_run::verdict::{Failure, FailureKind};
 
 /// How long to wait for an instant at which no packet is on its way. After that TCP must send those again.
 const QUIET_WITHIN: Duration = Duration::from_millis(100);

@@ -17,8 +17,8 @@ use health::Probe;
 use project::{Condition, Project, Service};
 use section::{Section, join};
 use squall_base::{plain, shell};
-use std::collections::BTreeMap;
 use squall_scenario::scenario::{MAX_NODES, MAX_TEXT};
+use std::collections::BTreeMap;
 
 /// Leaves room for the line that names the schema.
 const FILE_BYTES_MAX: usize = MAX_TEXT / 4 - 256;

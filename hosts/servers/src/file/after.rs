@@ -2,8 +2,8 @@
 
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase};
-use std::collections::BTreeSet;
 use squall_scenario::scenario::nearest;
+use std::collections::BTreeSet;
 
 /// Something in a boot that can wait, and be waited for. The number is its place among its like in the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

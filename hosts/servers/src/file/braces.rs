@@ -7,8 +7,8 @@ use super::command::read_words;
 use super::escape::escape;
 use super::keys::NAMES;
 use super::section::{Mistake, Section, shown};
-use std::path::Path;
 use squall_scenario::scenario::nearest;
+use std::path::Path;
 
 /// What users write for each name, in lower case and without `_` and `-`.
 const SYNONYMS: [(&str, &str); 4] = [

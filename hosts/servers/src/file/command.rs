@@ -9,9 +9,9 @@ use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
+use squall_scenario::scenario::{NamedChoices, nearest};
 use std::path::Path;
 use toml::Value;
-use squall_scenario::scenario::{NamedChoices, nearest};
 
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
 

@@ -3,8 +3,8 @@
 use super::keys::NAMES;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
-use std::path::Path;
 use squall_scenario::scenario::nearest;
+use std::path::Path;
 
 /// The kernel makes up what lies in these.
 pub(super) const OF_KERNEL: [&str; 3] = ["dev", "proc", "sys"];

@@ -3,11 +3,11 @@
 use squall_hosting::programs::{SEARCH_PATHS, list_links};
 use squall_image::Image;
 use squall_linux::{Mounts, is_in_system_folder};
+use squall_scenario::scenario::NamedChoices;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use toml::{Table, Value};
-use squall_scenario::scenario::NamedChoices;
 
 /// What stands between a path and the rest of an argument or a variable.
 const SEPARATORS: [char; 6] = [' ', ':', '=', ',', '\'', '"'];

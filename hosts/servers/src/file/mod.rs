@@ -32,10 +32,10 @@ use regex_lite::Regex;
 use simulator::NodeId;
 use squall_base::plain;
 use squall_linux::Mounts;
+use squall_run::situations::Sometimes;
+use squall_scenario::scenario::{Place, ScenarioError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use squall_scenario::scenario::{Place, ScenarioError};
-use squall_run::situations::Sometimes;
 
 /// How many clients a run has unless the file says otherwise, and the most that start in a boot.
 pub(crate) const CLIENTS: u16 = 3;

@@ -7,11 +7,11 @@ use super::layout::Layout;
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Process, Readiness, Test, after, situations};
 use simulator::NodeId;
+use squall_scenario::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use toml::{Table, Value};
-use squall_scenario::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 
 /// Reads the text of the file at `path`. The error has its line and a remedy.
 pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> {

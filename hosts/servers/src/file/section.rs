@@ -3,8 +3,8 @@
 use super::keys::{Form, Key, NAME_BYTES_MAX, SECTIONS_MAX, TOP};
 use regex_lite::{Regex, RegexBuilder};
 use squall_base::plain;
-use toml::{Table, Value};
 use squall_scenario::scenario::nearest;
+use toml::{Table, Value};
 
 /// The most characters of the user's text that a message repeats.
 const SHOWN_MAX: usize = 80;

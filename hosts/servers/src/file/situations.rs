@@ -6,8 +6,8 @@ use super::{File, Process};
 use regex_lite::Regex;
 use simulator::DiskEffect;
 use squall_base::names::intern;
-use std::collections::BTreeSet;
 use squall_run::situations::{Situation, Sometimes};
+use std::collections::BTreeSet;
 
 /// The situations of one process.
 #[derive(Default)]

@@ -8,12 +8,12 @@ mod unknown;
 use crate::file::{File, Function};
 use simulator::{Ratio, Stream, Time, Topic};
 use squall_base::plain;
-use squall_linux::JobId;
-use std::collections::{BTreeMap, BTreeSet};
 use squall_engine::internal::account::NOT_EXERCISED;
+use squall_linux::JobId;
 use squall_run::run::activity::{Activity, Basis};
-use squall_scenario::scenario::{Fault, Fires, Scenario, When};
 use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::{Fault, Fires, Scenario, When};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// So many entries of each situation are reported in any run, which is enough for most faults and those of a search.
 const REPORTS_MIN: u64 = 300;

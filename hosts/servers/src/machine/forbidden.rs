@@ -6,8 +6,8 @@ use squall_base::names::MUST_NOT_HAPPEN;
 use squall_base::plain;
 use squall_hosting::add_lines;
 use squall_linux::JobId;
-use squall_scenario::scenario::Scenario;
 use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::Scenario;
 
 /// How many further lines are shown. They usually have the stack of an exception.
 const FURTHER_LINES_MAX: usize = 20;

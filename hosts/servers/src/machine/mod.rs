@@ -11,7 +11,10 @@ use crate::settings::is_durable;
 use crate::setup::Setup;
 use crate::{loops, races};
 use output::{EventOwner, Job};
+use simulator::internal::delays::Delays;
+use simulator::internal::volume::VOLUME_BYTES_MAX;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
+use squall_engine::internal::machine::Identity;
 use squall_fs::{Directory, FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
 use squall_hosting::hosted::MachineContext;
@@ -20,14 +23,11 @@ use squall_hosting::settings::{TASK_DELAYS, make_delays};
 use squall_linux::{Boot, JobId, Limit, PROVIDED_FILES, Reading, Rules};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
+use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
-use simulator::internal::delays::Delays;
-use simulator::internal::volume::VOLUME_BYTES_MAX;
-use squall_engine::internal::machine::Identity;
-use squall_run::verdict::Failure;
 
 /// What a sync of an ideal disk takes, in nanoseconds. Without any time, a program that only syncs would stop the
 /// clock.

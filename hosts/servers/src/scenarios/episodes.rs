@@ -5,11 +5,12 @@
 
 use super::{MILLISECOND, SECOND, millis, round};
 use crate::file::File;
-use simulator::Stream;
+use simulator::{StopSignal, Stream};
 use squall_hosting::workload::Durability;
 use squall_scenario::mixing::{Group, add_fault};
-use simulator::StopSignal;
-use squall_scenario::scenario::{DurationRange, Fault, FaultKind, Side, Signalling, Target, Trigger, When, Impaired, Impairment, Scenario};
+use squall_scenario::scenario::{
+    DurationRange, Fault, FaultKind, Impaired, Impairment, Scenario, Side, Signalling, Target, Trigger, When,
+};
 
 /// A long fault phase gets no more, and is left to its timers afterwards.
 const EPISODES_MAX: usize = 12;

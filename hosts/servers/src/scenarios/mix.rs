@@ -10,12 +10,12 @@ use crate::settings::{HOLDS, PARTIAL_IO};
 use simulator::{Ratio, Stream};
 use squall_hosting::settings::{RESETS, SOAK};
 use squall_hosting::workload::{Durability, keep_page_cache};
+use squall_run::run::activity::{Activity, Counter};
 use squall_scenario::fitting::list_paces;
 use squall_scenario::mixing::is_overridden;
+use squall_scenario::scenario::{self, Choice, Fault, FaultKind, Scenario, Setting, SettingValue, When};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
-use squall_run::run::activity::{Activity, Counter};
-use squall_scenario::scenario::{self, Choice, Fault, FaultKind, Scenario, Setting, SettingValue, When};
 
 /// The fault phase of a cluster's dense run, in its longest election timeouts: with episodes, and without.
 const ELECTIONS_WITH_EPISODES: u64 = 6;

@@ -12,13 +12,15 @@ mod tests;
 
 use crate::file::{self, File};
 use crate::settings::KNOWN;
-use simulator::Ratio;
+use simulator::{Ratio, StopSignal};
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_hosting::workload::{Durability, keep_page_cache};
 use squall_scenario::fitting::{Fitting, list_paces};
+use squall_scenario::scenario::{
+    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Flips, Scenario, Signalling, Target,
+    Trigger, When,
+};
 use toml::Value;
-use simulator::StopSignal;
-use squall_scenario::scenario::{self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Flips, Scenario, Signalling, Target, Trigger, When};
 
 /// All durations here are in nanoseconds, as in a scenario.
 const MILLISECOND: u64 = 1_000_000;

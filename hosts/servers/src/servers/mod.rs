@@ -32,11 +32,11 @@ use squall_hosting::hosted::MachineContext;
 use squall_linux::{End, JobId};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
+use squall_run::prelude::Obstacle;
+use squall_run::verdict::Failure;
 use state::{History, Life, State};
 use std::io;
 use std::rc::Rc;
-use squall_run::prelude::Obstacle;
-use squall_run::verdict::Failure;
 
 /// How long the end of a run waits for a process to get ready again.
 const READY_WITHIN: Duration = Duration::from_millis(15_000);

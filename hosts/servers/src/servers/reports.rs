@@ -7,13 +7,13 @@ use crate::dependencies;
 use crate::endings::{self, RecentCrash};
 use crate::machine::Machine;
 use crate::setup::Setup;
+use simulator::internal::supervisor::Restart;
 use simulator::{LocalTime, NodeId, Time};
 use squall_hosting::endings::{Cause, Crash, JobEnd};
 use squall_hosting::incidents::Excuse;
 use squall_hosting::panics::Origin;
 use squall_hosting::{GRACE, is_recent};
 use squall_linux::Reading;
-use simulator::internal::supervisor::Restart;
 use squall_run::verdict::{Failure, FailureKind};
 
 /// An event of a node.

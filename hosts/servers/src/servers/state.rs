@@ -10,9 +10,9 @@
 //! All times are on the node's monotonic clock, which faults do not step.
 
 use crate::endings::RecentCrash;
+use simulator::internal::supervisor::{Shutdown, StopSignal};
 use simulator::{Duration, LocalTime};
 use squall_linux::End;
-use simulator::internal::supervisor::{Shutdown, StopSignal};
 use squall_run::verdict::Failure;
 
 /// The state of a process.

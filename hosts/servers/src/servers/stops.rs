@@ -7,9 +7,9 @@ use super::judge::Ending;
 use super::state::{State, Step};
 use super::{Servers, Slot};
 use crate::machine::Machine;
+use simulator::internal::supervisor::{Order, Restart, Shutdown, StopSignal};
 use simulator::{Duration, LocalTime, Topic};
 use squall_hosting::hosted::MachineContext;
-use simulator::internal::supervisor::{Order, Restart, Shutdown, StopSignal};
 
 /// How long a process may take to shut down. Docker gives it as long.
 pub(super) const GRACE_PERIOD: Duration = Duration::from_millis(10_000);

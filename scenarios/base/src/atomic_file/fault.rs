@@ -3,11 +3,10 @@
 //! Nothing is injected until [`inject`] is called, once per process. The binary calls it for a hidden option that
 //! exists only in builds with planted bugs.
 
-use std::fmt;
-use std::io;
 use std::str::FromStr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fmt, io};
 
 /// The kind of system call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,8 +5,7 @@ mod order;
 
 use crate::error::{CliError, Done};
 use crate::parse;
-use crate::shared::args::processors;
-use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs, notice_single_seed};
+use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs, notice_single_seed, processors};
 use crate::shared::ending::EndedSweep;
 use crate::shared::publish::{Reports, announce};
 use crate::terminal::options::Global;

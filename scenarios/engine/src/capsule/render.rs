@@ -2,8 +2,7 @@
 //! is escaped in comments, which a control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
-use simulator::Stop;
-use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
+use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Stop, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
 use squall_scenario::scenario;

@@ -6,8 +6,7 @@
 use super::{Capsule, Recorded, is_same_digest};
 use crate::real_files::{self, Differences, FilesRead};
 use serde::{Deserialize, Serialize};
-use simulator::Digest;
-use simulator::{EventLine, TraceSink};
+use simulator::{Digest, EventLine, TraceSink};
 use squall_run::binding::find_declaration;
 use squall_run::run::{RunOptions, RunReport};
 use squall_run::watchdog;

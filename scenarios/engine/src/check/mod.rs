@@ -30,12 +30,11 @@
 mod kept;
 mod macros;
 
-use crate::Registered;
 use crate::capsule::Capsule;
 use crate::judge::{Evidence, Judgement, Policy, judge, list_omissions};
 use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
 use crate::tally::Tally;
-use crate::{account, divergence, expectation};
+use crate::{Registered, account, divergence, expectation};
 use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
 use squall_run::optimisation;
@@ -45,13 +44,12 @@ use squall_run::verdict::Failure;
 use squall_run::watchdog::{self, Cut, PoolOptions};
 use squall_scenario::scenario::{self, Scenario};
 use std::collections::BTreeSet;
-use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::slice;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use std::{fs, slice};
 
 /// The time limit for shrinking a failure. Somebody waits for the test, and the last passes gain little.
 const SHRINK_TIME: Duration = Duration::from_secs(6);

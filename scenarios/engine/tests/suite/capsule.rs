@@ -1,15 +1,13 @@
 //! A capsule must reproduce its seed's run, survive a round trip through its file, and report how a replay differs.
 
 use crate::load_builtin;
-use simulator::DecisionSource;
-use simulator::TraceEvent;
+use simulator::{DecisionSource, TraceEvent};
 use squall_engine::internal::capsule::*;
 use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::swarm;
 use squall_engine::system::PlantedBug;
-use squall_engine::verdict::Failure;
-use squall_engine::verdict::FailureKind;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_run::setup::Parameters;
 use std::sync::Arc;
 

@@ -3,8 +3,7 @@
 use crate::load_builtin;
 use squall_engine::internal::expectation::*;
 use squall_engine::internal::tally::Tally;
-use squall_engine::scenario::Scenario;
-use squall_engine::scenario::parse;
+use squall_engine::scenario::{Scenario, parse};
 use squall_engine::situations::Situation;
 use squall_engine::verdict::{Failure, FailureKind};
 

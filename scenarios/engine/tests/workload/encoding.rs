@@ -14,7 +14,7 @@ fn carry<T: Serialize>(name: &str, value: &T) -> Operation {
     };
     Operation::Own(OwnCommand {
         name: name.into(),
-        json: json,
+        json,
     })
 }
 

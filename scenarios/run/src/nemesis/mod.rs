@@ -28,8 +28,7 @@ pub use trigger::{PendingAction, Triggers};
 
 use checker::internal::sort;
 use lasting::Lasting;
-use simulator::Domain;
-use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
+use simulator::{Domain, Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Fault, FaultKind, HostedProcess, Scenario, Target, When};
 

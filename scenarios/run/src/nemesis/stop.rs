@@ -1,8 +1,7 @@
 //! Faults of the processes of a system file: which process a `stop` hits, and which nodes an upgrade does.
 
 use super::{Planner, translate_target};
-use simulator::Stop;
-use simulator::{FaultAction, NodeId, Time};
+use simulator::{FaultAction, NodeId, Stop, Time};
 use squall_scenario::scenario::{DurationRange, HostedProcess, Signalling, Target};
 
 impl Planner<'_> {

@@ -6,8 +6,7 @@ use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};
 use crate::system::Runnable;
 use serde::Serialize;
-use simulator::NodeId;
-use simulator::{Duration, SkipReason};
+use simulator::{Duration, NodeId, SkipReason};
 use squall_scenario::scenario::{FaultKind, Fires, Order, When, order_path};
 use std::fmt;
 

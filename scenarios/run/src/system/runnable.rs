@@ -7,8 +7,10 @@ use super::caller::Caller;
 use super::hooks::{HostHooks, ReplicationSizes, Traits};
 use super::own_workload::OwnWorkload;
 use super::shorthands::Shorthands;
-use super::{Assumptions, Cluster, Footprint, NodeProgress, NodeStatus, NotPlanted, Obstacle, OwnProperty};
-use super::{PlantedBug, Reporter, Steadiness, Survivors, SystemShape};
+use super::{
+    Assumptions, Cluster, Footprint, NodeProgress, NodeStatus, NotPlanted, Obstacle, OwnProperty, PlantedBug, Reporter,
+    Steadiness, Survivors, SystemShape,
+};
 use crate::operation::Operation;
 use crate::situations::{Situation, Sometimes};
 use serde::Serialize;

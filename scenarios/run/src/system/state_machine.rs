@@ -4,8 +4,10 @@ use super::caller::Caller;
 use super::hooks::{HostHooks, ReplicationSizes, Traits};
 use super::own_workload::OwnWorkload;
 use super::runnable::{Description, Inspector, Runnable};
-use super::{Answer, Assumptions, Attempt, Cluster, ConfigOf, Footprint, NodeProgress, NodeStatus, Obstacle};
-use super::{OwnProperty, PlantedBug, Reporter, ResponseOf, Steadiness, Survivors, System};
+use super::{
+    Answer, Assumptions, Attempt, Cluster, ConfigOf, Footprint, NodeProgress, NodeStatus, Obstacle, OwnProperty,
+    PlantedBug, Reporter, ResponseOf, Steadiness, Survivors, System,
+};
 use crate::operation::Operation;
 use serde::Serialize;
 use simulator::{ClientContext, ClientId, ClientOf, Duration, LocalTime, NodeId};

@@ -1,14 +1,10 @@
 //! The sections that a file has at most once, each with the function that declares its keys.
 
 use crate::keys::blank::blank_scenario;
-use crate::keys::expect;
 use crate::keys::pass::{Described, Keys, list_names};
 use crate::keys::retired::list_retired;
-use crate::keys::swarm;
-use crate::keys::time;
 use crate::keys::weights::NameCache;
-use crate::keys::workload;
-use crate::keys::world;
+use crate::keys::{expect, swarm, time, workload, world};
 use crate::spec::known::KnownNames;
 use crate::spec::scenario::Scenario;
 use crate::syntax::error::Result;

@@ -7,9 +7,8 @@
 use crate::features::{Feature, exclusion, triple_exclusion};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Swarm;
-use crate::swarm::design;
 use crate::swarm::draws::Draws;
-use crate::swarm::suited;
+use crate::swarm::{design, suited};
 
 /// A feature or a fault class.
 #[derive(Clone, Debug)]

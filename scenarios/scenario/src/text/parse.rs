@@ -7,10 +7,8 @@ use crate::spec::scenario::{GivenOverrides, Scenario};
 use crate::syntax::document;
 use crate::syntax::error::{Problem, ReadError, Result, ScenarioError, SourceMark};
 use crate::syntax::section::Section;
-use crate::text::alternatives;
 use crate::text::read::read_swarm;
-use crate::text::rerated;
-use crate::text::skip;
+use crate::text::{alternatives, rerated, skip};
 
 /// Parses and validates a scenario. `source_name` identifies it in errors: a file path or the name of a built-in.
 ///

@@ -3,8 +3,7 @@
 use crate::to_overrides;
 use raft_kv::find;
 use squall_run::verdict::RECOVERS;
-use squall_scenario::scenario::{self, FaultKind, Flip, Operator, Scenario, SettingValue, log};
-use squall_scenario::scenario::{Choice, parse};
+use squall_scenario::scenario::{self, Choice, FaultKind, Flip, Operator, Scenario, SettingValue, log, parse};
 use squall_scenario::swarm::*;
 
 fn swarm(overrides: &[(&str, &str)]) -> Scenario {

@@ -4,8 +4,7 @@
 //! an ordinary, smaller scenario.
 
 use serde::{Serialize, Serializer};
-use simulator::Domain;
-use simulator::FaultClass;
+use simulator::{Domain, FaultClass};
 use squall_run::recovery::RECOVERS;
 use squall_run::run::LINEARIZABLE;
 use squall_scenario::scenario::{Choice, DurationRange, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};

@@ -9,8 +9,10 @@
 use super::job_queue::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
 use super::schedule::{Job, Schedule};
-use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun};
-use super::{build_report, has_reached_max_fail};
+use super::{
+    Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun, build_report,
+    has_reached_max_fail,
+};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
 use squall_base::deadlines;

@@ -7,9 +7,8 @@
 //! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
 //! with one *signature*, the name of a failure.
 
-use super::named_counts;
 use super::variants::Variant;
-use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
+use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail, named_counts};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};

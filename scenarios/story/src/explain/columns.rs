@@ -3,9 +3,8 @@
 //! A *step* is a trigger, its *root*, with all that a node did in response. A *row* is the index of an event, and a
 //! *lane* that of a node or client. `scene.tells` says which kinds of state the nodes report.
 
-use super::phrases;
 use super::steps::{Steps, listed};
-use super::{FEW_NODES, Row, Scene};
+use super::{FEW_NODES, Row, Scene, phrases};
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};

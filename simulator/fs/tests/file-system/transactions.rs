@@ -25,8 +25,10 @@ enum Step {
     FsyncOf(&'static str),
     FdatasyncOf(&'static str),
 }
-use Step::{Append, Fdatasync, FdatasyncOf, FillReserved, Fsync, FsyncOf, Overwrite, Rename, Store};
-use Step::{SyncRange, SyncRangeAndInode};
+use Step::{
+    Append, Fdatasync, FdatasyncOf, FillReserved, Fsync, FsyncOf, Overwrite, Rename, Store, SyncRange,
+    SyncRangeAndInode,
+};
 
 async fn carry_out(step: Step, files: &Files, wal: &Handle) {
     let entry = Entry::File(wal.clone());

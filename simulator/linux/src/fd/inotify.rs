@@ -8,8 +8,9 @@ use crate::copy::Copier;
 use crate::fs::path::strip_folder;
 use crate::fs::spelling;
 use crate::outcome::{Outcome, require};
-use libc::{IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR};
-use libc::{IN_MOVE_SELF, IN_MOVED_FROM, IN_MOVED_TO};
+use libc::{
+    IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR, IN_MOVE_SELF, IN_MOVED_FROM, IN_MOVED_TO,
+};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};

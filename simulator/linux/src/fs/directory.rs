@@ -1,8 +1,7 @@
 //! Lists a directory: what the simulated disk has there, and then what the node sees beside that.
 
-use super::Vfs;
 use super::status::show_inode;
-use super::{Folder, proc};
+use super::{Folder, Vfs, proc};
 use squall_fs::Listed;
 
 /// The entries that are not on the simulated disk are numbered from here on.

@@ -10,8 +10,7 @@ use super::path::strip_folder;
 use super::real::is_in_system_folder;
 use rustix::io::Errno;
 use std::borrow::Cow;
-use std::fs;
-use std::io;
+use std::{fs, io};
 
 /// The folder that holds all mounts.
 const TOP: &str = "/squall";

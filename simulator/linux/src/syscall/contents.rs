@@ -8,8 +8,7 @@ use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::outcome::{Outcome, fail, require, unsupported};
 use rustix::io::Errno;
-use squall_fs::Entry;
-use squall_fs::Extent;
+use squall_fs::{Entry, Extent};
 
 const WRITE: i32 = libc::SYNC_FILE_RANGE_WRITE as i32;
 const WAIT_BEFORE: i32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE as i32;

@@ -2,12 +2,11 @@
 //!
 //! The dispatch, the filter of the tracer and the manual's page all come from it.
 
-use super::arguments;
 use super::caller::Caller;
 use super::users::NO_SANDBOX;
-use super::{aio, process, signals, socket_options, sockets, status, time, timers, users, wait};
 use super::{
-    clone, contents, copy, descriptors, exec, futex, inotify, io, locks, machine, memory, messages, names, open, poll,
+    aio, arguments, clone, contents, copy, descriptors, exec, futex, inotify, io, locks, machine, memory, messages,
+    names, open, poll, process, signals, socket_options, sockets, status, time, timers, users, wait,
 };
 use crate::outcome::{Effect, Outcome};
 use rustix::io::Errno;
@@ -470,8 +469,10 @@ pub(crate) fn name_call(number: i64) -> &'static str {
 
 /// Returns whether a call is meant to create, move or remove a name.
 pub(super) fn changes_names(number: i64) -> bool {
-    use libc::{SYS_link, SYS_linkat, SYS_mkdir, SYS_mkdirat, SYS_rmdir, SYS_symlink, SYS_symlinkat};
-    use libc::{SYS_rename, SYS_renameat, SYS_renameat2, SYS_unlink, SYS_unlinkat};
+    use libc::{
+        SYS_link, SYS_linkat, SYS_mkdir, SYS_mkdirat, SYS_rename, SYS_renameat, SYS_renameat2, SYS_rmdir, SYS_symlink,
+        SYS_symlinkat, SYS_unlink, SYS_unlinkat,
+    };
     let creating = [SYS_mkdir, SYS_mkdirat, SYS_link, SYS_linkat, SYS_symlink, SYS_symlinkat];
     let others = [
         SYS_rename,

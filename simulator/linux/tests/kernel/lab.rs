@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 use simulator::internal::delays::Delays;
-use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
-use simulator::{Time, WorldConfig};
+use simulator::{
+    ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken, Time, WorldConfig,
+};
 use squall_fs::{Controller, Device, Volume, VolumeCopy};
 use squall_linux::{Boot, Destination, End, Host, Identity, Kernel, Launcher, ProcessInfo, Reading, Rules, Suspicion};
 use squall_net::addresses::Directory;

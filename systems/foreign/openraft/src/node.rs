@@ -3,9 +3,8 @@
 use crate::host::{Host, Io};
 use crate::log::Stored;
 use crate::network::{self, Calls, Message};
-use crate::observer;
+use crate::{observer, service};
 use crate::runtime::Executor;
-use crate::service;
 use crate::settings::{Mutant, Settings};
 use crate::types::{Raft, Types};
 use openraft::async_runtime::WatchReceiver;

@@ -5,10 +5,9 @@
 //!
 //! In `kv-log 1` a record had no number, and the snapshot was in the log. That is read, and rewritten at the start.
 
-use super::Owner;
 use super::files::{Draft, Folder};
 use super::records::{self, Records};
-use super::witness;
+use super::{Owner, witness};
 use raft_core::{DurableState, Entry, EntryId, HardState, Index, NodeId, Persist, Snapshot, WriteId};
 use serde::{Deserialize, Serialize};
 use std::io::{self, Error};

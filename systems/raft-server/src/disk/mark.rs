@@ -9,9 +9,8 @@
 //!
 //! The file has two slots, on pages of their own, which are written in turns. A power cut can spoil only the newer.
 
-use super::Owner;
 use super::files::{Folder, InPlace};
-use super::records;
+use super::{Owner, records};
 use raft_core::{DurableState, HardState, Index};
 use serde::{Deserialize, Serialize};
 use std::io;

@@ -1,8 +1,7 @@
 //! Enabling a subset of the properties: the others are ignored, and no broken stream makes the ghost state panic.
 
 use super::super::PROPERTIES;
-use super::{Feed, Observation, applied, booted, entry, role};
-use super::{Properties, Role};
+use super::{Feed, Observation, Properties, Role, applied, booted, entry, role};
 
 /// Three nodes, with only the properties in `names` enabled.
 fn holding(names: &[&str]) -> Feed {

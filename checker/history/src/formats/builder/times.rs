@@ -9,8 +9,7 @@ use crate::formats::edn::Form;
 use crate::formats::error::{HistoryError, Place};
 use crate::formats::options::TimeUnit;
 use crate::formats::text::form::word;
-use crate::import::LineNames;
-use crate::import::Note;
+use crate::import::{LineNames, Note};
 
 /// The decimal places of a [`Moment`].
 const PLACES: i32 = 18;

@@ -18,8 +18,7 @@ mod linking;
 mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
-use crate::guest::BUILD;
-use crate::guest::NodeContext;
+use crate::guest::{BUILD, NodeContext};
 use host::{Port, State};
 use squall_base::plain;
 use stack::Stack;

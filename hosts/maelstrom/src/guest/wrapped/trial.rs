@@ -6,8 +6,7 @@
 
 use super::rehearsal::{Rehearsal, rehearse};
 use super::{Invocation, Program};
-use crate::guest::NATIVE;
-use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, confinement, lockstep};
+use crate::guest::{Clocks, Ending, Guest as _, NATIVE, Output, Stop, confinement, lockstep};
 use squall_base::plain;
 use squall_engine::internal::machine::Identity;
 use std::sync::Arc;

@@ -5,11 +5,11 @@ use super::super::state::Step;
 use super::super::stops::GRACE_PERIOD;
 use super::*;
 use crate::endings::RecentCrash;
+use simulator::internal::supervisor::Shutdown;
 use squall_hosting::GRACE;
 use squall_hosting::endings::FatalSignal;
 use squall_hosting::workload::Durability;
 use squall_linux::Connection;
-use simulator::internal::supervisor::Shutdown;
 
 const MANUAL: &str = include_str!("../../../../../docs/reference/verdicts.md");
 

@@ -1,7 +1,6 @@
 //! The harness's turn, while all tasks wait: it delivers what has arrived, and carries out what the tasks have done.
 
-use super::Owner;
-use super::delays;
+use super::{Owner, delays};
 use crate::machine::Machine;
 use crate::machine::packet::Packet;
 use crate::os::Os;

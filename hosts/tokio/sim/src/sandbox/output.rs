@@ -6,8 +6,7 @@
 //! A sweep or a shrinker makes thousands of runs, so the parent shows only the first lines. It shows them on standard
 //! error, since standard output may be JSON.
 
-use crate::labels;
-use crate::lock;
+use crate::{labels, lock};
 use squall_base::counts::grouped;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, Write};

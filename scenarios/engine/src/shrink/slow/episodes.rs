@@ -4,8 +4,7 @@
 //! or two. A wrong guess is cheap, because its run is short.
 
 use super::stretches::Stretches;
-use super::timeline;
-use super::{Evidence, holds, noise};
+use super::{Evidence, holds, noise, timeline};
 use crate::capsule::Capsule;
 use crate::shrink::change::{Edit, MILLISECOND, changed, rename};
 use crate::shrink::periods::{Period, list_periods};

@@ -1,9 +1,8 @@
 //! Removes time from a slow run: the gaps between its faults and operations.
 
-use super::Evidence;
 use super::episodes::list_episodes;
 use super::stretches::Stretches;
-use super::timeline;
+use super::{Evidence, timeline};
 use crate::shrink::change::{Edit, MILLISECOND, changed};
 use checker::internal::sort;
 use std::ops::Range;

@@ -12,8 +12,7 @@ mod shared;
 mod stop;
 
 use crate::keys::form::Form;
-use crate::keys::pass::list_names;
-use crate::keys::pass::{Described, Keys, Pass};
+use crate::keys::pass::{Described, Keys, Pass, list_names};
 use crate::keys::weights::NameCache;
 use crate::spec::fault::{Fault, FaultKind, Fires, When};
 use crate::spec::rate::rate_or_off;

@@ -14,10 +14,8 @@ use crate::spec::range::{DurationRange, NO_TIME, OffsetRange, millis};
 use crate::spec::target::{Side, Target};
 use crate::syntax::units::WHOLE;
 use simulator::Domain::{Clock, Disk, Network, Process};
-use simulator::FaultClass as Class;
-use simulator::StopSignal;
 use simulator::internal::fault::Hazard;
-use simulator::{FileId, FileRegion};
+use simulator::{FaultClass as Class, FileId, FileRegion, StopSignal};
 
 /// Defines [`FaultKind`]. Each entry has a variant, its name, its summary, its keys and the rest of its description.
 /// Each key has its name, its field with the default (a placeholder if the key is required), and its syntax.

@@ -6,8 +6,7 @@
 use super::{Isolation, Limits, NOT_STARTED, PROCESS, WorkerReply};
 use crate::sweep::JobOutcome;
 use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
-use squall_base::deadlines;
-use squall_base::plain;
+use squall_base::{deadlines, plain};
 use squall_engine::internal::real_files;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::watchdog::{self, Position, TIMEOUT, WatchedRun};

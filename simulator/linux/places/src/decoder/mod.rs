@@ -8,8 +8,9 @@ mod classify;
 use crate::functions::Functions;
 use crate::image::Image;
 use crate::instruction::{Flow, Place, Step};
-use iced_x86::{Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, InstructionInfoOptions, Mnemonic};
-use iced_x86::{OpAccess, OpKind};
+use iced_x86::{
+    Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, InstructionInfoOptions, Mnemonic, OpAccess, OpKind,
+};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 

@@ -1,8 +1,6 @@
 //! openraft's channels and lock as those of `tokio::sync`, which work on any executor.
 
-use openraft::OptionalSend;
-use openraft::OptionalSync;
-use openraft::async_runtime as rt;
+use openraft::{OptionalSend, OptionalSync, async_runtime as rt};
 use tokio::sync::{Mutex, MutexGuard, mpsc, oneshot, watch};
 
 /// Creates all three kinds of channel.
