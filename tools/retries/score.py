@@ -75,6 +75,8 @@ class Variant:
         if self.program.entrance == "System":
             return self.run([self.binaries / "machines", *arguments, "--system", self.program.name])
         node = ["--program", f"python3 nodes.py {self.program.name}", "--workload", self.program.workload]
+        # Confined, a node would not see the variables that choose its bug and its edit.
+        node.append("--unconfined")
         return self.run([self.binaries / "squall", *arguments, *node])
 
     def test(self, capsules: Path, seeds: int, **variables: str) -> Outcome:

@@ -164,7 +164,7 @@ impl ViewResult {
         let lines = grouped(self.events as u64);
         let shown = match self.events - self.shown {
             // `run` counts the events without their effects, and a trace does not record that number.
-            0 => format!("all {lines} trace lines"),
+            0 => format!("all {lines} events and effects (trace lines)"),
             _ => format!(
                 "{} of {lines} trace lines: --max-size makes room for more",
                 grouped(self.shown as u64)

@@ -27,7 +27,7 @@ fn the_lines_of_a_trace_are_not_counted_as_its_events() {
     // The header and the footer have no number.
     let lines = std::fs::read_to_string(&trace).unwrap().lines().count() - 2;
     let view = squall(&["view", &trace]).out.replace(',', "");
-    assert!(view.contains(&format!("all {lines} trace lines")), "{view}");
+    assert!(view.contains(&format!("all {lines} events and effects")), "{view}");
     let diff = squall(&["diff", &trace, &trace]).out.replace(',', "");
     assert!(diff.contains(&format!("SAME {lines} trace lines")), "{diff}");
 }
