@@ -1,9 +1,8 @@
 //! Tests that `check` refuses a file whose errors or fields have two meanings with different verdicts, and only such a
 //! file. `nil_reads` has the reads of nil.
 
-use super::imports::assert_ends;
 use super::stated::{check_and_paste, list_offers};
-use super::{Called, file};
+use super::{Called, file, test_name};
 use serde_json::{Value, json};
 
 const MIXED: &str = "deadline passed while waiting for a lock, so it was rolled back";
@@ -12,8 +11,7 @@ const MIXED: &str = "deadline passed while waiting for a lock, so it was rolled 
 type Step = (bool, u64, Value);
 
 fn check(history: &str, options: &str) -> Called {
-    let test = std::thread::current().name().unwrap().replace("::", "-");
-    let path = file(&test, "history", history);
+    let path = file(&test_name(), "history", history);
     let words: Vec<&str> = ["check", &path].into_iter().chain(options.split_whitespace()).collect();
     check_and_paste(&words)
 }
@@ -24,7 +22,7 @@ fn check(history: &str, options: &str) -> Called {
 pub(super) fn assert_refused_with_both(history: &str, model: &str, option: &str) {
     for options in [String::new(), format!("--no-guess --model {model}")] {
         let called = check(history, &options);
-        assert_ends(&called, 3, option);
+        called.assert_ends(3, &[option]);
         let mut verdicts: Vec<_> = list_offers(&called).iter().map(|it| it.0.split(' ').next()).collect();
         verdicts.sort_unstable();
         assert_eq!(verdicts, [Some("fails"), Some("passes")], "{history}{called:?}");
@@ -147,13 +145,13 @@ fn a_field_may_be_a_part_of_the_key_whatever_its_name() {
 #[test]
 fn replicas_are_not_taken_for_parts_of_the_key() {
     let hosts = with_parts("member", &[json!("n1"), json!("n2")]);
-    assert_ends(&check(&as_operations(&hosts), ""), 0, "linearizable");
+    check(&as_operations(&hosts), "").assert_ends(0, &["linearizable"]);
     // Here values cross as often as chance has it.
     let zone = |step: u64| ["east", "west", "north"][(step * step / 3 % 3) as usize];
     let steps: Vec<Step> = (0..60)
         .map(|step| (step % 2 == 0, 1 + step / 2, json!({"zone": zone(step)})))
         .collect();
-    assert_ends(&check(&as_operations(&steps), ""), 0, "linearizable");
+    check(&as_operations(&steps), "").assert_ends(0, &["linearizable"]);
 }
 
 #[test]
@@ -172,7 +170,7 @@ fn an_ignored_operation_may_be_a_note() {
     let operations = as_operations(&[(true, 4, json!({})), (false, 4, json!({}))]);
     for history in [edn, text, csv, &format!("{{\"op\":\"mark\"}}\n{operations}")] {
         for options in ["--ignore-op mark", "--ignore-op mark --no-guess --model register"] {
-            assert_ends(&check(history, options), 0, "linearizable: 2 operations,");
+            check(history, options).assert_ends(0, &["linearizable: 2 operations,"]);
         }
     }
 }
@@ -182,7 +180,7 @@ fn a_stale_read_hides_no_value_that_nobody_wrote() {
     let steps = |last| [(true, 1), (true, 2), (false, 2), (false, 1), (false, last)].map(|it| (it.0, it.1, json!({})));
     for options in ["--initial empty", "--initial empty --consistency sequential"] {
         let called = check(&as_operations(&steps(9)), options);
-        assert_ends(&called, 100, "found 9, which nobody wrote");
+        called.assert_ends(100, &["found 9, which nobody wrote"]);
     }
     let document = check(&as_operations(&steps(9)), "--format json").json();
     assert!(document["unwritten_read"].as_str().unwrap().contains("found 9"));

@@ -1,6 +1,6 @@
 //! End-to-end tests of `squall bugs` and `squall explore`.
 
-use super::{Called, command, file, folder, run_printed, squall};
+use super::{CallExt, Called, assert_contains, command, file, folder, run_printed, squall};
 use serde_json::Value;
 
 fn names(table: &Value) -> Vec<&str> {
@@ -18,7 +18,7 @@ fn a_measurement_says_what_found_which_bug_how_soon_and_whether_clients_see_it()
     let args = [
         "bugs", "run", "L2", "D7", "--runs", "40", "--ranges", "2", "--format", "json", "--svg",
     ];
-    let called = Called::from(command().args(args).arg(&svg).output().unwrap());
+    let called = command().args(args).arg(&svg).call();
     assert_eq!(called.code, Some(0), "{called:?}");
     let json = called.json();
     assert_eq!((&json["schema"], &json["ranges"]), (&"squall-bugs/1".into(), &2.into()));
@@ -92,8 +92,7 @@ fn a_canary_that_is_not_found_fails() {
     };
     assert_eq!(run(&found).code, Some(0));
     let called = run(&missed);
-    assert_eq!(called.code, Some(98), "{called:?}");
-    assert!(called.out.contains("not found: M3"), "{}", called.out);
+    called.assert_out(98, &["not found: M3"]);
     assert!(called.out.contains("CPU or 3 runs"), "{}", called.out);
 }
 
@@ -214,22 +213,17 @@ fn each_trial_is_kept_as_it_ends_and_a_measurement_goes_on_after_them() {
     assert_eq!(all.len(), 8, "two bugs, two ranges, two kinds: {all:?}");
     let told = whole.err.lines().filter(|line| line.contains(" range ")).count();
     assert_eq!(told, 8, "{}", whole.err);
-    assert!(
-        whole.err.contains("D7 range 1, blind: not found in 20 runs, "),
-        "{}",
-        whole.err
-    );
+    assert_contains(&whole.err, &["D7 range 1, blind: not found in 20 runs, "]);
     // An existing file is not overwritten.
     let again = run(&["--out", path]);
-    assert!(again.code == Some(3) && again.err.contains("--resume"), "{again:?}");
+    again.assert_err(3, &["--resume"]);
 
     // Simulate a kill: three trials and part of a fourth.
     let text = std::fs::read_to_string(path).unwrap();
     let end = text.match_indices('\n').nth(3).unwrap().0 + 20;
     let cut = file("bugs-kept", "cut.jsonl", &text[..end]);
     let resumed = run(&["--resume", &cut]);
-    assert_eq!(resumed.code, Some(0), "{resumed:?}");
-    assert!(resumed.err.contains("resumed after 3 trials"), "{}", resumed.err);
+    resumed.assert_err(0, &["resumed after 3 trials"]);
     let told = resumed.err.lines().filter(|line| line.contains(" range ")).count();
     assert_eq!(told, 5, "the others are not run again: {}", resumed.err);
     assert_eq!(trials(&cut), all);
@@ -239,10 +233,7 @@ fn each_trial_is_kept_as_it_ends_and_a_measurement_goes_on_after_them() {
 
     // A different measurement cannot resume from this file.
     let other = squall(&["bugs", "run", "L2", "--runs", "20", "--ranges", "2", "--resume", &cut]);
-    assert!(
-        other.code == Some(3) && other.err.contains("of different bugs"),
-        "{other:?}"
-    );
+    other.assert_err(3, &["of different bugs"]);
     let other = run(&["--budget", "7s", "--resume", &cut]);
     assert!(other.err.contains("with a different --budget"), "{other:?}");
 }

@@ -1,6 +1,6 @@
 //! Tests of `squall campaign`, which carries state from night to night.
 
-use super::{Called, command, folder, squall, start};
+use super::{CallExt, Called, command, folder, squall, start};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -38,8 +38,7 @@ fn each_night_runs_new_seeds_and_tells_a_failure_once() {
     assert_eq!(first.out.matches("found 0x").count(), 1, "{first:?}");
     assert!(first.out.contains("new         read-freshness/stale-read"), "{first:?}");
     let second = night(path, "3", &["--bug", "L2"]);
-    assert_eq!(second.code, Some(100), "{second:?}");
-    assert!(second.out.contains("known       1 still fails"), "{second:?}");
+    second.assert_out(100, &["known       1 still fails"]);
     assert!(!second.out.contains("\nnew  "), "{second:?}");
     assert!(
         !second.out.contains("story:") || !second.out.contains("found 0x"),
@@ -229,24 +228,14 @@ fn the_commit_that_brought_a_failure_is_found() {
     let bisect = |good: &str| -> Called {
         let args = ["campaign", "bisect", path, STALE, "--good", good, "--bad", "HEAD"];
         let more = ["--build", "sh build.sh", "--program", "program"];
-        command()
-            .current_dir(&repository)
-            .args(args)
-            .args(more)
-            .output()
-            .unwrap()
-            .into()
+        command().current_dir(&repository).args(args).args(more).call()
     };
     let found = bisect(&commits[0]);
-    assert_eq!(found.code, Some(0), "{found:?}");
-    assert!(found.out.contains("change 6"), "{found:?}");
+    found.assert_out(0, &["change 6"]);
     let report = squall(&["campaign", "report", path, "--format", "json"]).json();
     assert_eq!(report["failures"][0]["since"], commits[6].as_str(), "{report}");
     let refused = bisect(&commits[7]);
-    assert!(
-        refused.code == Some(2) && refused.err.contains("its capsule fails there"),
-        "{refused:?}"
-    );
+    refused.assert_err(2, &["its capsule fails there"]);
     assert_eq!(git(&["worktree", "list"]).lines().count(), 1, "nothing stays behind");
 
     // A build that lived on would hold standard error open, and so be heard.

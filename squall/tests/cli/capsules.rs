@@ -1,6 +1,6 @@
 //! End-to-end tests of capsules: expected and unexpected replay outcomes, corpora, CI reports and conversions.
 
-use super::{Called, folder, read_json, squall};
+use super::{Called, assert_contains, folder, read_json, squall};
 use quick_junit::{Report, TestCaseStatus};
 use serde_json::Value;
 use std::fs;
@@ -48,28 +48,17 @@ fn a_replay_ends_as_expected_or_says_how_it_did_not() {
     let files = Files::new("capsule-replay");
     let replay = |file: &str, expect: &str| squall(&["replay", file, "--expect", expect]);
     let same = squall(&["replay", &files.stale]);
-    assert_eq!(same.code, Some(0), "{same:?}");
-    assert!(
-        same.out
-            .contains("REPRODUCED: the capsule says read-freshness/stale-read; every event is the same")
+    same.assert_out(
+        0,
+        &["REPRODUCED: the capsule says read-freshness/stale-read; every event is the same"],
     );
     assert_eq!(replay(&files.stale, "same").code, Some(0));
     let not_mended = replay(&files.stale, "pass");
-    assert_eq!(not_mended.code, Some(100), "{not_mended:?}");
-    assert!(
-        not_mended.out.contains("expected: a run without a failure"),
-        "{}",
-        not_mended.out
-    );
+    not_mended.assert_out(100, &["expected: a run without a failure"]);
     let digest = "0".repeat(64);
     let other = files.with("other.capsule.json", "digest", digest.into());
     let stale = replay(&other, "same");
-    assert_eq!(stale.code, Some(103), "{stale:?}");
-    assert!(
-        stale.out.contains("REPRODUCED") && stale.out.contains("stale"),
-        "{}",
-        stale.out
-    );
+    stale.assert_out(103, &["REPRODUCED", "stale"]);
     assert_eq!(
         replay(&other, "fail").code,
         Some(0),
@@ -77,19 +66,9 @@ fn a_replay_ends_as_expected_or_says_how_it_did_not() {
     );
     let another = files.with("another.capsule.json", "signature", "linearizable/kv".into());
     let changed = replay(&another, "fail");
-    assert_eq!(changed.code, Some(97), "{changed:?}");
-    assert!(
-        changed
-            .out
-            .contains("ANOTHER FAILURE: the capsule says linearizable/kv"),
-        "{}",
-        changed.out
-    );
+    changed.assert_out(97, &["ANOTHER FAILURE: the capsule says linearizable/kv"]);
     let refused = squall(&["replay", "0x1", "--expect", "pass"]);
-    assert!(
-        refused.code == Some(2) && refused.err.contains("--expect is for capsules"),
-        "{refused:?}"
-    );
+    refused.assert_err(2, &["--expect is for capsules"]);
 }
 
 #[test]
@@ -128,10 +107,7 @@ fn continuous_integration_reads_of_a_replayed_capsule() {
             .starts_with("the capsule says linearizable/kv; now: ")
     );
     let out = case.system_out.as_ref().unwrap().as_str();
-    assert!(
-        out.contains("replay: squall replay ") && out.contains("another.capsule.json"),
-        "{out}"
-    );
+    assert_contains(out, &["replay: squall replay ", "another.capsule.json"]);
     let annotated = squall(&["replay", &another, "--format", "github"]).out;
     assert!(
         annotated.starts_with("::error file=") && annotated.contains("title=leader-isolation%3A capsule/another::"),
@@ -153,16 +129,9 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     let kept = Path::new(&dir).join("l2-read-freshness--stale-read.capsule.json");
     assert!(kept.exists(), "{}", added.out);
     let again = squall(&["corpus", "add", &files.stale, "--dir", &dir]);
-    assert!(
-        again.out.contains("has the same failure and is not larger"),
-        "{}",
-        again.out
-    );
+    assert_contains(&again.out, &["has the same failure and is not larger"]);
     let mended = squall(&["corpus", "add", &files.stale, "--expect-pass", "--dir", &dir]);
-    assert!(
-        mended.code == Some(3) && mended.err.contains("does not end as expected"),
-        "{mended:?}"
-    );
+    mended.assert_err(3, &["does not end as expected"]);
     let verify = |more: &[&str]| squall(&[&["corpus", "verify", &dir][..], more].concat());
     assert_eq!(verify(&["--same"]).code, Some(0));
     // Add a duplicate of the same size and failure, and a capsule whose failure has changed.
@@ -181,19 +150,15 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     );
     let junit = files.at("junit.xml");
     let annotated = verify(&["--format", "github", "--junit", &junit]);
-    assert!(
-        annotated
-            .out
-            .contains("::notice title=squall corpus verify::FAIL 4 capsules, of which 1 did not end as expected"),
-        "{}",
-        annotated.out
+    assert_contains(
+        &annotated.out,
+        &["::notice title=squall corpus verify::FAIL 4 capsules, of which 1 did not end as expected"],
     );
     assert!(fs::read_to_string(&junit).unwrap().contains("squall replay "));
     assert!(verify(&["--format", "markdown"]).out.contains("3 capsules passed."));
     assert_eq!(squall(&["corpus", "list", &dir, "--format", "junit"]).code, Some(2));
     let pruned = squall(&["corpus", "prune", &dir]);
-    assert_eq!(pruned.code, Some(0), "{pruned:?}");
-    assert!(pruned.out.contains("2 of 4 capsules removed"), "{}", pruned.out);
+    pruned.assert_out(0, &["2 of 4 capsules removed"]);
     assert!(kept.exists());
     assert!(Path::new(&another).exists(), "another failure may only hide its own");
     assert_eq!(fs::read_dir(&dir).unwrap().count(), 2);
@@ -224,8 +189,7 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
         .unwrap_or_else(|| panic!("no seed fails: {text}"));
     let seed = seed.split(' ').next().unwrap();
     let run = squall(&["run", &toml, "--seed", seed, "--bug", "L2"]);
-    assert_eq!(run.code, Some(100), "{run:?}");
-    assert!(run.out.contains("read-freshness/stale-read"), "{}", run.out);
+    run.assert_out(100, &["read-freshness/stale-read"]);
     assert_eq!(
         squall(&["run", &toml, "--seed", seed]).code,
         Some(0),

@@ -1,15 +1,13 @@
 //! Tests of `squall check` on histories of every shape.
 
-use super::{Called, folder, read_json, squall};
+use super::{Called, assert_contains, file, folder, read_json, squall};
 use serde_json::Value;
 use std::path::PathBuf;
 
 /// Writes a history of these lines and checks it.
 fn check(test: &str, lines: &[&str], args: &[&str]) -> Called {
-    let path = folder(test).join("history");
-    std::fs::write(&path, lines.join("\n") + "\n").unwrap();
-    let path = path.to_str().unwrap();
-    squall(&[&["check", path][..], args].concat())
+    let path = file(test, "history", lines.join("\n") + "\n");
+    squall(&[&["check", &path][..], args].concat())
 }
 
 /// Checks a case of `tests/cases`.
@@ -39,10 +37,7 @@ fn keys_in_values_are_noticed_and_said_and_can_be_overruled() {
     for model in ["cas-register", "auto"] {
         let found = check("independent", &INDEPENDENT, &["--model", model]);
         assert_eq!(verdict(&found), (Some(0), "linearizable".to_owned()), "{found:?}");
-        assert!(
-            found.out.contains("keys: in the values, [key value] (reads are"),
-            "{found:?}"
-        );
+        assert_contains(&found.out, &["keys: in the values, [key value] (reads are"]);
     }
     let json = check(
         "independent-json",
@@ -65,22 +60,16 @@ fn keys_in_values_are_noticed_and_said_and_can_be_overruled() {
         "{:process 0, :type :ok, :f :add, :value [0 7]}",
     ];
     let told = check("independent-told", &blind, &["--model", "set", "--keys", "in-value"]);
-    assert!(
-        told.code == Some(0) && told.out.contains("keys: in the values, [key value]\n"),
-        "{told:?}"
-    );
+    told.assert_out(0, &["keys: in the values, [key value]\n"]);
     let wrong = check(
         "independent-wrong",
         &["{:process 0, :type :invoke, :f :add, :value 7}"],
         &["--model", "set", "--keys", "in-value"],
     );
-    assert!(
-        wrong.code == Some(3) && wrong.err.contains("`:value` is a vector [key value]"),
-        "{wrong:?}"
-    );
+    wrong.assert_err(3, &["`:value` is a vector [key value]"]);
     let line = r#"{"client":1,"op":"read","key":"r","output":null,"call":4,"return":8}"#;
     let lines = check("independent-lines", &[line], &["--model", "register", "--keys", "none"]);
-    assert!(lines.code == Some(2) && lines.err.contains("JSON Lines"), "{lines:?}");
+    lines.assert_err(2, &["JSON Lines"]);
 }
 
 #[test]
@@ -89,10 +78,7 @@ fn a_broken_history_with_keys_in_its_values_is_refused_at_its_key() {
     lines.push("{:process 1, :type :invoke, :f :read, :value [:a nil]}");
     lines.push("{:process 1, :type :ok, :f :read, :value [:a 4]}");
     let found = check("independent-bad", &lines, &["--model", "cas-register"]);
-    assert!(
-        found.code == Some(100) && found.out.contains("read \"a\" -> 4"),
-        "{found:?}"
-    );
+    found.assert_out(100, &["read \"a\" -> 4"]);
 }
 
 #[test]
@@ -104,10 +90,7 @@ fn refused_transactions_have_their_anomaly_by_its_name() {
         "{:process 1, :type :ok, :f :txn, :value [[:r :x 1] [:r :y nil]]}",
     ];
     let found = check("skew", &lines, &[]);
-    assert!(
-        found.code == Some(100) && found.out.contains("\nG-single (read skew):\n"),
-        "{found:?}"
-    );
+    found.assert_out(100, &["\nG-single (read skew):\n"]);
     assert_eq!(
         found
             .out
@@ -171,10 +154,7 @@ fn a_mutex_needs_no_tokens() {
         r#"{"client":1,"op":"release","key":"m","value":null,"ok":true,"call":11,"return":12}"#,
     ];
     let found = check("mutex-lines", &lines, &["--model", "auto"]);
-    assert!(
-        found.code == Some(0) && found.out.contains("model: mutex, the first"),
-        "{found:?}"
-    );
+    found.assert_out(0, &["model: mutex, the first"]);
 }
 
 #[test]
@@ -223,10 +203,7 @@ fn reads_of_nil_say_nothing_of_a_register_and_are_counted_and_in_a_transaction_t
     let found = check("nil-register", &register, &["--model", "register", "--initial", "null"]);
     assert_eq!(found.code, Some(98));
     assert!(found.out.starts_with("unknown: 1 operation, 1 key"), "{found:?}");
-    assert!(
-        found.out.contains("left out: 1 read of nil, 1 nemesis event"),
-        "{found:?}"
-    );
+    assert_contains(&found.out, &["left out: 1 read of nil, 1 nemesis event"]);
     let transactions = [
         "{:process 0, :type :invoke, :f :txn, :value [[:w 1 5]]}",
         "{:process 0, :type :ok, :f :txn, :value [[:w 1 5]]}",
@@ -279,10 +256,7 @@ fn a_bank_whose_total_is_wrong_names_it() {
         &lines,
         &["--model", "bank", "--initial", r#"[["a",10],["b",0]]"#],
     );
-    assert!(
-        found.code == Some(100) && found.out.contains("the total is 14, it was 10"),
-        "{found:?}"
-    );
+    found.assert_out(100, &["the total is 14, it was 10"]);
 }
 
 #[test]
@@ -337,7 +311,7 @@ fn a_witness_file_has_a_limit_of_size() {
         &[line],
         &["--model", "register", "--verify", path.to_str().unwrap()],
     );
-    assert!(found.code == Some(3) && found.err.contains("has at most"), "{found:?}");
+    found.assert_err(3, &["has at most"]);
 }
 
 /// A read of a never-written value is refused, however many writes have unknown outcomes.
@@ -355,10 +329,7 @@ fn a_read_that_nobody_wrote_is_refused_among_300_lost_writes() {
     lines.push(r#"{"client":900,"op":"read","key":"r","output":77,"call":4,"return":8}"#.to_owned());
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let found = check("unwritten", &lines, &["--model", "cas-register", "--initial", "0"]);
-    assert!(
-        found.code == Some(100) && found.out.contains("found 77, which nobody had written by 8"),
-        "{found:?}"
-    );
+    found.assert_out(100, &["found 77, which nobody had written by 8"]);
 }
 
 #[test]
@@ -537,19 +508,13 @@ fn transactions_are_checked_at_the_level_that_is_asked_for() {
     assert_eq!(json["verdict"], "not-strict-serializable");
     assert_eq!(json["anomalies"][0]["edges"], serde_json::json!(["rw", "rw"]));
     let wrong = at("serialisable", &[]);
-    assert!(
-        wrong.code == Some(2) && wrong.err.contains("snapshot-isolation, "),
-        "{wrong:?}"
-    );
+    wrong.assert_err(2, &["snapshot-isolation, "]);
     let wrong = check(
         "isolation-model",
         &lines,
         &["--model", "register", "--consistency", "causal"],
     );
-    assert!(
-        wrong.code == Some(2) && wrong.err.contains("--model transactions"),
-        "{wrong:?}"
-    );
+    wrong.assert_err(2, &["--model transactions"]);
 }
 
 /// Uses Jepsen's `store/NAME/TIME/` layout, with a link to the latest test.
@@ -565,11 +530,9 @@ fn a_store_of_jepsen_is_checked_without_an_option() {
         let found = squall(&["check", path.to_str().unwrap()]);
         assert_eq!(verdict(&found), (Some(0), "linearizable".to_owned()), "{found:?}");
         assert!(found.err.contains("test: etcd register: "), "{found:?}");
-        assert!(
-            found
-                .err
-                .contains("recorded verdict: not valid, which differs from this one"),
-            "{found:?}"
+        assert_contains(
+            &found.err,
+            &["recorded verdict: not valid, which differs from this one"],
         );
     }
     std::fs::write(test.join("results.edn"), "{:valid? true}").unwrap();
@@ -578,10 +541,7 @@ fn a_store_of_jepsen_is_checked_without_an_option() {
     assert_eq!(found.json()["store"]["recorded"], "true", "{found:?}");
     std::fs::remove_file(test.join("history.edn")).unwrap();
     let found = squall(&["check", test.to_str().unwrap()]);
-    assert!(
-        found.code == Some(2) && found.err.contains("holds no history"),
-        "{found:?}"
-    );
+    found.assert_err(2, &["holds no history"]);
 }
 
 #[test]
@@ -601,16 +561,13 @@ fn the_balances_of_a_bank_are_told_by_its_first_reads() {
         r#"{"client":1,"op":"read","key":null,"call":6,"return":7,"output":{"a":6,"b":4}}"#,
     ];
     let found = check("bank-told", &lines, &[]);
-    assert!(
-        found.code == Some(0) && found.out.contains(r#"initial value: [["a", 10], ["b", 0]]"#),
-        "{found:?}"
-    );
+    found.assert_out(0, &[r#"initial value: [["a", 10], ["b", 0]]"#]);
 }
 
 #[test]
 fn a_cycle_of_transactions_is_drawn_and_has_a_schema() {
     let history = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/files/skew.jsonl");
-    let svg = super::file("check-cycle", "cycle.svg", "");
+    let svg = file("check-cycle", "cycle.svg", "");
     let verdict = squall(&[
         "check",
         history,
@@ -636,11 +593,8 @@ fn a_cycle_of_transactions_is_drawn_and_has_a_schema() {
 fn a_read_of_nil_shows_a_lost_write_if_it_is_kept() {
     let events = "{:process 3 :type :invoke :f :write :value [4 9]} {:process 3 :type :ok :f :write :value [4 9]}
         {:process 3 :type :invoke :f :read :value [4 nil]} {:process 3 :type :ok :f :read :value [4 nil]}";
-    let history = super::file("check-nil", "history.edn", events);
+    let history = file("check-nil", "history.edn", events);
     let lenient = squall(&["check", &history]);
-    assert!(
-        lenient.code == Some(98) && lenient.out.contains("--keep-nil-reads"),
-        "{lenient:?}"
-    );
+    lenient.assert_out(98, &["--keep-nil-reads"]);
     assert_eq!(squall(&["check", &history, "--keep-nil-reads"]).code, Some(100));
 }

@@ -1,6 +1,6 @@
 //! Tests of the CI reports of `squall run`, `sweep` and `replay`.
 
-use super::{Called, command, folder, squall, squall_unsaved, start};
+use super::{CallExt, assert_contains, command, folder, squall, squall_unsaved, start};
 use quick_junit::{Report, TestCaseStatus};
 
 const BUG: [&str; 6] = ["leader-isolation", "--bug", "L2", "--seeds", "0..3", "-q"];
@@ -63,9 +63,9 @@ fn a_sweep_writes_junit_annotations_and_a_summary_with_the_line_that_replays_eac
         "{told}"
     );
     let summary = std::fs::read_to_string(&markdown).unwrap();
-    assert!(
-        summary.contains("| read-freshness/stale-read | leader-isolation | `0x0000000000000001` | 1 |"),
-        "{summary}"
+    assert_contains(
+        &summary,
+        &["| read-freshness/stale-read | leader-isolation | `0x0000000000000001` | 1 |"],
     );
     assert!(summary.contains(replay), "{summary}");
     assert!(summary.contains("violates read-freshness"), "the story: {summary}");
@@ -139,24 +139,16 @@ fn run_and_replay_write_them_too() {
 fn a_command_without_such_a_format_says_so() {
     for format in ["junit", "github", "markdown"] {
         let refused = squall(&["list", "scenarios", "--format", format]);
-        assert_eq!(refused.code, Some(2));
-        assert!(refused.err.contains("use --format human or json"), "{}", refused.err);
+        refused.assert_err(2, &["use --format human or json"]);
     }
     let passed = squall(&["run", "calm", "--seed", "1", "--junit", "/dev/null/x.xml"]);
-    assert!(
-        passed.code == Some(0) && passed.err.contains("/dev/null/x.xml: cannot be created"),
-        "{passed:?}"
-    );
+    passed.assert_err(0, &["/dev/null/x.xml: cannot be created"]);
 }
 
 #[test]
 fn completions_and_manual_pages_are_there_for_every_command() {
     let bash = squall(&["completions", "bash"]);
-    assert!(
-        bash.code == Some(0) && bash.out.contains("squall__subcmd__sweep"),
-        "{}",
-        bash.out
-    );
+    bash.assert_out(0, &["squall__subcmd__sweep"]);
     assert_eq!(squall(&["completions", "cobol"]).code, Some(2));
     let folder = folder("man").join("man1");
     let written = squall(&["man", "--dir", folder.to_str().unwrap()]);
@@ -181,10 +173,7 @@ fn every_scenario_has_a_case_and_none_that_failed_counts_as_passed() {
     assert!(sweep("1", "junit").contains("<skipped"));
     let line = text.lines().position(|line| line.starts_with("name = ")).unwrap() + 1;
     let annotations = sweep("1", "github");
-    assert!(
-        annotations.contains(&format!("twin.toml,line={line},")),
-        "{annotations}"
-    );
+    assert_contains(&annotations, &[&format!("twin.toml,line={line},")]);
 }
 
 #[test]
@@ -194,14 +183,14 @@ fn every_report_names_the_code_and_gets_its_folder() {
         let mut git = start("git");
         git.current_dir(&at)
             .args(["-c", "user.name=a", "-c", "user.email=a@example.invalid"]);
-        Called::from(git.args(line.split(' ')).output().unwrap()).out
+        git.args(line.split(' ')).call().out
     };
     let call = |line: &str| {
         let reports = "--junit new/junit/j.xml --markdown new/m.md --step-summary step/s.md";
         let _ = std::fs::remove_dir_all(at.join("new"));
         let mut squall = command();
         squall.current_dir(&at).args(line.split(' ')).args(reports.split(' '));
-        let called = Called::from(squall.output().unwrap());
+        let called = squall.call();
         assert!(called.code == Some(0) && !called.err.contains("warning"), "{called:?}");
     };
     let read = |name: &str| std::fs::read_to_string(at.join(name)).unwrap();
@@ -233,7 +222,7 @@ fn the_version_has_the_commit_of_the_checkout() {
     let mut git = start("git");
     git.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
         .args(["rev-parse", "HEAD"]);
-    let head = Called::from(git.output().unwrap()).out;
+    let head = git.call().out;
     // An archive of the sources has no history.
     let stamp = include_str!("../../COMMIT");
     let commit = if stamp.starts_with('$') { head.as_str() } else { stamp };

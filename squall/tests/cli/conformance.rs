@@ -1,6 +1,6 @@
 //! Conformance checks are told apart from safety violations, and `--generic-only` leaves out a system's own checks.
 
-use super::{folder, squall, squall_unsaved};
+use super::{assert_contains, folder, squall, squall_unsaved};
 
 /// With this bug a leader sends fewer heartbeats, which harms nobody.
 const CHANGED: [&str; 5] = ["gusts", "--bug", "F3", "--set", "time.chaos=500ms"];
@@ -112,15 +112,9 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
     assert_eq!(sound("shard", &["--seeds", "0..101", "--shard", "1/50"]), Some(20));
     let path = |name: &str| out.join(name).to_str().unwrap().to_owned();
     let merged = squall(&["merge", &path("short"), &path("long"), "--out", &path("merged")]);
-    assert!(
-        merged.out.contains("conformance checked on some seeds only"),
-        "{merged:?}"
-    );
+    assert_contains(&merged.out, &["conformance checked on some seeds only"]);
     let twice = squall(&["merge", &path("off"), &path("eight"), "--out", &path("merged")]);
-    assert!(
-        twice.err.contains("off (off) and") && twice.err.contains("eight (all) have"),
-        "{twice:?}"
-    );
+    assert_contains(&twice.err, &["off (off) and", "eight (all) have"]);
     assert_eq!(sound("between", &["--seeds", "0..120", "--shard", "10/60"]), Some(0));
     assert_eq!(sound("across", &["--seeds", "0..120", "--shard", "7/40"]), Some(20));
     let gap = squall(&["merge", &path("between"), "--out", &path("merged")]);
@@ -138,10 +132,7 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
     let only = ["--seeds", "0..101", "--set", "expect.properties=['contract']"];
     assert_eq!(sound("only", &only), None);
     let nothing = squall(&[&["sweep", "gusts", "--conformance", "off"], &only[..]].concat());
-    assert!(
-        nothing.code == Some(2) && nothing.err.contains("check no property"),
-        "{nothing:?}"
-    );
+    nothing.assert_err(2, &["check no property"]);
     let resumed = squall(&["sweep", "--resume", &path("long"), "--conformance", "all"]);
     assert!(resumed.err.contains("--conformance"), "{resumed:?}");
 }

@@ -1,6 +1,6 @@
 //! What helps with debugging a node: its state in traces, backtraces, and `replay --break-at`.
 
-use super::{Called, command, folder, squall};
+use super::{CallExt, Called, command, folder, squall};
 use simulator::TraceEvent;
 use simulator::internal::trace::format;
 use std::fs;
@@ -52,7 +52,7 @@ fn a_backtrace_goes_to_standard_error_and_changes_no_result() {
     let call = |backtrace: &str, args: &[&str]| -> Called {
         let mut command = command();
         command.env("RUST_BACKTRACE", backtrace).args(args).args(PANIC);
-        command.output().unwrap().into()
+        command.call()
     };
     let run = ["run", "--seed", "1", "--format", "json"];
     let (without, with) = (call("0", &run), call("1", &run));
@@ -109,7 +109,7 @@ fn break_at_stops_in_gdb_before_the_handler() {
     let mut gdb = super::start("gdb");
     gdb.args(["-nx", "-batch", super::BINARY]);
     gdb.args(commands.into_iter().flat_map(|command| ["-ex", command]));
-    let Called { out, .. } = gdb.output().unwrap().into();
+    let Called { out, .. } = gdb.call();
     let places = [
         "SIGTRAP",
         "hit Temporary breakpoint",

@@ -1,13 +1,13 @@
 //! What `make demo` does after the build.
 
-use super::{BINARY, Called, environment, folder};
+use super::{BINARY, CallExt, environment, folder};
 
 #[test]
 fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
     const SCREEN_LINES: usize = 30;
     let folder = folder("demo");
     let mut demo = environment::command(concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/demo"));
-    let called = Called::from(demo.arg(BINARY).current_dir(&folder).output().unwrap());
+    let called = demo.arg(BINARY).current_dir(&folder).call();
     assert_eq!(called.code, Some(0), "{called:?}");
     for part in ["\nPASS ", " torn-write ", "\nREPRODUCED: "] {
         assert!(called.out.contains(part), "no {part:?} in:\n{}", called.out);

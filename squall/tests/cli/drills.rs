@@ -4,7 +4,7 @@
 use super::kept::{found_in, killed_and_resumed, report, shell};
 use super::running::{Running, SIGNALS, code_after, listening_command};
 use super::stop::LONG_RUN;
-use super::{command, folder, squall};
+use super::{assert_contains, command, folder, squall};
 use rustix::process::Signal;
 use squall_base::clock::{Stopwatch, fresh_seed};
 use std::fs;
@@ -179,10 +179,7 @@ fn a_small_file_system_that_is_full() {
         let out = String::from_utf8_lossy(&full.stdout).into_owned();
         assert_eq!(full.status.code(), Some(code), "{full:?}");
         if code == 100 {
-            assert!(
-                out.contains("read-freshness/stale-read") && out.contains("--seed 0x0000000000000001"),
-                "{out}"
-            );
+            assert_contains(&out, &["read-freshness/stale-read", "--seed 0x0000000000000001"]);
         }
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         let redirected = shell(&format!(r#""$0" "$@" > "{disk}/out{number}""#), &words);

@@ -1,6 +1,6 @@
 //! Tests of `squall check` on files as test drivers write them: a verdict holds under every reading.
 
-use super::imports::{assert_ends, check_in_turn};
+use super::imports::check_in_turn;
 use super::stated::check_and_paste;
 use super::{Called, file, folder, squall};
 
@@ -65,7 +65,7 @@ fn a_file_with_one_meaning_gets_its_verdict() {
             "duplicated: 1, allowed",
         ),
     ] {
-        assert_ends(&check(call), code, words);
+        check(call).assert_ends(code, &[words]);
     }
 }
 
@@ -83,7 +83,7 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
         ("empty-is-absent.jsonl", 1, [0, 100]),
     ] {
         let refused = check(call);
-        assert_ends(&refused, 3, &format!("at line {line}:"));
+        refused.assert_ends(3, &[&format!("at line {line}:")]);
         let said = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
         let options = said.split('`').filter(|part| part.starts_with("--"));
         let found: Vec<_> = options
@@ -123,7 +123,7 @@ fn a_driver_may_have_its_own_names_and_shapes() {
     ] {
         for (value, code) in [("1", 0), ("3", 100)] {
             let path = file("check-names", "history", text.replace('@', value));
-            assert_ends(&check_and_paste(&["check", &path]), code, "names: ");
+            check_and_paste(&["check", &path]).assert_ends(code, &["names: "]);
         }
     }
 }
@@ -131,29 +131,13 @@ fn a_driver_may_have_its_own_names_and_shapes() {
 #[test]
 fn answers_and_starts_are_not_dropped() {
     let (put, delete) = (r#""op":"put","value":1"#, r#""op":"del","output":1"#);
-    assert_ends(
-        &check_in_turn("check-deleted", &[put, delete, delete], &[]),
-        100,
-        "only if it finds a value",
-    );
+    check_in_turn("check-deleted", &[put, delete, delete], &[]).assert_ends(100, &["only if it finds a value"]);
     let totals = [r#""op":"incr","output":101"#, r#""op":"get","output":101"#];
-    assert_ends(&check_in_turn("check-start", &totals, &[]), 3, "counters start at 0");
-    assert_ends(
-        &check_in_turn("check-start", &totals, &["--initial", "100"]),
-        0,
-        "model counter",
-    );
-    assert_ends(
-        &check_in_turn("check-start", &totals, &["--initial", "99"]),
-        100,
-        "model counter",
-    );
+    check_in_turn("check-start", &totals, &[]).assert_ends(3, &["counters start at 0"]);
+    check_in_turn("check-start", &totals, &["--initial", "100"]).assert_ends(0, &["model counter"]);
+    check_in_turn("check-start", &totals, &["--initial", "99"]).assert_ends(100, &["model counter"]);
     let mixed = [totals[1], totals[0], r#""op":"pop","output":1"#];
-    assert_ends(
-        &check_in_turn("check-misfit", &mixed, &[]),
-        2,
-        "the nearest is counter, and at line 3",
-    );
+    check_in_turn("check-misfit", &mixed, &[]).assert_ends(2, &["the nearest is counter, and at line 3"]);
 }
 
 /// Writes Jepsen's events for operations in turn, each a name, a request and an answer.
@@ -174,23 +158,15 @@ fn a_store_is_checked_as_its_workload_asks_and_its_values_keep_their_types() {
     };
     let lagging = [["broadcast", "1", "1"], ["read", "nil", "[]"], ["read", "nil", "[1]"]];
     let name = ":name \"broadcast\"";
-    assert_ends(&check(name, &lagging, &[]), 0, "eventually consistent");
-    assert_ends(
-        &check(name, &lagging, &["--consistency", "linearizable"]),
-        100,
-        "not linearizable",
-    );
-    assert_ends(
-        &check(name, &[lagging[0], ["read", "nil", "[\"1\"]"]], &[]),
-        100,
-        "unexpected",
-    );
+    check(name, &lagging, &[]).assert_ends(0, &["eventually consistent"]);
+    check(name, &lagging, &["--consistency", "linearizable"]).assert_ends(100, &["not linearizable"]);
+    check(name, &[lagging[0], ["read", "nil", "[\"1\"]"]], &[]).assert_ends(100, &["unexpected"]);
     let stale = [
         ["txn", "[[:w 1 1]]", "[[:w 1 1]]"],
         ["txn", "[[:r 1 nil]]", "[[:r 1 nil]]"],
     ];
     let settings = ":name \"txn-rw-register\"\n :consistency-models (:read-committed)";
-    assert_ends(&check(settings, &stale, &[]), 0, "read-committed: 2 operations");
+    check(settings, &stale, &[]).assert_ends(0, &["read-committed: 2 operations"]);
 }
 
 #[test]
@@ -203,11 +179,8 @@ fn sets_and_logs_obey_the_limit_of_memory() {
         let text: String = (1..20_000).map(|count| line.replace('@', &count.to_string())).collect();
         let path = file("check-findings-memory", "history.jsonl", text);
         let memory = if fields.contains("add") { "5MiB" } else { "12MiB" };
-        assert_ends(
-            &squall(&["check", &path, "--consistency", "eventual", "--memory", memory]),
-            98,
-            "limit of memory",
-        );
+        squall(&["check", &path, "--consistency", "eventual", "--memory", memory])
+            .assert_ends(98, &["limit of memory"]);
     }
 }
 
@@ -218,19 +191,11 @@ fn a_queue_may_put_and_get_and_a_transaction_that_aborts_needs_no_results() {
         r#""op":"put","value":2"#,
         r#""op":"get","output":2"#,
     ];
-    assert_ends(
-        &check_in_turn("check-puts", &queue, &["--model", "queue"]),
-        100,
-        "model queue",
-    );
+    check_in_turn("check-puts", &queue, &["--model", "queue"]).assert_ends(100, &["model queue"]);
     let aborted = r#""op":"txn","value":[["r","x"],["w","x",2]],"status":"aborted""#;
     for (found, code) in [("null", 0), ("2", 100)] {
         let read = format!(r#""op":"txn","value":[["r","x"]],"output":[{found}]"#);
-        assert_ends(
-            &check_in_turn("check-aborts", &[aborted, &read], &[]),
-            code,
-            "model transactions",
-        );
+        check_in_turn("check-aborts", &[aborted, &read], &[]).assert_ends(code, &["model transactions"]);
     }
 }
 
@@ -333,7 +298,7 @@ fn a_short_file_does_not_fail_for_want_of_a_name() {
         ),
         ("op,qty,value incr,2,2 incr,3,5 get,,5", "--assume qty=amount"),
     ] {
-        assert_ends(&check_rows("check-short", rows, ""), 3, words);
+        check_rows("check-short", rows, "").assert_ends(3, &[words]);
     }
 }
 
@@ -346,9 +311,9 @@ fn a_field_may_say_which_record_of_a_log_is_read() {
     ] {
         let (good, bad) = (rows.replace('@', "c"), rows.replace('@', "b"));
         let option = "--assume zq=position";
-        assert_ends(&check_rows("check-position", &good, ""), 3, option);
-        assert_ends(&check_rows("check-position", &good, option), 0, "model event-log");
-        assert_ends(&check_rows("check-position", &bad, option), 100, "not linearizable");
+        check_rows("check-position", &good, "").assert_ends(3, &[option]);
+        check_rows("check-position", &good, option).assert_ends(0, &["model event-log"]);
+        check_rows("check-position", &bad, option).assert_ends(100, &["not linearizable"]);
     }
 }
 
@@ -370,12 +335,12 @@ fn the_answer_of_a_write_with_a_condition_is_weighed() {
         } else {
             (100, "succeed exactly if")
         };
-        assert_ends(&check_rows("check-if-absent", &bad, ""), code, words);
-        assert_ends(&check_rows("check-if-absent", &bad, &option), 100, "not linearizable");
+        check_rows("check-if-absent", &bad, "").assert_ends(code, &[words]);
+        check_rows("check-if-absent", &bad, &option).assert_ends(100, &["not linearizable"]);
         // The other spellings leave a second doubt open, whether the writes failed.
         if (name, answer) == ("nx", "ok") {
             let good = format!("{start} put,c,true,{no} delete,,, get,,,");
-            assert_ends(&check_rows("check-if-absent", &good, ""), 0, "linearizable");
+            check_rows("check-if-absent", &good, "").assert_ends(0, &["linearizable"]);
         }
     }
 }
@@ -389,11 +354,7 @@ fn an_event_may_end_in_an_error_without_an_answer() {
          call,get,,,n1 return,get,@,ok,n1",
     ] {
         for (value, code) in [("6", 0), ("3", 100)] {
-            assert_ends(
-                &check_rows("check-event-errors", &rows.replace('@', value), ""),
-                code,
-                "linearizable",
-            );
+            check_rows("check-event-errors", &rows.replace('@', value), "").assert_ends(code, &["linearizable"]);
         }
     }
 }
@@ -401,21 +362,13 @@ fn an_event_may_end_in_an_error_without_an_answer() {
 #[test]
 fn an_answer_may_be_left_out_where_there_was_nothing_to_find() {
     let (put, get) = (r#""op":"put","value":1"#, r#""op":"get""#);
-    assert_ends(&check_in_turn("check-omitted", &[get, put], &[]), 0, "found no value");
-    assert_ends(
-        &check_in_turn("check-omitted", &[put, get], &[]),
-        3,
-        "`output` is missing",
-    );
+    check_in_turn("check-omitted", &[get, put], &[]).assert_ends(0, &["found no value"]);
+    check_in_turn("check-omitted", &[put, get], &[]).assert_ends(3, &["`output` is missing"]);
     let text = r#"{"client":1,"op":"put","value":1,"call":1,"return":4}
         {"client":2,"op":"get","call":2,"return":3}
         {"client":2,"op":"get","value":1,"call":5,"return":6}
         {"client":2,"op":"get","call":7,"return":8}"#;
-    assert_ends(
-        &squall(&["check", &file("check-omitted", "history", text)]),
-        100,
-        "not linearizable",
-    );
+    squall(&["check", &file("check-omitted", "history", text)]).assert_ends(100, &["not linearizable"]);
 }
 
 #[test]

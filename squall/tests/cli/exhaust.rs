@@ -6,11 +6,7 @@ use super::squall;
 fn a_small_cluster_is_right_in_every_run() {
     let whole = ["exhaust", "--nodes", "2", "--terms", "1", "--crashes", "0"];
     let text = squall(&whole);
-    assert_eq!(text.code, Some(0), "{text:?}");
-    assert!(
-        text.out.contains("PASS no run within these bounds breaks any of "),
-        "{text:?}"
-    );
+    text.assert_out(0, &["PASS no run within these bounds breaks any of "]);
     let json = squall(&[&whole[..], &["--format", "json"]].concat()).json();
     assert_eq!((&json["verdict"], &json["frontier"]), (&"complete".into(), &0.into()));
     assert!(
@@ -64,8 +60,7 @@ fn wider_scopes_expose_more_bugs_and_no_false_ones() {
 #[test]
 fn a_search_that_stops_early_says_that_it_knows_nothing_more() {
     let stopped = squall(&["exhaust", "--depth", "4"]);
-    assert_eq!(stopped.code, Some(98), "{stopped:?}");
-    assert!(stopped.out.contains("INCONCLUSIVE stopped by --depth"), "{stopped:?}");
+    stopped.assert_out(98, &["INCONCLUSIVE stopped by --depth"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! End-to-end tests of `squall explain`.
 
-use super::{folder, squall};
+use super::{assert_contains, folder, squall};
 
 /// Records the trace of a stale read caused by planted bug L2.
 fn stale(test: &str) -> String {
@@ -110,14 +110,7 @@ fn what_cannot_be_explained_is_refused_with_a_remedy() {
     let trace = stale("explain-refused");
     for option in ["--at", "--why"] {
         let refused = squall(&["explain", &trace, option, "99999999"]);
-        assert_eq!(refused.code, Some(2));
-        assert!(
-            refused
-                .err
-                .contains("has no event 99999999: its events are numbered 1 to "),
-            "{}",
-            refused.err
-        );
+        refused.assert_err(2, &["has no event 99999999: its events are numbered 1 to "]);
     }
     assert_eq!(squall(&["explain", "/no/such/trace"]).code, Some(3));
     assert_eq!(squall(&["explain", &trace, "--last", "0"]).code, Some(2));
@@ -235,10 +228,7 @@ fn the_story_of_25_nodes_fits_the_terminal() {
         &trace,
     ]);
     let story = squall(&["explain", &trace]).out;
-    assert!(
-        story.contains("The last events of 5 of the 25 nodes") && story.contains("–n"),
-        "{story}"
-    );
+    assert_contains(&story, &["The last events of 5 of the 25 nodes", "–n"]);
     assert!(story.lines().count() < 60, "{story}");
     assert!(story.lines().all(|line| line.chars().count() <= 100), "{story}");
 }

@@ -1,6 +1,6 @@
 //! Files as people save them, in the commands that read them: what a file holds decides, not its name.
 
-use super::{Called, command, folder, squall_in};
+use super::{CallExt, Called, command, folder, squall_in};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -67,10 +67,7 @@ fn a_file_may_be_a_pipe() {
         let mut child = replay.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         child.stdin.take().unwrap().write_all(stored(name).as_bytes()).unwrap();
         let called = Called::from(child.wait_with_output().unwrap());
-        assert!(
-            called.code == Some(0) && called.out.contains("REPRODUCED"),
-            "{called:?}"
-        );
+        called.assert_out(0, &["REPRODUCED"]);
     }
 }
 
@@ -111,7 +108,7 @@ fn files_of_lines_may_have_been_edited_and_joined() {
             .current_dir(&desk.0)
             .args(["merge", "--format", "json"])
             .args(folders);
-        let called = Called::from(merge.output().unwrap());
+        let called = merge.call();
         (called.code, called.json()["total"].clone())
     };
     assert_eq!(merge(["one", "two"]), merge(["shard-1", "shard-2"]));

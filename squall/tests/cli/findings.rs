@@ -1,6 +1,6 @@
 //! A failure stays open in its directory until a retry closes it. The program suite has retries after real edits.
 
-use super::{Called, command, folder};
+use super::{CallExt, Called, assert_contains, command, folder};
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ fn start(at: &Path, line: &str) -> Command {
 
 #[track_caller]
 fn call(at: &Path, line: &str, code: i32) -> Called {
-    let called = Called::from(start(at, line).output().unwrap());
+    let called = start(at, line).call();
     assert_eq!(called.code, Some(code), "{line}: {called:?}");
     called
 }
@@ -228,12 +228,7 @@ fn a_seed_on_its_own_replays_its_open_failure() {
     let at = prepare("findings-replay");
     call(&at, FAILING, 100);
     let replayed = call(&at, "replay 0x0000000000000000", 100);
-    assert!(
-        replayed
-            .out
-            .contains("run short.toml --seed 0x0000000000000000 --bug E4"),
-        "{replayed:?}"
-    );
+    assert_contains(&replayed.out, &["run short.toml --seed 0x0000000000000000 --bug E4"]);
     call(&at, "replay 0 short.toml", 0);
 }
 

@@ -15,14 +15,6 @@ fn check(call: &str) -> Called {
     check_and_paste(&["check", &path].into_iter().chain(words).collect::<Vec<_>>())
 }
 
-#[track_caller]
-pub(super) fn assert_ends(called: &Called, code: i32, words: &str) {
-    assert!(
-        called.code == Some(code) && called.words().contains(words),
-        "expected {code} and {words:?}: {called:?}"
-    );
-}
-
 #[test]
 fn each_kept_history_has_its_right_answer() {
     for (call, code, words) in [
@@ -119,7 +111,7 @@ fn each_kept_history_has_its_right_answer() {
         ("store-of-a-dead-test", 100, "not linearizable: 2 operations"),
     ] {
         println!("{call}");
-        assert_ends(&check(call), code, words);
+        check(call).assert_ends(code, &[words]);
     }
 }
 
@@ -155,22 +147,13 @@ fn a_verdict_that_depends_on_which_order_is_believed_is_none() {
         };
         file("check-orders", "history.edn", events.map(event).concat())
     };
-    assert_ends(
-        &squall(&["check", &history(1)]),
+    squall(&["check", &history(1)]).assert_ends(
         3,
-        "fails if events were written as they happened, but passes if only their times",
+        &["fails if events were written as they happened, but passes if only their times"],
     );
-    assert_ends(&squall(&["check", &history(1), "--order", "time"]), 0, "linearizable");
-    assert_ends(
-        &squall(&["check", &history(2), "-v"]),
-        0,
-        "other readings: 1, with the same verdict",
-    );
-    assert_ends(
-        &squall(&["check", &history(3), "-v"]),
-        100,
-        "other readings: 1, with the same verdict",
-    );
+    squall(&["check", &history(1), "--order", "time"]).assert_ends(0, &["linearizable"]);
+    squall(&["check", &history(2), "-v"]).assert_ends(0, &["other readings: 1, with the same verdict"]);
+    squall(&["check", &history(3), "-v"]).assert_ends(100, &["other readings: 1, with the same verdict"]);
 }
 
 #[test]
@@ -179,11 +162,7 @@ fn a_send_that_failed_and_is_polled_is_an_aborted_read() {
         {:process 0 :type :fail :f :send :value [[:send \"a\" 1]]}
         {:process 1 :type :invoke :f :poll :value [[:poll]]}
         {:process 1 :type :ok :f :poll :value [[:poll {\"a\" [[0 1]]}]]}";
-    assert_ends(
-        &squall(&["check", &file("check-kafka", "history.edn", events)]),
-        100,
-        "aborted",
-    );
+    squall(&["check", &file("check-kafka", "history.edn", events)]).assert_ends(100, &["aborted"]);
 }
 
 #[test]
@@ -198,13 +177,9 @@ fn the_latest_test_is_checked_even_if_it_is_compressed_and_never_an_older_one() 
         std::fs::create_dir_all(test).unwrap();
         std::fs::copy(format!("{cases}/{case}"), test.join(name)).unwrap();
     }
-    assert_ends(&squall(&["check", store.to_str().unwrap()]), 100, "History.edn.gz");
+    squall(&["check", store.to_str().unwrap()]).assert_ends(100, &["History.edn.gz"]);
     std::fs::write(latest.join("History.edn.gz"), "").unwrap();
-    assert_ends(
-        &squall(&["check", store.to_str().unwrap()]),
-        2,
-        "History.edn.gz is empty",
-    );
+    squall(&["check", store.to_str().unwrap()]).assert_ends(2, &["History.edn.gz is empty"]);
 }
 
 #[test]
@@ -217,7 +192,7 @@ fn inferred_balances_are_held_against_the_whole_history() {
     let transfer = line(0, 1, "900", r#""op":"transfer","value":["a","b",4],"ok":true"#);
     let text = transfer + &(2..300).chain([901]).map(read).collect::<String>();
     let called = squall(&["check", &file("check-balances", "history.jsonl", &text)]);
-    assert_ends(&called, 0, r#"initial value: [["a", 10], ["b", 0]]"#);
+    called.assert_ends(0, &[r#"initial value: [["a", 10], ["b", 0]]"#]);
 }
 
 /// Checks operations of one client on one key, one after another. Each is given by its other fields.
@@ -245,32 +220,12 @@ fn a_failure_that_rests_on_an_operation_with_an_unusual_field_is_no_verdict() {
             format!(r#""op":"put","value":2{unusual}"#),
         );
         let check = |read: &str, options: &[&str]| check_in_turn("check-outlier", &[&first, &second, read], options);
-        assert_ends(
-            &check(r#""op":"get","output":1"#, &[]),
-            3,
-            "at line 2: the history fails if `rc` means nothing",
-        );
-        assert_ends(
-            &check(r#""op":"get","output":1"#, &["--ignore-field", "rc"]),
-            100,
-            "not linearizable",
-        );
-        assert_ends(
-            &check(r#""op":"get","output":2"#, &[]),
-            3,
-            "the history passes if `rc` means nothing",
-        );
-        assert_ends(
-            &check(r#""op":"get","output":2"#, &["--assume", "rc=failed"]),
-            100,
-            "told that it failed",
-        );
+        check(r#""op":"get","output":1"#, &[]).assert_ends(3, &["at line 2: the history fails if `rc` means nothing"]);
+        check(r#""op":"get","output":1"#, &["--ignore-field", "rc"]).assert_ends(100, &["not linearizable"]);
+        check(r#""op":"get","output":2"#, &[]).assert_ends(3, &["the history passes if `rc` means nothing"]);
+        check(r#""op":"get","output":2"#, &["--assume", "rc=failed"]).assert_ends(100, &["told that it failed"]);
         // A flag may also make the write add to the value.
-        assert_ends(
-            &check(r#""op":"get","output":3"#, &[]),
-            if unusual.ends_with("true") { 3 } else { 100 },
-            "`rc`",
-        );
+        check(r#""op":"get","output":3"#, &[]).assert_ends(if unusual.ends_with("true") { 3 } else { 100 }, &["`rc`"]);
     }
 }
 
@@ -286,17 +241,9 @@ fn a_read_of_null_in_json_decides_no_verdict_unasked() {
             .concat()
             .concat(),
     );
-    assert_ends(
-        &check_and_paste(&["check", &path]),
-        3,
-        "the reads of null match any value",
-    );
-    assert_ends(&squall(&["check", &path, "--keep-nil-reads"]), 100, "not linearizable");
-    assert_ends(
-        &squall(&["check", &path, "--drop-nil-reads"]),
-        0,
-        "left out: 1 read of nil",
-    );
+    check_and_paste(&["check", &path]).assert_ends(3, &["the reads of null match any value"]);
+    squall(&["check", &path, "--keep-nil-reads"]).assert_ends(100, &["not linearizable"]);
+    squall(&["check", &path, "--drop-nil-reads"]).assert_ends(0, &["left out: 1 read of nil"]);
 }
 
 #[test]
@@ -308,22 +255,14 @@ fn a_store_of_integers_may_delete_and_transactions_may_be_written_as_elle_does()
             &[],
         )
     };
-    assert_ends(&deleted(r#""op":"get","output":null"#), 0, "deletes: writes of null");
-    assert_ends(&deleted(r#""op":"get","output":1"#), 100, "model register");
+    deleted(r#""op":"get","output":null"#).assert_ends(0, &["deletes: writes of null"]);
+    deleted(r#""op":"get","output":1"#).assert_ends(100, &["model register"]);
     let transactions = [
         r#""op":"txn","value":[["w","x",1]]"#,
         r#""op":"txn","value":[["r","x",1],["r","y",0]]"#,
     ];
-    assert_ends(
-        &check_in_turn("check-elle", &transactions, &["--initial", "0"]),
-        0,
-        "2 keys",
-    );
-    assert_ends(
-        &check_in_turn("check-elle", &transactions, &[]),
-        3,
-        "fails if the initial value is null",
-    );
+    check_in_turn("check-elle", &transactions, &["--initial", "0"]).assert_ends(0, &["2 keys"]);
+    check_in_turn("check-elle", &transactions, &[]).assert_ends(3, &["fails if the initial value is null"]);
 }
 
 #[test]
@@ -339,35 +278,17 @@ fn a_failure_that_another_key_or_initial_value_would_excuse_is_no_verdict() {
             &[],
         )
     };
-    assert_ends(
-        &tenants(r#""op":"get","output":2,"tenant":"b""#),
-        3,
-        "passes if `tenant` is a part of the key",
-    );
-    assert_ends(
-        &tenants(r#""op":"get","output":7,"tenant":"b""#),
-        100,
-        "not linearizable",
-    );
+    tenants(r#""op":"get","output":2,"tenant":"b""#).assert_ends(3, &["passes if `tenant` is a part of the key"]);
+    tenants(r#""op":"get","output":7,"tenant":"b""#).assert_ends(100, &["not linearizable"]);
     let (zero, put) = (r#""op":"get","output":0"#, r#""op":"put","value":1"#);
-    assert_ends(
-        &check_in_turn("check-zero", &[zero, put], &[]),
-        3,
-        "`--initial null` for the first, or `--initial 0`",
-    );
-    assert_ends(
-        &check_in_turn("check-zero", &[zero, put], &["--initial", "null"]),
-        100,
-        "not linearizable",
-    );
-    assert_ends(&check_in_turn("check-zero", &[put, zero], &[]), 100, "not linearizable");
-    assert_ends(
-        &check_in_turn(
-            "check-if",
-            &[r#""op":"put","value":1,"expected":9"#, r#""op":"get","output":null"#],
-            &[],
-        ),
-        3,
-        "`expected`",
-    );
+    check_in_turn("check-zero", &[zero, put], &[])
+        .assert_ends(3, &["`--initial null` for the first, or `--initial 0`"]);
+    check_in_turn("check-zero", &[zero, put], &["--initial", "null"]).assert_ends(100, &["not linearizable"]);
+    check_in_turn("check-zero", &[put, zero], &[]).assert_ends(100, &["not linearizable"]);
+    check_in_turn(
+        "check-if",
+        &[r#""op":"put","value":1,"expected":9"#, r#""op":"get","output":null"#],
+        &[],
+    )
+    .assert_ends(3, &["`expected`"]);
 }

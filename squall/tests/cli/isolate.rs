@@ -117,10 +117,7 @@ fn a_sweep_of_runs_in_processes_is_resumed_with_the_same_limits() {
     assert_eq!(squall(&[&swept[..], &["--out", folder]].concat()).code, Some(0));
     assert_eq!(squall(&["sweep", "--resume", folder, "-q"]).code, Some(0));
     let other = squall(&["sweep", "--resume", folder, "--isolate"]);
-    assert!(
-        other.code == Some(3) && other.err.contains("with --isolate 30s and 4096 MiB"),
-        "{other:?}"
-    );
+    other.assert_err(3, &["with --isolate 30s and 4096 MiB"]);
     assert_eq!(
         squall(&["sweep", "--run-time", "1s"]).code,
         Some(2),

@@ -2,7 +2,8 @@
 
 use super::running::{Running, SIGNALS, code_after};
 use super::{
-    BINARY, Called, closed_pipe, command, file, folder, read_json, squall, squall_unsaved, start, unsaved_command,
+    BINARY, CallExt, Called, closed_pipe, command, file, folder, read_json, squall, squall_unsaved, start,
+    unsaved_command,
 };
 use rustix::process::Signal;
 use std::fs;
@@ -95,9 +96,7 @@ fn a_verdict_stands_without_its_files() {
         .env("GITHUB_STEP_SUMMARY", &below)
         .args(SWEEP)
         .args(["--out", &below])
-        .output()
-        .unwrap();
-    let summary = Called::from(summary);
+        .call();
     assert_eq!(summary.code, Some(100), "{summary:?}");
     told(&summary.out);
     // A command without a verdict fails if it cannot produce its output.
@@ -118,8 +117,7 @@ fn a_verdict_stands_without_standard_output() {
             args.extend(["--out", out.to_str().unwrap()]);
         }
         let full = shell(r#"SQUALL_ARTIFACTS=off "$0" "$@" > /dev/full"#, &args);
-        assert_eq!(full.code, Some(code), "{full:?}");
-        assert!(full.err.contains("standard output cannot be written"), "{full:?}");
+        full.assert_err(code, &["standard output cannot be written"]);
         let closed = unsaved_command().args(&args).stdout(closed_pipe()).output().unwrap();
         assert_eq!(closed.status.code(), Some(code), "{closed:?}");
         let gone = shell(r#""$0" "$@" >&- 2>&-"#, &args);
@@ -373,7 +371,7 @@ fn a_new_sweep_leaves_the_last_ones_results_until_it_has_its_own() {
     assert_eq!(fs::read(out.join("results.json")).unwrap(), b"old");
     // The journal of an unfinished sweep is kept next to the new one.
     let next = squall(&["sweep", "calm", "--seeds", "0..1", "--out", folder]);
-    assert!(next.code == Some(0) && next.err.contains("kept as "), "{next:?}");
+    next.assert_err(0, &["kept as "]);
     assert!(out.join("journal.previous.jsonl").exists() && fs::read(out.join("results.json")).unwrap() != b"old");
 }
 
@@ -415,11 +413,7 @@ fn a_repeated_sigterm_keeps_the_report_which_says_that_runs_are_missing() {
             .wait_until(|process| !has_pending_signal(process));
     }
     let sweep = running.stop(Signal::TERM);
-    assert_eq!(sweep.code, Some(143), "{sweep:?}");
-    assert!(
-        sweep.out.contains("the rest of the sweep") && sweep.out.contains("errors=\"1\""),
-        "{sweep:?}"
-    );
+    sweep.assert_out(143, &["the rest of the sweep", "errors=\"1\""]);
 }
 
 /// Returns whether a process that is still alive has not yet taken a signal that was sent to it.

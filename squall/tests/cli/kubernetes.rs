@@ -1,6 +1,6 @@
 //! The manifest of `squall fleet kubernetes`. Its pods' scripts run here, with a directory as their volume.
 
-use super::{BINARY, Called, folder, squall, start};
+use super::{BINARY, CallExt, Called, folder, squall, start};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,9 +48,7 @@ impl Jobs {
             .env("SQUALL_SHARDS", shards)
             .env("JOB_COMPLETION_INDEX", index.to_string())
             .env("HOSTNAME", format!("squall-sweep-{index}"))
-            .output()
-            .unwrap()
-            .into()
+            .call()
     }
 
     fn run(&self, job: &Value, index: u64) -> Called {
@@ -89,10 +87,7 @@ fn each_index_sweeps_a_shard_and_users_text_stays_text() {
     assert_eq!(jobs.run(&jobs.merge, 0).code, Some(98));
     assert_eq!(jobs.run(&jobs.sweep, 1).code, Some(0));
     let merged = jobs.run(&jobs.merge, 0);
-    assert!(
-        merged.code == Some(0) && merged.out.contains("PASS 6 runs"),
-        "{merged:?}"
-    );
+    merged.assert_out(0, &["PASS 6 runs"]);
     assert_eq!(print_jobs(TINY, "--seeds 0..2 --name A").code, Some(2));
 }
 
@@ -105,10 +100,7 @@ fn a_retry_goes_on_where_the_evicted_pod_stopped() {
         let has_grown = format!("[ $(cat {journal} 2>/dev/null | wc -l) -gt {lines} ]");
         let prelude = format!("(until {has_grown}; do kill -0 $$ || exit; sleep 0.05; done; kill $$) &");
         let evicted = jobs.run_after(&prelude, &jobs.sweep, 0);
-        assert!(
-            evicted.code == Some(143) && evicted.out.contains("INTERRUPTED"),
-            "{evicted:?}"
-        );
+        evicted.assert_out(143, &["INTERRUPTED"]);
         let journal = jobs.folder().join(format!("shard-0-{attempt}/journal.jsonl"));
         fs::read_to_string(journal).unwrap()
     };
@@ -125,7 +117,7 @@ fn a_pod_that_stores_nothing_fails() {
     fs::remove_file(&jobs.volume).unwrap();
     let fill_disk = "trap '' XFSZ; ulimit -f 0";
     for pod in [read_only, jobs.run_after(fill_disk, &jobs.sweep, 0)] {
-        assert!(pod.code == Some(1) && pod.err.contains("are not stored"), "{pod:?}");
+        pod.assert_err(1, &["are not stored"]);
     }
     assert_eq!(jobs.run(&jobs.sweep, 0).code, Some(0));
     assert_eq!(jobs.run(&jobs.merge, 0).code, Some(0));
@@ -155,10 +147,7 @@ fn an_isolated_run_reaches_its_limit_of_memory_before_the_pod_does() {
     assert!(!print(" --memory 8Gi").out.contains("--run-memory"));
     for options in [" --run-memory 4GiB", " --memory 64Mi"] {
         let refused = print(options);
-        assert!(
-            refused.code == Some(2) && refused.err.contains("raise --memory"),
-            "{refused:?}"
-        );
+        refused.assert_err(2, &["raise --memory"]);
     }
     let jobs = Jobs::apply("kubernetes-isolate", TINY, "--seeds 0..1 --shards 1 --isolate");
     assert!(jobs.sweep.to_string().contains(" --run-memory 768MiB "));

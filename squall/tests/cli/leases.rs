@@ -25,17 +25,9 @@ fn run_with(options: &[&str]) -> Called {
     squall(&[&RUN, options, &["--format", "json"]].concat())
 }
 
-/// Asserts the exit code, and that the output has `words`, wherever its lines are broken.
-#[track_caller]
-fn assert_says(called: &Called, code: i32, words: &str) {
-    let output = format!("{} {}", called.out, called.err);
-    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(called.code == Some(code) && output.contains(words), "{called:?}");
-}
-
 #[test]
 fn the_seed_of_pairwise_that_broke_a_promise_passes() {
-    assert_says(&squall(&["run", "pairwise", "--seed", "0x567dea"]), 0, "PASS");
+    squall(&["run", "pairwise", "--seed", "0x567dea"]).assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -64,17 +56,17 @@ fn every_command_says_that_the_failure_of_a_stored_capsule_is_gone() {
     let capsule = &stored("failed.capsule.json.gz");
     let output = folder("early-vote-gone").join("output");
     let output = output.to_str().unwrap();
-    assert_says(&squall(&["replay", capsule]), 97, "GONE");
-    assert_says(&squall(&["replay", capsule, "--expect", "pass"]), 0, "stale");
+    squall(&["replay", capsule]).assert_ends(97, &["GONE"]);
+    squall(&["replay", capsule, "--expect", "pass"]).assert_ends(0, &["stale"]);
     let gone = format!("its failure ({BROKEN_PROMISE}) is gone");
-    assert_says(&squall(&["shrink", capsule, "-o", output]), 4, &gone);
+    squall(&["shrink", capsule, "-o", output]).assert_ends(4, &[&gone]);
 
     let stale = format!("The capsule says {BROKEN_PROMISE}, and this run passes");
-    assert_says(&squall(&["explain", capsule]), 0, &stale);
-    assert_says(&squall(&["view", capsule, "-o", output]), 0, &stale);
-    assert_says(&squall(&["diff", capsule, capsule]), 0, &stale);
+    squall(&["explain", capsule]).assert_ends(0, &[&stale]);
+    squall(&["view", capsule, "-o", output]).assert_ends(0, &[&stale]);
+    squall(&["diff", capsule, capsule]).assert_ends(0, &[&stale]);
     for format in ["csv", "mermaid"] {
-        assert_says(&squall(&["export", capsule, "--to", format, "-o", output]), 0, &stale);
+        squall(&["export", capsule, "--to", format, "-o", output]).assert_ends(0, &[&stale]);
     }
 }
 
@@ -87,28 +79,25 @@ fn a_corpus_fails_for_a_failure_that_is_gone() {
     decoder.read_to_string(&mut text).unwrap();
     fs::write(corpus.join("failed.capsule.json"), text).unwrap();
     let verified = squall(&["corpus", "verify", corpus.to_str().unwrap()]);
-    assert_says(&verified, 97, "fail passes, stale");
+    verified.assert_ends(97, &["fail passes, stale"]);
 
     // The changelog's steps.
     let corpus = corpus.to_str().unwrap();
     let capsule = format!("{corpus}/failed.capsule.json");
-    assert_says(
-        &squall(&["corpus", "add", &capsule, "--expect-pass", "--dir", corpus]),
-        0,
-        "removed failed.capsule.json",
-    );
-    assert_says(&squall(&["corpus", "verify", corpus]), 0, "PASS 1 capsule");
+    squall(&["corpus", "add", &capsule, "--expect-pass", "--dir", corpus])
+        .assert_ends(0, &["removed failed.capsule.json"]);
+    squall(&["corpus", "verify", corpus]).assert_ends(0, &["PASS 1 capsule"]);
 }
 
 #[test]
 fn a_stored_trace_still_tells_its_failure_and_replays_as_another_run() {
     let trace = &stored("failed.jsonl.zst");
-    assert_says(&squall(&["explain", trace]), 0, "n2 voted in term 4");
+    squall(&["explain", trace]).assert_ends(0, &["n2 voted in term 4"]);
     let replayed = squall(&["replay", trace]);
-    assert_says(&replayed, 103, "PASS");
-    assert_says(&replayed, 103, &format!("with the verdict {BROKEN_PROMISE}"));
+    replayed.assert_ends(103, &["PASS"]);
+    replayed.assert_ends(103, &[&format!("with the verdict {BROKEN_PROMISE}")]);
     let forked = squall(&["explain", trace, "--when"]);
-    assert_says(&forked, 2, &format!("{BROKEN_PROMISE} is gone"));
+    forked.assert_ends(2, &[&format!("{BROKEN_PROMISE} is gone")]);
 }
 
 #[test]
@@ -119,7 +108,7 @@ fn results_that_are_read_without_the_terminal_also_say_that_a_failure_is_gone() 
     assert!(explained["stale"].as_str().unwrap().contains(stale));
     assert!(squall(&["view", capsule, "-o", "-"]).out.contains(stale));
     let replayed = squall(&["replay", &stored("failed.jsonl.zst"), "--format", "junit"]);
-    assert_says(&replayed, 103, &format!("was {BROKEN_PROMISE}, and is now pass"));
+    replayed.assert_ends(103, &[&format!("was {BROKEN_PROMISE}, and is now pass")]);
 }
 
 #[test]
@@ -132,12 +121,12 @@ fn the_story_of_an_early_vote_tells_how_the_voter_came_to_its_term() {
 #[test]
 fn a_stored_pass_still_passes_and_is_stale_if_a_node_voted_early() {
     let passed = &stored("passed.capsule.json.gz");
-    assert_says(&squall(&["replay", passed]), 0, "the capsule says pass; stale");
+    squall(&["replay", passed]).assert_ends(0, &["the capsule says pass; stale"]);
     let stale = "The capsule says pass, and this run passes";
-    assert_says(&squall(&["explain", passed]), 0, stale);
+    squall(&["explain", passed]).assert_ends(0, &[stale]);
 
     let waited = &stored("waited.capsule.json.gz");
-    assert_says(&squall(&["replay", waited]), 0, "the capsule says pass");
+    squall(&["replay", waited]).assert_ends(0, &["the capsule says pass"]);
 }
 
 /// The text of `swarm-2` had the key, and the log has only a hash of that text.
@@ -149,5 +138,5 @@ fn stored_trials_of_a_scenario_that_had_the_key_are_reported() {
     let line = "bugs run L2 --scenario swarm-2 --runs 1 --ranges 1 --no-blind --resume";
     let mut arguments: Vec<&str> = line.split(' ').collect();
     arguments.push(log.to_str().unwrap());
-    assert_says(&squall(&arguments), 0, "the scenario swarm-2 had another text");
+    squall(&arguments).assert_ends(0, &["the scenario swarm-2 had another text"]);
 }

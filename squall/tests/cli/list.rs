@@ -90,11 +90,7 @@ fn help_names_the_exit_codes_and_shows_examples() {
     assert!(help.out.contains("103  non-determinism"), "{}", help.out);
     for command in ["run", "sweep", "replay", "check"] {
         let help = squall(&[command, "--help"]);
-        assert!(
-            help.code == Some(0) && help.out.contains("Examples:\n  squall"),
-            "{}",
-            help.out
-        );
+        help.assert_out(0, &["Examples:\n  squall"]);
     }
 }
 

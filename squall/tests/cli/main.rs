@@ -89,6 +89,50 @@ impl Called {
         let words: Vec<&str> = self.out.split_whitespace().chain(self.err.split_whitespace()).collect();
         words.join(" ")
     }
+
+    /// Asserts the exit code, and that all of `parts` were printed, however the lines were wrapped.
+    #[track_caller]
+    fn assert_ends(&self, code: i32, parts: &[&str]) {
+        let printed = format!("{}\n{}", self.out, self.err);
+        assert_eq!(self.code, Some(code), "{printed}");
+        let words = self.words();
+        for part in parts {
+            assert!(words.contains(part), "no `{part}` in:\n{printed}");
+        }
+    }
+
+    /// Asserts the exit code, and that standard output has all of `parts`, exactly as they are written.
+    #[track_caller]
+    fn assert_out(&self, code: i32, parts: &[&str]) {
+        assert_eq!(self.code, Some(code), "{self:?}");
+        assert_contains(&self.out, parts);
+    }
+
+    /// Like [`Self::assert_out`], for standard error.
+    #[track_caller]
+    fn assert_err(&self, code: i32, parts: &[&str]) {
+        assert_eq!(self.code, Some(code), "{self:?}");
+        assert_contains(&self.err, parts);
+    }
+}
+
+#[track_caller]
+fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+}
+
+trait CallExt {
+    /// Runs the command to its end.
+    fn call(&mut self) -> Called;
+}
+
+impl CallExt for Command {
+    #[track_caller]
+    fn call(&mut self) -> Called {
+        self.output().expect("the program starts").into()
+    }
 }
 
 impl From<Output> for Called {
@@ -110,11 +154,16 @@ impl From<Output> for Called {
 
 const BINARY: &str = env!("CARGO_BIN_EXE_squall");
 
+/// Returns the name of this test, in a form that can name a folder.
+fn test_name() -> String {
+    std::thread::current().name().unwrap_or("main").replace("::", "-")
+}
+
 /// Returns a command for the binary, or for a program that starts it, with the [`environment`] of all tests.
 fn start(program: impl AsRef<OsStr>) -> Command {
     let mut command = environment::command(program);
     // Give each test its own default output directory.
-    let test = std::thread::current().name().unwrap_or("main").replace("::", "-");
+    let test = test_name();
     command.env(
         "SQUALL_OUT",
         PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("out").join(test),
@@ -129,13 +178,12 @@ fn command() -> Command {
 }
 
 fn squall(args: &[&str]) -> Called {
-    command().args(args).output().expect("the binary starts").into()
+    command().args(args).call()
 }
 
 /// Runs the binary in a folder, with the words of `line`.
 fn squall_in(folder: &Path, line: &str) -> Called {
-    let output = command().current_dir(folder).args(line.split(' ')).output();
-    output.expect("the binary starts").into()
+    command().current_dir(folder).args(line.split(' ')).call()
 }
 
 /// Returns a command that writes no trace, story or page of the failures that it finds.
@@ -147,7 +195,7 @@ fn unsaved_command() -> Command {
 
 /// Like [`squall`], for a sweep whose failures' files the test never opens. They cost far more than the runs.
 fn squall_unsaved(args: &[&str]) -> Called {
-    unsaved_command().args(args).output().expect("the binary starts").into()
+    unsaved_command().args(args).call()
 }
 
 /// Runs a command line that the binary has printed, as a shell reads it.
@@ -155,7 +203,7 @@ fn run_printed(line: &str) -> Called {
     let bin = Path::new(BINARY).parent().expect("the binary is in a folder");
     let mut shell = start("sh");
     shell.args(["-c", r#"PATH="$0:$PATH"; eval "$1""#]).arg(bin).arg(line);
-    shell.output().expect("there is a shell").into()
+    shell.call()
 }
 
 /// Returns an output whose reader has already gone away.

@@ -23,8 +23,7 @@ fn write_scenario(name: &str, cluster: &str, operations: u32) -> String {
 #[test]
 fn the_disks_of_many_nodes_stop_a_run_before_an_allocation_fails() {
     let run = run_large_values("memory-disks", "nodes = 25, codec = 'plain'", 2_000, 700_000);
-    assert_eq!(run.code, Some(98), "{run:?}");
-    assert!(run.out.contains("run/memory"), "{run:?}");
+    run.assert_out(98, &["run/memory"]);
     assert!(run.out.contains("`cluster.nodes`"), "{run:?}");
 }
 
@@ -34,8 +33,7 @@ fn a_long_history_stops_a_run_only_where_the_memory_is_short() {
     let run_within =
         |kibibytes| run_large_values("memory-history", "nodes = 1, snapshot_threshold = 50", 50, kibibytes);
     let short = run_within(500_000);
-    assert_eq!(short.code, Some(98), "{short:?}");
-    assert!(short.out.contains("`workload.clients`"), "{short:?}");
+    short.assert_out(98, &["`workload.clients`"]);
     let enough = run_within(1_500_000);
     assert_eq!(enough.code, Some(0), "{enough:?}");
 }
@@ -58,7 +56,6 @@ fn a_search_makes_no_capsule_of_a_run_that_is_too_large() {
     let out = folder("memory-explore-out");
     let script = r#"ulimit -v 1000000; "$0" explore "$1" --runs 2 -j 2 --out "$2""#;
     let search = shell(script, &[&scenario, out.to_str().unwrap()]);
-    assert_eq!(search.code, Some(98), "{search:?}");
-    assert!(search.out.contains("run/memory"), "{search:?}");
+    search.assert_out(98, &["run/memory"]);
     assert!(!out.join("failures/run--memory/capsule.json").exists(), "{search:?}");
 }

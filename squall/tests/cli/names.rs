@@ -1,8 +1,7 @@
 //! Tests that `squall check` finds operations under a driver's own names and shapes, where the file settles them.
 
-use super::imports::assert_ends;
 use super::stated::check_and_paste;
-use super::{Called, file};
+use super::{Called, file, test_name};
 
 /// Checks `text` without its indentation. `@` stands for a client and times, each line's after those before.
 pub(super) fn check(text: &str, options: &str) -> Called {
@@ -15,10 +14,7 @@ pub(super) fn check(text: &str, options: &str) -> Called {
         };
         history += &(line.trim().replace('@', &frame) + "\n");
     }
-    let test = std::thread::current()
-        .name()
-        .expect("a test has a name")
-        .replace("::", "-");
+    let test = test_name();
     let path = file(&test, "history", history);
     check_and_paste(
         &["check", &path]
@@ -30,12 +26,12 @@ pub(super) fn check(text: &str, options: &str) -> Called {
 
 /// Asserts that `text` passes with 11 in place of `?`, and fails with 12.
 pub(super) fn assert_judged(text: &str, options: &str) {
-    assert_ends(&check(&text.replace('?', "11"), options), 0, "operations");
-    assert_ends(&check(&text.replace('?', "12"), options), 100, "operations");
+    check(&text.replace('?', "11"), options).assert_ends(0, &["operations"]);
+    check(&text.replace('?', "12"), options).assert_ends(100, &["operations"]);
 }
 
 pub(super) fn assert_refused(text: &str, options: &str, words: &str) {
-    assert_ends(&check(text, options), 3, words);
+    check(text, options).assert_ends(3, &[words]);
 }
 
 #[test]
@@ -198,7 +194,7 @@ fn rarer_operations_have_their_own_arguments_and_answers() {
     );
     for (state, code) in [("paid", 0), ("placed", 100)] {
         let text = format!("@,op,from_state,to_state,rows,state\n@,transition,placed,paid,1,\n@,GetState,,,,{state}");
-        assert_ends(&check(&text, r#"--initial "placed""#), code, "model orders");
+        check(&text, r#"--initial "placed""#).assert_ends(code, &["model orders"]);
     }
     assert_judged(
         r#"{@,"op":"transfer","payer":"a","payee":"b","amt":1,"ok":true}
@@ -266,11 +262,7 @@ fn a_field_is_no_answer_that_the_model_cannot_use() {
 
 #[test]
 fn the_arguments_show_what_a_verb_means() {
-    assert_ends(
-        &check("@,op,value\n@,insert,1\n@,insert,2\n@,read,2", ""),
-        2,
-        "no model fits",
-    );
+    check("@,op,value\n@,insert,1\n@,insert,2\n@,read,2", "").assert_ends(2, &["no model fits"]);
     for verb in ["replace", "update_if", "checkAndPut"] {
         assert_judged(
             &format!("@,op,expected,value,result\n@,put,,12,\n@,{verb},12,11,true\n@,get,,,?"),
@@ -305,14 +297,14 @@ fn a_compare_and_set_may_answer_with_a_word_or_with_what_it_found() {
     assert_judged(&format!("{start}@,cas,,12,11,12\n@,cas,,7,13,?"), "");
     let bits = "@,op,value,from,to,result\n@,put,0,,,\n@,cas,,0,1,0\n@,get,,,,1";
     assert_refused(bits, "", "the value that it found");
-    assert_ends(&check(bits, "--field ok=result"), 100, "operations");
+    check(bits, "--field ok=result").assert_ends(100, &["operations"]);
 }
 
 #[test]
 fn a_lock_may_answer_one_or_zero() {
     for (second, code) in [(0, 0), (1, 100)] {
         let text = format!("@,op,result\n@,GET_LOCK,1\n@,GET_LOCK,{second}\n@,RELEASE_LOCK,1");
-        assert_ends(&check(&text, ""), code, "model mutex");
+        check(&text, "").assert_ends(code, &["model mutex"]);
     }
     assert_refused(
         "@,op,result\n@,lock,0\n@,lock,1\n@,unlock,0",
@@ -380,7 +372,7 @@ fn the_value_of_a_step_may_be_its_total_or_have_its_sign() {
         ),
     ] {
         assert_refused(text, "", option);
-        assert_ends(&check(text, option), code, "model counter");
+        check(text, option).assert_ends(code, &["model counter"]);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Tests of the files that `new system` writes. `examples/my-store` tests their code, and `make test-install` builds
 //! the whole crate.
 
-use super::{BINARY, Called, command, folder, start};
+use super::{BINARY, CallExt, Called, command, folder, start};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use std::process::Command;
 fn new_system(folder: &Path, args: &[&str]) -> Called {
     let mut command = command();
     command.current_dir(folder).args(["new", "system"]).args(args);
-    command.output().unwrap().into()
+    command.call()
 }
 
 /// Returns what Cargo makes of the manifests in a folder. It resolves no dependency.
@@ -20,7 +20,7 @@ fn read_metadata(folder: &Path) -> serde_json::Value {
     cargo
         .env_remove("CARGO_LOG")
         .env("CARGO_HOME", Path::new(env!("CARGO_TARGET_TMPDIR")).join("cargo-home"));
-    let called = Called::from(cargo.current_dir(folder).output().unwrap());
+    let called = cargo.current_dir(folder).call();
     assert_eq!((called.code, &*called.err), (Some(0), ""));
     called.json()
 }
@@ -165,7 +165,7 @@ fn a_new_machine_has_its_own_name_and_finds_each_of_our_packages() {
         command
             .current_dir(&folder)
             .args(["new", "machine", name, "--format", "json"]);
-        Called::from(command.output().unwrap())
+        command.call()
     };
     assert_eq!(new_machine("raft-core").code, Some(2));
     let called = new_machine("lease-table");

@@ -1,6 +1,6 @@
 //! Tests of the workspace that `new tokio` writes. Cargo resolves it offline, and compiles nothing.
 
-use super::{Called, command, folder};
+use super::{CallExt, Called, command, folder};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ fn new_tokio(folder: &Path, args: &[&str]) -> Called {
     }
     command.env("CARGO_NET_OFFLINE", "true");
     command.current_dir(folder).args(["new", "tokio"]).args(args);
-    command.output().unwrap().into()
+    command.call()
 }
 
 #[track_caller]
@@ -256,7 +256,7 @@ fn quanta_is_patched_at_its_locked_version() {
 fn list_packages(simulation: &Path, options: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["tree", "--frozen", "--color=never", "--prefix=none", "--format={p} {f}"]);
-    let called = Called::from(cargo.args(options).current_dir(simulation).output().unwrap());
+    let called = cargo.args(options).current_dir(simulation).call();
     assert_eq!(called.code, Some(0), "{called:?}");
     let lines = called.out.lines().map(|line| line.trim_end_matches(" (*)"));
     lines.map(str::to_owned).collect()

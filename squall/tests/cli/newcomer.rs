@@ -1,13 +1,13 @@
 //! Tests of the things that people try first, in an empty directory and a narrow window.
 
-use super::{Called, command, folder};
+use super::{CallExt, Called, assert_contains, command, folder};
 use std::fs;
 use std::path::Path;
 
 fn typed(folder: &Path, line: &str) -> Called {
     let mut command = command();
     command.current_dir(folder).env("COLUMNS", "80").args(line.split(' '));
-    command.output().unwrap().into()
+    command.call()
 }
 
 #[test]
@@ -66,8 +66,5 @@ fn lists_and_help_fit_the_window() {
 #[test]
 fn planted_bugs_cite_sources_that_can_be_looked_up() {
     let bugs = super::squall(&["bugs", "list"]).out;
-    assert!(
-        bugs.contains("Modelled on:") && bugs.contains("hashicorp/raft"),
-        "{bugs}"
-    );
+    assert_contains(&bugs, &["Modelled on:", "hashicorp/raft"]);
 }

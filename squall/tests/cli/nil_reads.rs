@@ -1,7 +1,6 @@
 //! Tests that no verdict rests unasked on what a read of nil means in Jepsen's events, whatever their syntax.
 
 use super::ambiguities::assert_refused_with_both;
-use super::imports::assert_ends;
 use super::names::check;
 
 const DOUBT: &str = "passes if the reads of null match any value, as in Knossos, but fails if";
@@ -68,7 +67,7 @@ fn other_models_and_levels_are_refused_too() {
         (counter, ""),
         (independent, ""),
     ] {
-        assert_ends(&check(&spell(SPELLINGS[0], &calls), options), 3, DOUBT);
+        check(&spell(SPELLINGS[0], &calls), options).assert_ends(3, &[DOUBT]);
     }
 }
 

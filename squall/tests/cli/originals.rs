@@ -13,12 +13,9 @@ const TRACE: &[u8] = include_bytes!("../cases/early-vote/failed.jsonl.zst");
 fn a_trace_that_is_replayed_onto_itself_is_kept_and_compared() {
     let trace = &file("original-replayed", "trace.jsonl.zst", TRACE);
     let first = squall(&["replay", trace, "--trace", trace]);
-    assert!(
-        first.code == Some(103) && first.out.contains("equal events"),
-        "{first:?}"
-    );
+    first.assert_out(103, &["equal events"]);
     let second = squall(&["replay", trace, "--trace", trace]);
-    assert!(second.code == Some(0) && second.err.contains(".2.orig"), "{second:?}");
+    second.assert_err(0, &[".2.orig"]);
     assert!(fs::read(format!("{trace}.orig")).unwrap() == TRACE);
 }
 
@@ -117,10 +114,7 @@ fn a_file_on_standard_input_is_kept() {
 fn neither_of_two_outputs_with_one_path_is_lost() {
     let folder = with_scenario("original-twice");
     let called = squall_in(&folder, "run mine.toml --seed 1 --junit both --markdown ./both");
-    assert!(
-        called.code == Some(0) && called.err.contains("two outputs"),
-        "{called:?}"
-    );
+    called.assert_err(0, &["two outputs"]);
     assert!(read(&folder, "both.orig").starts_with("<?xml") && read(&folder, "both").starts_with("###"));
 
     fs::create_dir(folder.join("out")).unwrap();
@@ -139,7 +133,7 @@ fn an_input_that_cannot_be_copied_stays_as_it_is() {
     fs::write(folder.join(&name), SCENARIO).unwrap();
     for option in ["--markdown", "--step-summary"] {
         let called = squall_in(&folder, &format!("run {name} --seed 1 {option} {name}"));
-        assert!(called.code == Some(0) && called.err.contains("copied"), "{called:?}");
+        called.assert_err(0, &["copied"]);
         assert_eq!(read(&folder, &name), SCENARIO);
     }
 }

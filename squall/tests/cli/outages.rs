@@ -55,14 +55,9 @@ fn a_demand_for_progress_that_no_run_has_tested_is_no_pass() {
     let path = file("untested-progress", "frozen.toml", text);
     let sweep = |setting| squall_unsaved(&["sweep", &path, "--seeds", "0..2", "--set", setting]);
     let without_majority = sweep("fault.0.for=4s");
-    assert_eq!(without_majority.code, Some(98), "{without_majority:?}");
-    assert!(
-        without_majority.out.contains("not-exercised/progress"),
-        "{without_majority:?}"
-    );
+    without_majority.assert_out(98, &["not-exercised/progress"]);
     let with_majority = sweep("fault.0.for=100ms");
-    assert_eq!(with_majority.code, Some(0), "{with_majority:?}");
-    assert!(with_majority.out.contains("tested in 2 of 2 runs"), "{with_majority:?}");
+    with_majority.assert_out(0, &["tested in 2 of 2 runs"]);
 
     let run = squall_unsaved(&["run", &path, "--seed", "0"]);
     assert!(run.out.contains("unchecked   progress"), "{run:?}");

@@ -1,6 +1,6 @@
 //! No command replaces a file of another failure that the user has not named.
 
-use super::{Called, command, folder, read_json};
+use super::{CallExt, Called, command, folder, read_json};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -18,7 +18,7 @@ fn prepare(folder: &Path, line: &str) -> Command {
 
 #[track_caller]
 fn run(folder: &Path, line: &str, code: i32) -> Called {
-    let called: Called = prepare(folder, line).output().unwrap().into();
+    let called = prepare(folder, line).call();
     assert_eq!(called.code, Some(code), "{line}: {called:?}");
     called
 }

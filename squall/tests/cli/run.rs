@@ -1,4 +1,4 @@
-use super::{closed_pipe, command, file, folder, squall, squall_unsaved};
+use super::{assert_contains, closed_pipe, command, file, folder, squall, squall_unsaved};
 
 #[test]
 fn the_seed_is_printed_before_anything_else_and_again_in_the_replay_line() {
@@ -67,13 +67,8 @@ fn a_trace_is_run_again_from_its_header_alone() {
         assert!(run.status.success(), "{run:?}");
         std::fs::remove_file(&scenario).unwrap();
         let again = squall(&["replay", trace]);
-        assert_eq!(again.code, Some(0), "{again:?}");
-        assert!(again.out.contains("comparison  same digest"), "{}", again.out);
-        assert!(
-            again.out.contains("--set network.loss='5%' --bug D7\n"),
-            "{}",
-            again.out
-        );
+        again.assert_out(0, &["comparison  same digest"]);
+        assert_contains(&again.out, &["--set network.loss='5%' --bug D7\n"]);
     }
 }
 
@@ -100,12 +95,7 @@ fn a_trace_that_does_not_come_out_again_names_the_first_event_that_differs() {
     lines[12] = lines[12].replacen("\"t\":", "\"t\":9", 1);
     std::fs::write(trace, lines.join("\n")).unwrap();
     let again = squall(&["replay", trace]);
-    assert_eq!(again.code, Some(103), "{again:?}");
-    assert!(
-        again.out.contains("comparison  different digest: the trace has 00\n"),
-        "{}",
-        again.out
-    );
+    again.assert_out(103, &["comparison  different digest: the trace has 00\n"]);
     assert!(again.out.contains("after 11 equal events:"), "{}", again.out);
     let json = squall(&["replay", trace, "--format", "json"]).json();
     assert_eq!(json["comparison"]["same"], false);
@@ -189,15 +179,9 @@ fn a_run_that_is_expected_to_fail_passes_when_it_does() {
         "expect.verdict=safety-violation",
     ];
     let failing = squall(&[&base[..], &["--bug", "D1"]].concat());
-    assert_eq!(failing.code, Some(0), "{failing:?}");
-    assert!(failing.out.contains("as expected: "), "{}", failing.out);
+    failing.assert_out(0, &["as expected: "]);
     let passing = squall(&base);
-    assert_eq!(passing.code, Some(98), "{passing:?}");
-    assert!(
-        passing.out.contains("expectation/no-safety-violation"),
-        "{}",
-        passing.out
-    );
+    passing.assert_out(98, &["expectation/no-safety-violation"]);
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Tests that `squall check` reads records in the shapes that loggers, serde and SQL shells give them.
 
-use super::imports::assert_ends;
 use super::names::{assert_judged, assert_refused, check};
 
 #[test]
@@ -65,9 +64,9 @@ fn a_loggers_own_lines_are_left_out() {
 fn identifiers_that_nearly_always_rise_may_have_to() {
     let text = "@,op,result\n@,nextval,10\n@,nextval,20\n@,nextval,40\n@,nextval,30\n@,nextval,50";
     assert_refused(text, "", "--assume identifiers=rising");
-    assert_ends(&check(text, "--assume identifiers=rising"), 100, "not linearizable");
-    assert_ends(&check(text, "--model unique-ids"), 0, "linearizable");
-    assert_ends(&check(&text.replace("30", "45"), ""), 0, "linearizable");
+    check(text, "--assume identifiers=rising").assert_ends(100, &["not linearizable"]);
+    check(text, "--model unique-ids").assert_ends(0, &["linearizable"]);
+    check(&text.replace("30", "45"), "").assert_ends(0, &["linearizable"]);
 }
 
 #[test]
@@ -80,7 +79,7 @@ fn a_cell_that_was_shortened_for_display_gets_no_verdict() {
     ] {
         let text = format!("@,op,value\n@,write,{cell}\n@,read,{cell}");
         assert_refused(&text, "", "cut short");
-        assert_ends(&check(&text, "--assume cells=literal"), 0, "linearizable");
+        check(&text, "--assume cells=literal").assert_ends(0, &["linearizable"]);
         assert_refused(&format!("{text}\n@,read,"), "", "cut short");
     }
     assert_refused(
@@ -116,8 +115,8 @@ fn an_empty_message_may_be_an_error_where_success_is_null() {
         {@,"op":"write","value":2,"error":""}
         {@,"op":"read","value":1,"error":null}"#;
     assert_refused(text, "", "--assume error=unknown");
-    assert_ends(&check(text, "--assume error=unknown"), 0, "1 of unknown outcome");
-    assert_ends(&check(&text.replace("null", "\"\""), ""), 100, "not linearizable");
+    check(text, "--assume error=unknown").assert_ends(0, &["1 of unknown outcome"]);
+    check(&text.replace("null", "\"\""), "").assert_ends(100, &["not linearizable"]);
 }
 
 #[test]
@@ -199,13 +198,13 @@ fn a_promise_that_was_rejected_for_a_timeout_may_have_had_an_effect() {
         @,set,,,11,rejected,,aborted due to timeout
         @,get,,,,fulfilled,?,";
     assert_judged(text, "--assume effects=literal");
-    assert_ends(&check(&text.replace('?', "11"), ""), 3, "effects=none");
+    check(&text.replace('?', "11"), "").assert_ends(3, &["effects=none"]);
 }
 
 #[test]
 fn a_reading_that_leaves_something_unchecked_gives_no_pass() {
     let text = "@,op,value\n@,append,7\n@,read,[7]\n@,read,[Ticket(7)]";
-    assert_ends(&check(text, "--assume answers=printed"), 98, "only a part");
+    check(text, "--assume answers=printed").assert_ends(98, &["only a part"]);
 }
 
 #[test]
@@ -218,7 +217,7 @@ fn a_value_that_only_resembles_a_notation_stays_itself() {
         ("1.5e+3", "..."),
     ] {
         let writes = format!("@,op,value\n@,write,{old}\n@,write,{new}");
-        assert_ends(&check(&format!("{writes}\n@,read,{new}"), ""), 0, "linearizable");
-        assert_ends(&check(&format!("{writes}\n@,read,{old}"), ""), 100, "not linearizable");
+        check(&format!("{writes}\n@,read,{new}"), "").assert_ends(0, &["linearizable"]);
+        check(&format!("{writes}\n@,read,{old}"), "").assert_ends(100, &["not linearizable"]);
     }
 }

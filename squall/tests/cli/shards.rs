@@ -1,4 +1,4 @@
-use super::{Called, command, folder, read_json, squall, squall_in, squall_unsaved, start};
+use super::{CallExt, Called, assert_contains, command, folder, read_json, squall, squall_in, squall_unsaved, start};
 use serde_json::Value;
 use std::path::Path;
 
@@ -10,13 +10,13 @@ fn sweep(args: &[&str], out: &Path) -> Called {
         &["--format", "json", "--quiet", "--out", out.to_str().unwrap()],
     ]
     .concat();
-    command().args(args).output().unwrap().into()
+    command().args(args).call()
 }
 
 fn merge(folders: &[&Path], out: &Path) -> Called {
     let mut command = command();
     command.args(["merge", "--format", "json", "--quiet", "--out"]).arg(out);
-    command.args(folders).output().unwrap().into()
+    command.args(folders).call()
 }
 
 /// Returns the JSON report without timings, and with the directory replaced by `OUT`.
@@ -79,16 +79,16 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
         "{gap:?}"
     );
     let missing = json["missing"][0].as_str().unwrap();
-    assert!(
-        missing.contains("`squall sweep calm --conformance all --max-fail 0 --seeds 0x0000000000000002+2 --out DIR`"),
-        "{missing}"
+    assert_contains(
+        missing,
+        &["`squall sweep calm --conformance all --max-fail 0 --seeds 0x0000000000000002+2 --out DIR`"],
     );
     // The first and last shards are missing and known only by number.
     let middle = merge(&[&shards[1]], &all.join("merged")).json();
     let missing = format!("{}", middle["missing"]);
-    assert!(
-        missing.contains("--seeds 0x0000000000000000+2") && missing.contains("--seeds 0x0000000000000004+2"),
-        "{missing}"
+    assert_contains(
+        &missing,
+        &["--seeds 0x0000000000000000+2", "--seeds 0x0000000000000004+2"],
     );
     let other = all.join("other");
     sweep(&["storm", "--seeds", "0..6", "--bug", "E7", "--max-fail", "1"], &other);
@@ -97,16 +97,12 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
     assert!(missing.contains("ended after 1 of its 6 runs"), "{missing}");
     sweep(&["storm", "--seeds", "6..8"], &other);
     let refused = merge(&[&shards[0], &other], &all.join("merged"));
-    assert_eq!(refused.code, Some(2), "{refused:?}");
-    assert!(refused.err.contains("not parts of one sweep"), "{}", refused.err);
+    refused.assert_err(2, &["not parts of one sweep"]);
     sweep(&["calm", "--seeds", "1..4", "--max-fail", "0"], &other);
     let overlap = merge(&[&shards[0], &other], &all.join("merged"));
-    assert!(
-        overlap.code == Some(2) && overlap.err.contains("in common"),
-        "{overlap:?}"
-    );
+    overlap.assert_err(2, &["in common"]);
     let none = squall(&["sweep", "calm", "--seeds", "0..2", "--shard", "1/3"]);
-    assert!(none.code == Some(2) && none.err.contains("cannot be split"), "{none:?}");
+    none.assert_err(2, &["cannot be split"]);
 }
 
 #[test]
@@ -116,8 +112,7 @@ fn the_job_scripts_of_slurm_make_what_is_missing_and_put_it_together() {
     let told = squall(&[
         "fleet", "slurm", "calm", "--seeds", "0..6", "--shards", "2", "--out", text,
     ]);
-    assert_eq!(told.code, Some(0), "{told:?}");
-    assert!(told.out.contains("sbatch --dependency=afterany:$id "), "{}", told.out);
+    told.assert_out(0, &["sbatch --dependency=afterany:$id "]);
     let job = |script: &str, number: &str, restarts: &str| {
         let variables = [
             ("SLURM_ARRAY_TASK_ID", number),
@@ -175,19 +170,11 @@ fn the_jobs_of_slurm_run_the_program_and_the_scenario_that_were_submitted() {
     }
     for script in ["sweep.sbatch", "merge.sbatch"] {
         let mut job = start("bash");
-        let job: Called = job
-            .arg(out.join(script))
-            .env("SLURM_ARRAY_TASK_ID", "1")
-            .output()
-            .unwrap()
-            .into();
-        assert!(job.code == Some(0) && job.out.contains("PASS 2 runs"), "{job:?}");
+        let job = job.arg(out.join(script)).env("SLURM_ARRAY_TASK_ID", "1").call();
+        job.assert_out(0, &["PASS 2 runs"]);
     }
     let refused = squall(&["fleet", "slurm", "calm", "--seeds", "0..2", "--out", r"a\b"]);
-    assert!(
-        refused.code == Some(2) && refused.err.contains("backslash"),
-        "{refused:?}"
-    );
+    refused.assert_err(2, &["backslash"]);
 }
 
 #[cfg(unix)]
@@ -197,13 +184,7 @@ fn the_array_is_named_if_slurm_refuses_the_merge() {
     let at = &folder("fleet-refused");
     super::write_program(&at.join("sbatch"), script);
     let line = "fleet slurm calm --seeds 0..2 --shards 2 --out . --submit";
-    let refused: Called = command()
-        .current_dir(at)
-        .env("PATH", at)
-        .args(line.split(' '))
-        .output()
-        .unwrap()
-        .into();
+    let refused = command().current_dir(at).env("PATH", at).args(line.split(' ')).call();
     assert_eq!(refused.code, Some(2), "{refused:?}");
     for said in ["too many jobs", "--dependency=afterany:41 ", "`scancel 41`"] {
         assert!(refused.err.contains(said), "{refused:?}");
@@ -217,12 +198,7 @@ fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures()
     assert_eq!(squall_in(&out, line).code, Some(0));
     let job = |script: &str, shard: &str, id: &str| -> Called {
         let variables = [("SLURM_ARRAY_TASK_ID", shard), ("SLURM_JOB_ID", id)];
-        start("bash")
-            .arg(out.join(script))
-            .envs(variables)
-            .output()
-            .unwrap()
-            .into()
+        start("bash").arg(out.join(script)).envs(variables).call()
     };
     assert_eq!(job("sweep.sbatch", "1", "7").code, Some(0));
     let mut folders = std::fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().path());
@@ -238,10 +214,7 @@ fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures()
     std::fs::create_dir(shards.join("shard-4-7-0")).unwrap();
     std::fs::remove_dir_all(shards.join("shard-2-7-0/failures")).unwrap();
     let merged = job("merge.sbatch", "", "9");
-    assert!(
-        merged.out.contains("FAIL 1 of 2 runs") && merged.out.contains("0x0000000000000002+2"),
-        "{merged:?}"
-    );
+    assert_contains(&merged.out, &["FAIL 1 of 2 runs", "0x0000000000000002+2"]);
     assert!(
         out.join("report/failures/read-freshness--stale-read/trace.jsonl.zst")
             .is_file()
@@ -357,10 +330,7 @@ fn a_pair_that_falls_to_zero_fails_against_a_baseline() {
     let save = ["--save", saved.to_str().unwrap()];
     let lost = squall(&[&["list", "pairs", "--from", &sound, "--baseline", &lossy][..], &save].concat());
     assert!(!saved.exists(), "a sweep that lost a pair is no new baseline");
-    assert!(
-        lost.code == Some(98) && lost.out.contains("\n  pre_vote off + loss\n"),
-        "{lost:?}"
-    );
+    lost.assert_out(98, &["\n  pre_vote off + loss\n"]);
     assert_ne!(
         compared(&swept("few", "0..2", "network.loss=20%")).code,
         Some(0),
@@ -392,7 +362,7 @@ fn the_results_list_every_failing_seed_however_the_sweep_was_made() {
             .current_dir(&all)
             .args(line.split(' '))
             .args(["--format", "json"]);
-        Called::from(squall.output().unwrap()).json()
+        squall.call().json()
     };
     let scenarios = ["leader-isolation", "storm"];
     let mut failing = Vec::new();

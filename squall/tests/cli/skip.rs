@@ -107,10 +107,6 @@ fn a_swarm_draws_the_same_whatever_is_checked() {
 fn a_misspelt_property_gets_the_nearest_one() {
     for command in [&["run", "calm"][..], &["bugs", "run", "E1"]] {
         let called = squall(&[command, &["--skip-property", "contrat"]].concat());
-        assert_eq!(called.code, Some(2), "{called:?}");
-        assert!(
-            called.err.contains("--skip-property contrat") && called.err.contains("did you mean"),
-            "{called:?}"
-        );
+        called.assert_err(2, &["--skip-property contrat", "did you mean"]);
     }
 }

@@ -1,7 +1,6 @@
 //! Tests that the options of `squall check` can say all that a file means, and that it prints them.
 
-use super::imports::assert_ends;
-use super::{Called, folder, run_printed, squall};
+use super::{Called, folder, run_printed, squall, test_name};
 
 /// Runs `squall check`, and then each command that it prints. The tests of detection all go through here.
 pub(super) fn check_and_paste(args: &[&str]) -> Called {
@@ -36,7 +35,7 @@ pub(super) fn list_offers(called: &Called) -> Vec<(&str, &str)> {
 
 /// Checks files that hold `texts`, without their indentation, and with `"` for `'`.
 fn check_files(texts: &[&str], options: &str) -> Called {
-    let folder = folder(&std::thread::current().name().unwrap().replace("::", "-"));
+    let folder = folder(&test_name());
     let mut args = vec!["check".to_owned()];
     for (index, text) in texts.iter().enumerate() {
         // The printed command must quote this name.
@@ -60,11 +59,7 @@ pub(super) fn check(text: &str, options: &str) -> Called {
 fn assert_codes(text: &str, options: &str, codes: &[(&str, i32)]) {
     for (value, code) in codes {
         for switch in ["", "--no-guess"] {
-            assert_ends(
-                &check(&text.replace('?', value), &format!("{options} {switch}")),
-                *code,
-                "operation",
-            );
+            check(&text.replace('?', value), &format!("{options} {switch}")).assert_ends(*code, &["operation"]);
         }
     }
 }
@@ -100,8 +95,8 @@ fn rules_say_how_operations_ended() {
         &OUTCOMES.replace('?', "2"),
         &format!("{RULES} --unknown-if op=write&zz!=n"),
     );
-    assert_ends(&both, 0, "not used: `--failed-if zz=f*7`");
-    assert_ends(&check(OUTCOMES, "--skip-if call>3"), 2, "NAME!=VALUE");
+    both.assert_ends(0, &["not used: `--failed-if zz=f*7`"]);
+    check(OUTCOMES, "--skip-if call>3").assert_ends(2, &["NAME!=VALUE"]);
 }
 
 #[test]
@@ -153,12 +148,9 @@ fn no_pass_rests_on_options_that_have_lost_the_reads_or_the_keys() {
         "--model register --field key=tbl+key --initial empty",
         &[("", 100)],
     );
-    assert_ends(
-        &check(text, "--no-guess --model register --field key=table+key"),
-        3,
-        "no record has the field `table`",
-    );
-    assert_ends(&check(text, "--skip-if op=read"), 98, "no read was left");
+    check(text, "--no-guess --model register --field key=table+key")
+        .assert_ends(3, &["no record has the field `table`"]);
+    check(text, "--skip-if op=read").assert_ends(98, &["no read was left"]);
 }
 
 #[test]
@@ -175,42 +167,28 @@ fn transactions_that_nobody_saw_do_not_exhaust_the_search() {
         "{{'client':3,'op':'txn','value':[{}],'call':4,'return':5}}",
         reads.join(",")
     );
-    assert_ends(&check(&text, "--budget 500"), 0, "32 of unknown outcome");
+    check(&text, "--budget 500").assert_ends(0, &["32 of unknown outcome"]);
 }
 
 #[test]
 fn without_guessing_other_fields_are_named_and_never_read() {
     let text = "client,op,key,value,call,return,error\n1,write,k,1,1,2,timeout\n1,read,k,,3,4,";
-    assert_ends(&check(text, ""), 0, "--assume errors=stated");
-    assert_ends(&check(text, "--assume *=literal"), 100, "`error`; not read");
-    assert_ends(
-        &check(text, "--no-guess --model register"),
-        3,
-        "errors are read from `error`",
-    );
+    check(text, "").assert_ends(0, &["--assume errors=stated"]);
+    check(text, "--assume *=literal").assert_ends(100, &["`error`; not read"]);
+    check(text, "--no-guess --model register").assert_ends(3, &["errors are read from `error`"]);
     let seen = text.replace("read,k,,", "read,k,1,");
-    assert_ends(&check(&seen, "--no-guess --model register"), 0, "`error`; not read");
-    assert_ends(
-        &check(text, "--no-guess --model register --ignore-field error"),
-        100,
-        "2 operations",
-    );
-    assert_ends(&check(text, "--no-guess"), 3, "give `--model register`");
-    assert_ends(&check(text, "--field from=olde"), 0, "not used: `--field from=olde`");
-    assert_ends(
-        &check(&text.replace("key", "k"), "--no-guess --model register --field key=kk"),
-        3,
-        "no record has the field `kk`",
-    );
+    check(&seen, "--no-guess --model register").assert_ends(0, &["`error`; not read"]);
+    check(text, "--no-guess --model register --ignore-field error").assert_ends(100, &["2 operations"]);
+    check(text, "--no-guess").assert_ends(3, &["give `--model register`"]);
+    check(text, "--field from=olde").assert_ends(0, &["not used: `--field from=olde`"]);
+    check(&text.replace("key", "k"), "--no-guess --model register --field key=kk")
+        .assert_ends(3, &["no record has the field `kk`"]);
     // That a client waits for its answer is no guess.
-    assert_ends(
-        &check(
-            "client,op,value,call,return\n1,write,1,1,2\n1,read,,2,4",
-            "--no-guess --model register",
-        ),
-        100,
-        "one tick",
-    );
+    check(
+        "client,op,value,call,return\n1,write,1,1,2\n1,read,,2,4",
+        "--no-guess --model register",
+    )
+    .assert_ends(100, &["one tick"]);
 }
 
 /// Writes a table in which `name` says where each of 24 operations went. `read` gives the answer at a place.
@@ -231,11 +209,7 @@ fn write_servers(name: &str, read: fn(&str, usize) -> String) -> String {
 #[test]
 fn no_name_of_a_spare_field_makes_a_failure_pass_or_questions_a_pass() {
     for name in ["node", "db", "table", "target", "room", "zq"] {
-        assert_ends(
-            &check(&write_servers(name, |_, latest| latest.to_string()), ""),
-            0,
-            "1 key",
-        );
+        check(&write_servers(name, |_, latest| latest.to_string()), "").assert_ends(0, &["1 key"]);
         let stale = write_servers(name, |place, latest| {
             if place == "beta" {
                 String::new()
@@ -297,24 +271,12 @@ fn a_refusal_offers_a_command_that_needs_no_second_round() {
 fn a_start_that_is_not_empty_is_named_and_hides_no_violation() {
     let text = "client,op,key,value,call,return\n1,write,a,1,1,6\n2,read,a,70,2,3\n2,read,b,80,4,5\n1,read,a,?,7,8";
     let good = text.replace('?', "1");
-    assert_ends(&check(&good, ""), 3, "fails only from an empty start");
-    assert_ends(
-        &check(&good, "--initial unknown"),
-        0,
-        r#""a" starts with 70 (see line 3)"#,
-    );
-    assert_ends(&check(&good, "--initial empty"), 100, "-> 70 [2, 3]");
-    assert_ends(&check(&good, "--no-guess --model register"), 100, "`--initial unknown`");
-    assert_ends(
-        &check(&text.replace('?', "70"), ""),
-        100,
-        r#"cannot be placed: client 1 read "a" -> 70 [7, 8]"#,
-    );
-    assert_ends(
-        &check("client,op,value,call,return\n1,dequeue,4,1,2", "--initial unknown"),
-        2,
-        "model queue",
-    );
+    check(&good, "").assert_ends(3, &["fails only from an empty start"]);
+    check(&good, "--initial unknown").assert_ends(0, &[r#""a" starts with 70 (see line 3)"#]);
+    check(&good, "--initial empty").assert_ends(100, &["-> 70 [2, 3]"]);
+    check(&good, "--no-guess --model register").assert_ends(100, &["`--initial unknown`"]);
+    check(&text.replace('?', "70"), "").assert_ends(100, &[r#"cannot be placed: client 1 read "a" -> 70 [7, 8]"#]);
+    check("client,op,value,call,return\n1,dequeue,4,1,2", "--initial unknown").assert_ends(2, &["model queue"]);
 }
 
 #[test]
@@ -322,33 +284,26 @@ fn several_files_are_one_history() {
     let writer = "op,key,value,start,end\nput,k,1,1,2\nput,k,2,5,6";
     for (value, code) in [("2", 0), ("1", 100)] {
         let reader = format!("[{{'end':8,'start':7,'op':'get','key':'k','value':{value}}}]");
-        assert_ends(&check_files(&[&reader, "", writer], ""), code, "3 operations");
+        check_files(&[&reader, "", writer], "").assert_ends(code, &["3 operations"]);
     }
     let wrong = check_files(&[writer, "op,key,value,start,end\nget,k,1,9,8"], "");
-    assert_ends(&wrong, 3, "client's 1: at line 2, column 1");
+    wrong.assert_ends(3, &["client's 1: at line 2, column 1"]);
     let header = "client,op,key,value,start,end";
     let [first, second] = ["1,put,k,1,1,5", "1,put,k,2,2,6"].map(|row| format!("{header}\n{row}"));
     let overlapping = check_files(&[&first, &second], "");
-    assert_ends(&overlapping, 3, "client's 1: at line 2, column 1");
-    assert_ends(&overlapping, 3, "its operation of line 2 of ");
+    overlapping.assert_ends(3, &["client's 1: at line 2, column 1"]);
+    overlapping.assert_ends(3, &["its operation of line 2 of "]);
 }
 
 #[test]
 fn the_events_of_several_files_are_ordered_by_their_times() {
     let reader = "process,type,f,value,time\n0,invoke,read,,5\n0,ok,read,1,6";
     let writer = "process,type,f,value,time\n1,invoke,write,1,1\n1,ok,write,1,2";
-    assert_ends(&check_files(&[reader, writer], ""), 0, "2 operations");
-    assert_ends(
-        &check_files(&[reader, writer], "--ignore-field time"),
-        3,
-        "nothing orders the events of several files",
-    );
+    check_files(&[reader, writer], "").assert_ends(0, &["2 operations"]);
+    check_files(&[reader, writer], "--ignore-field time")
+        .assert_ends(3, &["nothing orders the events of several files"]);
     let same_process = writer.replace("\n1,", "\n0,");
-    assert_ends(
-        &check_files(&[reader, &same_process], ""),
-        3,
-        "# passes with --field client=@file+process",
-    );
+    check_files(&[reader, &same_process], "").assert_ends(3, &["# passes with --field client=@file+process"]);
 }
 
 #[test]
@@ -357,15 +312,12 @@ fn a_bare_completion_belongs_to_the_client_of_its_file() {
         "kind,op,value,time,errno\ncall,write,1,1,\nreturn,,,2,0.0\ncall,write,2,3,\nreturn,,,4,4.0",
         "kind,op,value,time\ncall,read,,5\nreturn,,1,6",
     ];
-    assert_ends(&check_files(&files, "--ignore-field errno"), 100, "3 operations");
-    assert_ends(
-        &check_files(
-            &files,
-            "--no-guess --model register --invoke-if kind=call --unknown-if errno",
-        ),
-        0,
-        "1 of unknown outcome",
-    );
+    check_files(&files, "--ignore-field errno").assert_ends(100, &["3 operations"]);
+    check_files(
+        &files,
+        "--no-guess --model register --invoke-if kind=call --unknown-if errno",
+    )
+    .assert_ends(0, &["1 of unknown outcome"]);
 }
 
 #[test]

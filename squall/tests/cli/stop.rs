@@ -1,7 +1,7 @@
 //! Runs that never end or take too long: they are named, and no command waits for them. `drills` has all combinations.
 
 use super::running::{Running, listening_command};
-use super::{file, folder, read_json, squall, squall_unsaved, start};
+use super::{assert_contains, file, folder, read_json, squall, squall_unsaved, start};
 use rustix::process::Signal;
 use serde_json::Value;
 use squall_base::clock::Stopwatch;
@@ -175,8 +175,7 @@ fn a_campaign_that_is_stopped_in_its_first_run_was_interrupted() {
         "abc",
     ];
     let night = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
-    assert_eq!(night.code, Some(143), "{night:?}");
-    assert!(night.out.contains("INTERRUPTED after 0 runs"), "{night:?}");
+    night.assert_out(143, &["INTERRUPTED after 0 runs"]);
     assert!(folder.join("results.json").exists(), "{night:?}");
 }
 
@@ -202,11 +201,7 @@ fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
         let sweep = Running::start(&[&["sweep", "-j", "1"], args].concat())
             .wait_for_work(100)
             .stop(signal);
-        assert_eq!(sweep.code, Some(code), "{sweep:?}");
-        assert!(
-            sweep.err.contains("under way: seed 0x000000000000004d of long-run"),
-            "{sweep:?}"
-        );
+        sweep.assert_err(code, &["under way: seed 0x000000000000004d of long-run"]);
         let results = read_json(out.join("results.json"));
         assert_eq!(results["unfinished"][0]["seed"], "0x000000000000004d", "{results}");
         assert_eq!(
@@ -227,10 +222,7 @@ fn an_interrupted_run_writes_its_report_and_the_trace_so_far() {
     let (junit, trace) = (format!("{scenario}.xml"), format!("{scenario}.jsonl"));
     let args = ["run", &scenario, "--seed", "1", "--junit", &junit, "--trace", &trace];
     let run = Running::start(&args).wait_for_work(100).stop(Signal::INT);
-    assert!(
-        run.code == Some(130) && run.out.contains("SIGINT stopped the run"),
-        "{run:?}"
-    );
+    run.assert_out(130, &["SIGINT stopped the run"]);
     assert!(fs::read_to_string(junit).unwrap().contains(SEED));
     let events = fs::read_to_string(trace).unwrap();
     assert!(events.lines().all(|line| serde_json::from_str::<Value>(line).is_ok()));
@@ -271,8 +263,7 @@ fn a_night_that_cuts_off_a_stuck_run_names_it_and_is_no_pass() {
     let options = "leader-isolation --bug sabotage-loop --first-seed 1 --cpu-time 100ms -j 1 --stuck-after 1h";
     let args = ["campaign", "run", nights.to_str().unwrap()];
     let night = squall(&Vec::from_iter(args.into_iter().chain(options.split(' '))));
-    assert_eq!(night.code, Some(98), "{night:?}");
-    assert!(night.out.contains(&format!("unfinished {SEED}")), "{night:?}");
+    night.assert_out(98, &[&format!("unfinished {SEED}")]);
 }
 
 #[test]
@@ -317,10 +308,7 @@ fn a_failure_behind_an_unfinished_run_is_counted_and_merged() {
     let mut running = Running::spawn(command.env_remove("SQUALL_DEADLINES"));
     running.wait_for_file(&Path::new(&out).join("journal.jsonl"), "\"early\"");
     let sweep = running.stop(Signal::TERM);
-    assert!(
-        sweep.out.contains("INTERRUPTED after 1 run, 1 failed; unfinished: "),
-        "{sweep:?}"
-    );
+    assert_contains(&sweep.out, &["INTERRUPTED after 1 run, 1 failed; unfinished: "]);
     assert_eq!(
         squall_unsaved(&["merge", &out, "--out", &format!("{out}-all")]).code,
         Some(101)
@@ -354,11 +342,7 @@ fn a_signal_while_a_sweep_shrinks_is_told_and_the_verdict_stands() {
     let mut running = Running::start(&[&sweep[..], &["--out", out.to_str().unwrap()]].concat());
     running.wait_until(|_| out.join("failures").exists());
     let sweep = running.stop(Signal::INT);
-    assert_eq!(sweep.code, Some(100), "{sweep:?}");
-    assert!(
-        sweep.out.contains("INTERRUPTED while the failures were saved"),
-        "{sweep:?}"
-    );
+    sweep.assert_out(100, &["INTERRUPTED while the failures were saved"]);
     assert_eq!(read_json(out.join("results.json"))["interrupted_saving"], true);
 }
 
@@ -418,8 +402,5 @@ fn a_long_run_that_keeps_another_scenario_from_running_is_no_pass() {
     ];
     // Each thread makes one run however short the time, so the first scenario passes and the long run is cut off.
     let sweep = squall(&[&["sweep", "steady", &long, "calm"], &limits[..]].concat());
-    assert!(
-        sweep.code == Some(98) && sweep.out.contains("INCONCLUSIVE"),
-        "{sweep:?}"
-    );
+    sweep.assert_out(98, &["INCONCLUSIVE"]);
 }

@@ -1,4 +1,4 @@
-use super::{folder, read_json, run_printed, squall, squall_unsaved, unsaved_command};
+use super::{CallExt, assert_contains, folder, read_json, run_printed, squall, squall_unsaved, unsaved_command};
 use serde_json::Value;
 
 const TWO: [&str; 6] = ["sweep", "calm", "storm", "--seeds", "0..20", "--quiet"];
@@ -17,8 +17,7 @@ fn the_report_is_the_same_for_any_number_of_threads() {
     let out = folder("threads");
     let sweep = |jobs: &str, more: &[&str]| {
         let args = [&TWO[..], &["-j", jobs, "--format", "json", "--bug", "E7"], more].concat();
-        let called = unsaved_command().args(args).arg("--out").arg(&out).output().unwrap();
-        let called = super::Called::from(called);
+        let called = unsaved_command().args(args).arg("--out").arg(&out).call();
         assert_eq!(called.code, Some(100), "{called:?}");
         without_time(called.json())
     };
@@ -102,11 +101,9 @@ fn a_planted_bug_is_found_grouped_kept_and_replayed_by_the_printed_line() {
         assert!(summary.contains("ended in the same way"), "{summary}");
 
         let again = run_printed(replay);
-        assert_eq!(again.code, Some(100), "{again:?}");
-        assert!(again.out.contains(&format!("  {signature}  ")), "{again:?}");
+        again.assert_out(100, &[&format!("  {signature}  ")]);
         let again = squall(&["replay", artefacts.join("trace.jsonl.zst").to_str().unwrap()]);
-        assert_eq!(again.code, Some(100), "{again:?}");
-        assert!(again.out.contains("comparison  same"), "{again:?}");
+        again.assert_out(100, &["comparison  same"]);
         let history = squall(&[
             "check",
             artefacts.join("history.jsonl").to_str().unwrap(),
@@ -162,35 +159,18 @@ fn what_is_expected_and_never_comes_about_is_inconclusive_once_it_is_no_accident
     };
     let few = sweep("0..19");
     assert_eq!(few.code, Some(0), "too few runs to tell");
-    assert!(
-        few.out
-            .contains("two-candidates did not occur in 19 runs; it takes 20 runs"),
-        "{}",
-        few.out
-    );
-    assert!(
-        few.out.contains("coverage    thin: 1 expectation not met yet"),
-        "{}",
-        few.out
-    );
+    assert_contains(&few.out, &["two-candidates did not occur in 19 runs; it takes 20 runs"]);
+    assert_contains(&few.out, &["coverage    thin: 1 expectation not met yet"]);
     let silent = sweep("0..20");
-    assert_eq!(silent.code, Some(98), "{silent:?}");
-    assert!(
-        silent.out.contains("situation-never-reached/two-candidates"),
-        "{}",
-        silent.out
-    );
+    silent.assert_out(98, &["situation-never-reached/two-candidates"]);
     assert!(
         !silent.out.contains("FAIL 0 of"),
         "the headline says why: {}",
         silent.out
     );
-    assert!(
-        silent
-            .out
-            .contains("INCONCLUSIVE 20 runs, none failed; not exercised: two-candidates"),
-        "{}",
-        silent.out
+    assert_contains(
+        &silent.out,
+        &["INCONCLUSIVE 20 runs, none failed; not exercised: two-candidates"],
     );
     assert!(
         silent
@@ -207,8 +187,7 @@ fn what_can_have_no_effect_is_warned_of_in_its_place_and_fails_a_sweep() {
     let text = "schema = \"squall-scenario/1\"\nname = \"torn\"\n[disk]\ntorn = \"20%\"\n[time]\nchaos = \"200ms\"\n";
     let path = super::file("idle", "torn.toml", text);
     let run = squall(&["run", &path, "--seed", "1"]);
-    assert_eq!(run.code, Some(0), "{run:?}");
-    assert!(run.err.contains(":4:8: `disk.torn` can have no effect"), "{}", run.err);
+    run.assert_err(0, &[":4:8: `disk.torn` can have no effect"]);
     let sweep = squall(&[
         "sweep",
         &path,
@@ -217,8 +196,7 @@ fn what_can_have_no_effect_is_warned_of_in_its_place_and_fails_a_sweep() {
         "--out",
         folder("idle-sweep").to_str().unwrap(),
     ]);
-    assert_eq!(sweep.code, Some(98), "{sweep:?}");
-    assert!(sweep.out.contains("fault-never-fired/torn-write"), "{}", sweep.out);
+    sweep.assert_out(98, &["fault-never-fired/torn-write"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests of the commands that read traces: `squall view`, `squall export` and `squall diff`.
 
-use super::{file, folder, squall};
+use super::{assert_contains, file, folder, squall};
 use std::io::Write;
 use std::path::Path;
 
@@ -70,7 +70,7 @@ fn an_export_goes_to_standard_output_or_into_a_file() {
         "{check:?}"
     );
     let several = squall(&["export", &trace, "--to", "edn"]);
-    assert!(several.code == Some(3) && several.err.contains("--key"), "{several:?}");
+    several.assert_err(3, &["--key"]);
     assert_eq!(squall(&["export", &trace, "--to", "csv", "--key", "k0"]).code, Some(2));
     assert_eq!(squall(&["export", &trace, "--to", "word"]).code, Some(2));
 }
@@ -100,12 +100,7 @@ fn two_traces_are_the_same_or_part_at_an_event_that_is_shown() {
         assert!(same.code == Some(0) && same.out.starts_with("SAME "), "{same:?}");
     }
     let differ = squall(&["diff", &a, &b]);
-    assert_eq!(differ.code, Some(103), "{differ:?}");
-    assert!(
-        differ.out.contains("equal trace lines, then\n") && differ.out.contains("\nDIFFERENT from event "),
-        "{}",
-        differ.out
-    );
+    differ.assert_out(103, &["equal trace lines, then\n", "\nDIFFERENT from event "]);
     // Change one field of one event in the middle.
     let text = std::fs::read_to_string(&a).unwrap();
     let line = text
@@ -202,11 +197,7 @@ fn a_seed_and_its_capsule_are_described_in_few_lines() {
     );
     let differ = squall(&["diff", &by_seed, &by_plan]);
     assert!(differ.out.lines().count() < 80, "{} lines", differ.out.lines().count());
-    assert!(
-        differ.out.contains("more lines of differing metadata\n"),
-        "{}",
-        differ.out
-    );
+    assert_contains(&differ.out, &["more lines of differing metadata\n"]);
     let json = squall(&["diff", &by_seed, &by_plan, "--format", "json"]).json();
     assert!(json["described"].as_array().unwrap().len() == 20 && json["described_left_out"].as_u64() > Some(0));
 }
@@ -223,10 +214,7 @@ fn two_lists_of_digests_are_compared_by_run() {
     std::fs::write(&bent, lines[1..].join("\n")).unwrap();
     let bent = bent.to_str().unwrap();
     let differ = squall(&["diff", list, bent]);
-    assert!(
-        differ.code == Some(103) && differ.out.contains("(missing)"),
-        "{differ:?}"
-    );
+    differ.assert_out(103, &["(missing)"]);
     assert!(
         differ
             .out
@@ -304,8 +292,7 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
         );
         let sentence = json["cut_short"].as_str().unwrap();
         let when = squall(&["explain", cut, "--when"]);
-        assert_eq!(when.code, Some(2));
-        assert!(when.err.contains("the trace is cut short"), "{}", when.err);
+        when.assert_err(2, &["the trace is cut short"]);
 
         let page = folder.join("cut.html");
         let view = squall(&["view", cut, "-o", page.to_str().unwrap()]);
@@ -339,8 +326,7 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
         assert!(json["equal"].as_u64().unwrap() > 100);
         // A difference before the truncation is still reported.
         let diff = squall(&["diff", cut, &other]);
-        assert_eq!(diff.code, Some(103), "{diff:?}");
-        assert!(diff.out.contains("DIFFERENT from event "), "{}", diff.out);
+        diff.assert_out(103, &["DIFFERENT from event "]);
         // Replay requires a complete trace.
         assert_eq!(squall(&["replay", cut]).code, Some(3));
     }
@@ -353,10 +339,7 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
         .to_owned();
     let header_only = file("cut-short-header", "header.jsonl", format!("{header}\n"));
     let explain = squall(&["explain", &header_only]);
-    assert!(
-        explain.code == Some(0) && explain.out.contains("cut short before its first event"),
-        "{explain:?}"
-    );
+    explain.assert_out(0, &["cut short before its first event"]);
     let less = file("cut-short-header", "less.jsonl", &header[..header.len() / 2]);
     assert_eq!(squall(&["explain", &less]).code, Some(3));
 }
@@ -372,8 +355,5 @@ fn the_trace_of_an_interrupted_run_replays_without_a_comparison() {
     footer["digest"] = "0".repeat(32).into();
     std::fs::write(&path, format!("{events}\n{footer}\n")).unwrap();
     let replayed = squall(&["replay", &path]);
-    assert!(
-        replayed.code == Some(0) && replayed.err.contains("was cut off"),
-        "{replayed:?}"
-    );
+    replayed.assert_err(0, &["was cut off"]);
 }

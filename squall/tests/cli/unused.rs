@@ -1,6 +1,5 @@
 //! Tests that an option of `squall check` that matches nothing in the file gets a note, and changes nothing else.
 
-use super::imports::assert_ends;
 use super::stated::check;
 use super::{Called, command, file, squall};
 use std::io::Write;
@@ -92,14 +91,14 @@ fn an_option_that_matches_gets_no_note() {
 fn options_that_repeat_porcupines_format_leave_the_file_to_its_importer() {
     for option in ["--field key=Input.Key", "--field output=Output"] {
         let note = format!("`{option}`, since Porcupine's format says so already");
-        assert_ends(&check(&PORCUPINE.replace('?', "5"), option), 0, &note);
-        assert_ends(&check(&PORCUPINE.replace('?', "6"), option), 100, &note);
+        check(&PORCUPINE.replace('?', "5"), option).assert_ends(0, &[&note]);
+        check(&PORCUPINE.replace('?', "6"), option).assert_ends(100, &[&note]);
     }
     // One that contradicts the format counts, and so do all if that importer cannot read the file.
-    assert_ends(&check(&PORCUPINE.replace('?', "5"), "--op write=0"), 3, "`1`");
+    check(&PORCUPINE.replace('?', "5"), "--op write=0").assert_ends(3, &["`1`"]);
     let deletes = "{'ClientId':0,'Input':{'Op':'delete','Key':'a'},'Call':1,'Return':2}
         {'ClientId':0,'Input':{'Op':'put','Key':'a','Value':5},'Call':3,'Return':4}";
-    assert_ends(&check(deletes, "--field op=Input.Op"), 0, "2 operations");
+    check(deletes, "--field op=Input.Op").assert_ends(0, &["2 operations"]);
 }
 
 #[test]
@@ -107,19 +106,19 @@ fn a_misspelt_field_does_not_make_a_failure_pass() {
     // The read of 5 is right only if the zone is no part of the key.
     let text = "client,op,zone,key,value,call,return\n1,write,a,k,5,1,2\n1,read,?,k,5,3,4";
     let called = check(&text.replace('?', "b"), "--field key=zome+key");
-    assert_ends(&called, 3, "but fails with `--field key=zone+key`");
+    called.assert_ends(3, &["but fails with `--field key=zone+key`"]);
     let called = check(&text.replace('?', "a"), "--field key=zome+key");
-    assert_ends(&called, 0, "no record has `zome`; did you mean `zone+key`?");
+    called.assert_ends(0, &["no record has `zome`; did you mean `zone+key`?"]);
 
     let flags = "client,op,value,call,return,zqzq\n1,write,5,1,2,\n1,read,5,3,4,false";
     let called = check(flags, "--no-guess --model register --field found=zqzz");
-    assert_ends(&called, 3, "but fails with `--field found=zqzq`");
+    called.assert_ends(3, &["but fails with `--field found=zqzq`"]);
 }
 
 #[test]
 fn without_guessing_nothing_takes_the_place_of_a_field() {
     let options = "--no-guess --model register --field call=begin --field return=end --op read=get";
-    assert_ends(&check(&TABLE.replace('?', "5"), options), 3, "`call` is missing");
+    check(&TABLE.replace('?', "5"), options).assert_ends(3, &["`call` is missing"]);
 
     let options = "--no-guess --model kv --field value=val --op read=lookup --op read=0 --op write=1";
     let called = check(&PORCUPINE.replace('?', "5"), options);
@@ -130,8 +129,8 @@ fn without_guessing_nothing_takes_the_place_of_a_field() {
 #[test]
 fn a_refusal_names_the_fields_that_were_not_used() {
     let called = check("client,op,value,start,end\n1,zq,5,1,2", "--field call=begin");
-    assert_ends(&called, 3, "not used: `--field call=begin`");
-    assert_ends(&called, 3, "# passes with --op write=zq --field call=start");
+    called.assert_ends(3, &["not used: `--field call=begin`"]);
+    called.assert_ends(3, &["# passes with --op write=zq --field call=start"]);
 }
 
 #[test]
@@ -159,7 +158,7 @@ fn a_field_of_only_the_last_record_counts_in_a_long_file_and_in_a_pipe() {
     let from_pipe = Called::from(child.wait_with_output().unwrap());
 
     for called in [from_file, from_pipe] {
-        assert_ends(&called, 100, "1200 operations");
+        called.assert_ends(100, &["1200 operations"]);
         assert_eq!(split_notes(&called).0, ["--field call=begin"]);
     }
 }

@@ -1,6 +1,5 @@
 //! Tests that `squall check` judges in full what a field or a verb states in words, and asks about what it does not.
 
-use super::imports::assert_ends;
 use super::names::{assert_judged, assert_refused, check};
 
 /// Makes a table of `rows`, which are separated by white space and happen one after another.
@@ -10,7 +9,7 @@ fn table(rows: &str) -> String {
 }
 
 fn assert_fails(rows: &str) {
-    assert_ends(&check(&table(rows), ""), 100, "not linearizable");
+    check(&table(rows), "").assert_ends(100, &["not linearizable"]);
 }
 
 #[test]
@@ -83,7 +82,7 @@ fn what_a_file_leaves_open_is_asked() {
         ("op,value put,a put,TOMBSTONE get,", "tombstones=absent"),
     ] {
         assert_refused(&table(rows), "", remedy);
-        assert_ends(&check(&table(rows), &format!("--assume {remedy}")), 0, "operations");
+        check(&table(rows), &format!("--assume {remedy}")).assert_ends(0, &["operations"]);
     }
     assert_refused(&table(r#"op,value enqueue,1 enqueue,2 dequeue,"[1,2]""#), "", "wrapped");
 }
@@ -215,7 +214,7 @@ fn a_failed_write_of_zero_leaves_the_initial_value_open() {
             {{:process 0 :type :fail {failed}}}"
         );
         assert_refused(&text, "", "--initial 0");
-        assert_ends(&check(&text, "--initial 0"), 0, "linearizable");
+        check(&text, "--initial 0").assert_ends(0, &["linearizable"]);
     }
 }
 
@@ -223,7 +222,7 @@ fn a_failed_write_of_zero_leaves_the_initial_value_open() {
 fn a_log_whose_appends_state_no_offset_may_count_from_one() {
     let text = table("op,value,offset append,a, append,b, append,c, read,b,2 read,c,3");
     assert_refused(&text, "", "--assume offsets=from-one");
-    assert_ends(&check(&text, "--assume offsets=from-one"), 0, "linearizable");
+    check(&text, "--assume offsets=from-one").assert_ends(0, &["linearizable"]);
     assert_fails("op,value,offset append,a, append,b, append,c, read,c,1 read,b,2");
 }
 
@@ -233,7 +232,7 @@ fn inferred_balances_do_not_hide_a_transfer_that_was_lost_before_the_first_read(
         {@,"op":"transfer","from":"b","to":"a","amount":2,"ok":true}
         {@,"op":"read","output":{"a":102,"b":98}}"#;
     assert_refused(text, "", "--assume initial=equal");
-    assert_ends(&check(text, "--assume initial=equal"), 100, "not linearizable");
-    assert_ends(&check(text, "--assume initial=literal"), 0, "linearizable");
-    assert_ends(&check(&text.replace("98", "50"), ""), 0, "linearizable");
+    check(text, "--assume initial=equal").assert_ends(100, &["not linearizable"]);
+    check(text, "--assume initial=literal").assert_ends(0, &["linearizable"]);
+    check(&text.replace("98", "50"), "").assert_ends(0, &["linearizable"]);
 }

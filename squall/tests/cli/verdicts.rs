@@ -1,7 +1,7 @@
 //! Every kind of evidence against every command: all give the same headline, exit code and status, unless a policy
 //! says otherwise. The engine's `judge` test has the policies, and the Tokio suite has `Sim`.
 
-use super::{Called, folder, unsaved_command};
+use super::{CallExt, Called, folder, unsaved_command};
 use squall::check::Check;
 use std::fs;
 use std::path::Path;
@@ -99,7 +99,7 @@ fn call(at: &Path, line: &str) -> Called {
         .env_remove("SQUALL_OUT")
         .current_dir(at)
         .args(line.split_whitespace());
-    command.output().unwrap().into()
+    command.call()
 }
 
 /// Checks a command's verdict on the terminal and in JSON, and in JUnit and Markdown if it `has_reports`.

@@ -35,13 +35,7 @@ fn every_command_warns_of_a_broken_assumption_also_when_quiet() {
 fn a_run_says_which_scripted_fault_was_skipped() {
     let run = ["run", &find_case("two-of-three"), "--seed", "1"];
     let called = squall(&run);
-    assert_eq!(called.code, Some(0));
-    assert!(
-        called
-            .out
-            .contains("scripted    `fault.1` (crash at 1.2s) was skipped: `max_down`"),
-        "{called:?}"
-    );
+    called.assert_out(0, &["scripted    `fault.1` (crash at 1.2s) was skipped: `max_down`"]);
     let json = squall(&[&run[..], &["--format", "json"]].concat()).json();
     assert_eq!(json["deviations"][0]["path"], "fault.1");
 }
@@ -49,11 +43,7 @@ fn a_run_says_which_scripted_fault_was_skipped() {
 #[test]
 fn a_sweep_with_a_shorter_fault_phase_warns_and_goes_on() {
     let called = squall(&["sweep", "calm", "storm", "--seeds", "0..1", "--set", "time.chaos=1s"]);
-    assert_eq!(called.code, Some(0), "{called:?}");
-    assert!(
-        called.err.contains("`fault.9.every` starts at 9s and never fires"),
-        "{called:?}"
-    );
+    called.assert_err(0, &["`fault.9.every` starts at 9s and never fires"]);
 }
 
 #[test]

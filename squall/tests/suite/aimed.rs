@@ -1,6 +1,7 @@
 //! Requests that are aimed at leaders (`workload.aimed`).
 
 use super::assumptions::write;
+use crate::traced;
 use simulator::{DecisionSource, TraceEvent};
 use squall::run::{RunOptions, run};
 use squall::scenario::Scenario;
@@ -34,11 +35,7 @@ fn chase(set: &[(&str, &str)]) -> Scenario {
 
 /// Returns the events of the fault phase.
 fn trace(scenario: &Scenario) -> Vec<TraceEvent> {
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let mut report = run(scenario, 0, options);
+    let mut report = traced(scenario, 0);
     assert_eq!(report.failure, None);
     report.trace.retain(|event| event.t < scenario.time.chaos_ns);
     report.trace

@@ -1,5 +1,6 @@
 //! Tests what the harness does with a system's assumptions, and that it raises no alarm within them.
 
+use crate::{read_again, to_overrides};
 use simulator::{Halt, NodeId, Time};
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{FaultKind, Scenario, Warning, find_warnings, parse};
@@ -28,10 +29,7 @@ pub fn write(system: &str, sections: &str, set: &[(&str, &str)]) -> Scenario {
 
 fn read(system: &str, text: &str, set: &[(&str, &str)]) -> Scenario {
     squall_generators::alarms::register_systems();
-    let set: Vec<_> = set
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-        .collect();
+    let set = to_overrides(set);
     parse("mine", text, &set, &registry::find(system).unwrap().known).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -331,10 +329,7 @@ fn a_swarm_draws_no_lease_beside_a_node_without_check_quorum() {
 #[test]
 fn a_lone_operator_section_may_have_lists() {
     let scenario = write("raft-kv", "[[operator]]\nevery = [\"1s\", \"2s\"]", &[]);
-    assert_eq!(
-        parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap(),
-        scenario
-    );
+    assert_eq!(read_again(&scenario), scenario);
     assert_eq!(swarm::resolve(&scenario, 0).err(), None);
 }
 

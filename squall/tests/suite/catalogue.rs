@@ -1,14 +1,14 @@
 //! Tests the combined coverage of the built-in scenarios.
 
+use crate::load_text;
 use raft_kv::builtin;
 use simulator::FaultClass;
-use squall::scenario::parse;
 
 #[test]
 fn every_class_of_faults_must_fire_in_some_scenario() {
     let mut fired: Vec<String> = Vec::new();
     for builtin in builtin() {
-        let scenario = parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+        let scenario = load_text(builtin.name, builtin.text, &[]);
         fired.extend(
             scenario
                 .expect

@@ -1,8 +1,9 @@
 //! With `system.flow_control`, a follower of `raft-kv` catches up behind a narrow link. `expect.catch_up` fails one
 //! that does not, unless its link is to blame.
 
+use crate::load_text;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, parse};
+use squall::scenario::Scenario;
 use squall::situations::Situation;
 use squall_engine::internal::capsule::Capsule;
 use squall_run::run::activity::Counter;
@@ -49,8 +50,7 @@ const COMPACTS: [&str; 3] = [
 
 fn read(text: &str, settings: &[&str]) -> Scenario {
     let pairs = settings.iter().map(|setting| setting.split_once('=').unwrap());
-    let pairs: Vec<_> = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    parse("catch-up", text, &pairs, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+    load_text("catch-up", text, &pairs.collect::<Vec<_>>())
 }
 
 fn run_once(text: &str, settings: &[&str]) -> RunReport {

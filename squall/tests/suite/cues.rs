@@ -1,9 +1,8 @@
 //! Faults that wait for cues, which any system has.
 
 use super::assumptions::write;
+use crate::{parse_text, traced};
 use simulator::TraceEvent;
-use squall::run::{RunOptions, run};
-use squall::scenario::parse;
 use std::collections::BTreeSet;
 
 const MILLISECOND: u64 = 1_000_000;
@@ -12,11 +11,7 @@ const LEADER_CRASH: &str = "kind = \"crash\"\ntarget = \"leader\"\nat = \"1s\"\n
 /// Returns the trace of a run of two seconds with these faults, which must pass.
 fn trace(system: &str, faults: &[&str]) -> Vec<TraceEvent> {
     let sections = format!("[time]\nchaos = \"2s\"\n[[fault]]\n{}", faults.join("\n[[fault]]\n"));
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let report = run(&write(system, &sections, &[]), 1, options);
+    let report = traced(&write(system, &sections, &[]), 1);
     assert_eq!(report.failure, None);
     report.trace
 }
@@ -139,7 +134,7 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
     ] {
         let text =
             format!("schema = \"squall-scenario/1\"\nname = \"a\"\n[[fault]]\nkind = \"pause\"\nfor = \"1s\"\n{keys}");
-        let error = parse("a", &text, &[], &raft_kv::known()).unwrap_err().to_string();
+        let error = parse_text("a", &text, &[]).unwrap_err().to_string();
         assert!(error.contains(remedy), "{error}");
     }
 }

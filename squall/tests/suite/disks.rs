@@ -1,7 +1,7 @@
 //! Disks that fail, decay and lie. A service designed for them keeps its guarantees, while the same faults break one
 //! that trusts its disk too much. This shows that the faults are real, so a passing scenario is meaningful.
 
-use crate::load_builtin;
+use crate::{load_builtin, with_trace};
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario;
@@ -47,11 +47,7 @@ fn the_file_of_a_service_that_takes_snapshots_stays_small() {
         ("workload.keys", "4"),
         ("workload.think", "1ms..5ms"),
     ];
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let runs = runs_with("disk-full", &settings, 3, options);
+    let runs = runs_with("disk-full", &settings, 3, with_trace());
     assert_eq!(failures(&runs), Vec::<String>::new());
     assert!(count(&runs, FaultClass::DiskFull) > 0);
     for run in &runs {

@@ -1,18 +1,15 @@
 //! Tests the keys that aim a fault at the data of a node or keep its draws, and the swarms that rely on them.
 
 use super::assumptions::{list_warned_keys, load, write};
+use crate::{parse_text, read_again};
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, guarded};
-use squall::scenario::{Scenario, When, parse};
+use squall::scenario::{Scenario, When};
 use squall::swarm;
 use std::collections::BTreeSet;
 
 fn run(scenario: &Scenario, seed: u64) -> RunReport {
     guarded(scenario, seed, RunOptions::default())
-}
-
-fn read_again(scenario: &Scenario) -> Scenario {
-    parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap_or_else(|error| panic!("{error}"))
 }
 
 #[test]
@@ -61,7 +58,7 @@ fn naming_more_than_a_minority_gets_a_warning_and_a_moving_target_is_refused() {
         [""; 0]
     );
     let text = format!("schema = \"squall-scenario/1\"\nname = \"mine\"\n{}", rot("leader"));
-    let error = parse("mine", &text, &[], &raft_kv::known()).unwrap_err().to_string();
+    let error = parse_text("mine", &text, &[]).unwrap_err().to_string();
     assert!(error.contains("mine:6:") && error.contains("a name such as"), "{error}");
 }
 

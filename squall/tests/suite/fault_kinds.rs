@@ -1,7 +1,8 @@
 //! Tests that each kind of fault is described in one place, and that the description is true.
 
+use crate::{load_text, read_again};
 use simulator::{FaultAction, FaultClass};
-use squall::scenario::{FaultKind, Scenario, parse};
+use squall::scenario::{FaultKind, Scenario};
 use squall_run::nemesis::attributed;
 use squall_scenario::knobs::knobs;
 use squall_scenario::parameters::Parameters;
@@ -58,7 +59,7 @@ fn load(kind: &FaultKind) -> Scenario {
         "schema = \"squall-scenario/1\"\nname = \"one\"\n[[fault]]\nkind = \"{}\"\nat = \"1s\"\n{lasts}\n{required}\n",
         kind.name()
     );
-    parse("one", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+    load_text("one", &text, &[])
 }
 
 #[test]
@@ -74,7 +75,7 @@ fn every_kind_is_read_written_and_planned_as_it_is_described() {
             }
             _ => {
                 let scenario = load(blank);
-                let again = parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap();
+                let again = read_again(&scenario);
                 assert_eq!(again.faults, scenario.faults);
                 scenario
             }

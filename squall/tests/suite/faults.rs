@@ -1,9 +1,10 @@
 //! Checks that the fault table is current, that each class has an existing test, and that no class can stop firing
 //! unnoticed.
 
-use raft_kv::{builtin, find};
+use crate::{load_builtin, parse_text};
+use raft_kv::builtin;
 use simulator::FaultClass;
-use squall::scenario::{Scenario, When, parse};
+use squall::scenario::{Scenario, When};
 use squall::swarm::resolve;
 use squall_generators::faults as table;
 use squall_scenario::scenario::Cue;
@@ -96,9 +97,7 @@ fn every_class_is_shown_by_a_test_that_exists() {
 }
 
 fn swarm(share: &str) -> Scenario {
-    let settings = [("swarm.share".to_owned(), share.to_owned())];
-    let swarm = find("swarm").unwrap_or_else(|error| panic!("{error}"));
-    parse(swarm.name, swarm.text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+    load_builtin("swarm", &[("swarm.share", share)])
 }
 
 #[test]
@@ -137,7 +136,7 @@ fn a_sweep_fails_when_what_the_triggers_of_the_swarm_wait_for_is_never_reached()
     // A situation that swarms rarely reach needs a dedicated scenario.
     let expected: BTreeSet<String> = builtin()
         .iter()
-        .map(|builtin| parse(builtin.name, builtin.text, &[], &raft_kv::known()))
+        .map(|builtin| parse_text(builtin.name, builtin.text, &[]))
         .flat_map(|scenario| scenario.unwrap_or_else(|error| panic!("{error}")).expect.reach)
         .map(|expected| expected.name)
         .collect();

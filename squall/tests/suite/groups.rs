@@ -1,8 +1,9 @@
 //! A fault whose `target` names several nodes hits them together, and ends for them together.
 
+use crate::{load_text, parse_text, traced};
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, ScenarioError, find_warnings, parse};
+use squall::scenario::{Scenario, ScenarioError, find_warnings};
 use squall_engine::internal::capsule::Capsule;
 
 fn read(nodes: u16, faults: &str) -> Result<Scenario, ScenarioError> {
@@ -10,15 +11,11 @@ fn read(nodes: u16, faults: &str) -> Result<Scenario, ScenarioError> {
         "schema = 'squall-scenario/1'\nname = 'rack'\n[cluster]\nnodes = {nodes}\n[time]\nchaos = '3s'\n\
          [workload]\nclients = 1\n[disk]\nkill = '50%'\n[[fault]]\n{faults}"
     );
-    parse("rack", &text, &[], &raft_kv::known())
+    parse_text("rack", &text, &[])
 }
 
 fn trace(nodes: u16, faults: &str) -> RunReport {
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let report = run(&read(nodes, faults).unwrap(), 1, options);
+    let report = traced(&read(nodes, faults).unwrap(), 1);
     assert_eq!(report.failure, None);
     report
 }
@@ -76,7 +73,7 @@ fn a_group_survives_being_written_down_and_replayed() {
     let scenario = read(5, "kind = 'crash'\ntarget = 'n0 n1'\nevery = '1s'\nfor = '300ms'").unwrap();
     let written = scenario.to_toml();
     assert!(written.contains("target = \"n0 n1\""), "{written}");
-    assert_eq!(parse("rack", &written, &[], &raft_kv::known()).unwrap(), scenario);
+    assert_eq!(load_text("rack", &written, &[]), scenario);
     let capsule = Capsule::of_seed("rack", &scenario, 1, None).unwrap();
     let original = run(&scenario, 1, RunOptions::default());
     assert_eq!(capsule.run(RunOptions::default()).exposure, original.exposure);

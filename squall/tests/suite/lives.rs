@@ -1,9 +1,9 @@
 //! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each occurs
 //! exactly when enabled, and none breaks the service's guarantees.
 
-use crate::{load_builtin, load_text, traced};
+use crate::{load_builtin, load_text, traced, with_trace};
 use simulator::FaultClass;
-use squall::run::{RunOptions, RunReport, run};
+use squall::run::{RunReport, run};
 
 /// The first runs of a built-in scenario with some settings changed.
 fn runs(name: &str, settings: &[(&str, &str)], seeds: u64) -> Vec<RunReport> {
@@ -91,10 +91,7 @@ fn a_node_that_lost_its_disk_is_replaced_and_the_old_one_stays_away() {
     assert!(text.contains("spares"), "the scenario has a section for its cluster");
     let settings = [("time.chaos", "4s"), ("cluster.nodes", "[3, 5]")];
     let scenario = load_text("calm", &format!("{text}\n{replaced}\n"), &settings);
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
+    let options = with_trace();
     for seed in 0..6 {
         let run = run(&scenario, seed, options);
         assert_eq!(run.failure, None);

@@ -38,13 +38,15 @@ use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, ScenarioError, parse};
 use squall_test_support::{claims, environment};
 
+/// Returns settings in the form that [`parse`] takes.
+fn to_overrides(settings: &[(&str, &str)]) -> Vec<(String, String)> {
+    let owned = settings.iter().map(|&(key, value)| (key.into(), value.into()));
+    owned.collect()
+}
+
 /// Parses a scenario of raft-kv, with some settings changed.
 fn parse_text(name: &str, text: &str, settings: &[(&str, &str)]) -> Result<Scenario, ScenarioError> {
-    let settings: Vec<_> = settings
-        .iter()
-        .map(|&(key, value)| (key.into(), value.into()))
-        .collect();
-    parse(name, text, &settings, &raft_kv::known())
+    parse(name, text, &to_overrides(settings), &raft_kv::known())
 }
 
 /// Like [`parse_text`], for a scenario that is valid.
@@ -58,11 +60,20 @@ fn load_builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
     load_text(name, builtin.text, settings)
 }
 
-/// Runs a seed, and keeps its trace.
-fn traced(scenario: &Scenario, seed: u64) -> RunReport {
-    let options = RunOptions {
+/// Writes a scenario as text, and parses that.
+fn read_again(scenario: &Scenario) -> Scenario {
+    parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Returns the options of a run that keeps its trace.
+fn with_trace() -> RunOptions {
+    RunOptions {
         trace: true,
         ..RunOptions::default()
-    };
-    run(scenario, seed, options)
+    }
+}
+
+/// Runs a seed, and keeps its trace.
+fn traced(scenario: &Scenario, seed: u64) -> RunReport {
+    run(scenario, seed, with_trace())
 }

@@ -5,7 +5,7 @@ use crate::{load_text, traced};
 use raft_kv::find;
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, guarded};
-use squall::scenario::{Scenario, parse};
+use squall::scenario::Scenario;
 use squall::situations::Situation;
 use squall_engine::internal::capsule::Capsule;
 use std::path::Path;
@@ -121,7 +121,7 @@ fn impaired_links_are_bad_for_a_while_and_a_capsule_keeps_that() {
         );
         let text = squall_engine::internal::capsule::to_scenario(&capsule);
         assert!(text.contains("kind = \"impair\""), "{text}");
-        parse("again", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+        load_text("again", &text, &[]);
     }
 }
 
@@ -165,7 +165,7 @@ fn the_kept_scenarios_run() {
     for name in names {
         let path = folder.join(name).with_extension("toml");
         let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        let scenario = parse(name, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+        let scenario = load_text(name, &text, &[]);
         for seed in 0..3 {
             assert_eq!(
                 guarded(&scenario, seed, RunOptions::default()).failure,

@@ -1,7 +1,7 @@
 //! The page cache, the directory and aimed damage, from their keys to the bugs that they expose.
 
 use super::assumptions::{list_warned_keys, write};
-use crate::load_builtin;
+use crate::{load_builtin, parse_text, read_again};
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{FOR_ANY_SYSTEM, parse};
 use squall::situations::Situation;
@@ -78,10 +78,7 @@ fn the_keys_are_read_back_the_same() {
             { kind = "disk-lie", at = "1s", for = "1s", region = "512B..4KiB" },
         ]"#;
     let scenario = write("raft-kv", sections, &[]);
-    assert_eq!(
-        parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap(),
-        scenario
-    );
+    assert_eq!(read_again(&scenario), scenario);
 }
 
 #[test]
@@ -93,9 +90,9 @@ fn a_region_that_cannot_be_is_refused_with_a_remedy() {
         ("1KiB..50%", "write a range of bytes"),
         ("head", "write a range of bytes"),
     ] {
-        let set = [("fault.0.region".to_owned(), region.to_owned())];
+        let set = [("fault.0.region", region)];
         let text = raft_kv::find("aimed-damage").unwrap().text;
-        let error = parse("mine", text, &set, &raft_kv::known()).unwrap_err().to_string();
+        let error = parse_text("mine", text, &set).unwrap_err().to_string();
         assert!(error.contains(why) && error.contains("fault.0.region"), "{error}");
     }
 }

@@ -1,10 +1,10 @@
 //! `expect.progress` fails a cluster that stalls beside a healthy majority, and no other. `time.heal_majority` brings
 //! such a majority about.
 
-use crate::traced;
+use crate::{parse_text, traced};
 use simulator::{FaultAction, Time};
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, ScenarioError, parse};
+use squall::scenario::{Scenario, ScenarioError};
 use squall_engine::internal::capsule::Capsule;
 use squall_run::run::activity::Counter;
 use squall_run::run::runs_by_default;
@@ -35,8 +35,7 @@ const NO_CHECK_QUORUM: &str = "cluster.check_quorum=false";
 
 fn read_text(text: &str, settings: &[&str]) -> Result<Scenario, ScenarioError> {
     let pairs = settings.iter().map(|setting| setting.split_once('=').unwrap());
-    let pairs: Vec<_> = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    parse("progress", text, &pairs, &raft_kv::known())
+    parse_text("progress", text, &pairs.collect::<Vec<_>>())
 }
 
 /// Returns the cluster with faults that last from 2 s to the end.

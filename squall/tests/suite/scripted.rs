@@ -1,19 +1,16 @@
 //! Tests that a scripted event happens once and at its time, or that the run says why it did not.
 
 use super::assumptions::{list_warned_keys, load, write};
-use squall::run::{RunOptions, RunReport};
-use squall::scenario::{Scenario, parse};
+use crate::{read_again, with_trace};
+use squall::run::RunReport;
+use squall::scenario::Scenario;
 use squall_engine::internal::capsule::Capsule;
 use squall_engine::internal::expectation::{Goal, due};
 use squall_run::run::RunRequest;
 use std::sync::Arc;
 
 fn run_traced(scenario: &Scenario, seed: u64) -> (RunReport, Vec<String>) {
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
-    let (report, deviations) = RunRequest::new(scenario, seed, options).execute_with_deviations();
+    let (report, deviations) = RunRequest::new(scenario, seed, with_trace()).execute_with_deviations();
     assert_eq!(report.failure, None);
     (report, deviations.iter().map(ToString::to_string).collect())
 }
@@ -47,10 +44,7 @@ fn a_transfer_to_the_leader_is_done_and_does_not_fire_later() {
 #[test]
 fn a_capsule_without_that_decision_goes_on_retrying() {
     let mut capsule = Capsule::of_seed("mine", &load("transfer-to-leader", &[]), 1, None).unwrap();
-    let options = RunOptions {
-        trace: true,
-        ..RunOptions::default()
-    };
+    let options = with_trace();
     assert_eq!(list_leaders(&capsule.run(options)), [1, 2]);
     Arc::make_mut(&mut capsule.run_plan.decisions)
         .retain(|subject, _, _| subject.topic != simulator::Topic::RetryPolicy);
@@ -146,10 +140,7 @@ fn what_an_overridden_fault_phase_leaves_out_never_fires_and_is_no_goal() {
         [Goal::Fault(1)]
     );
     // Journals, traces and capsules hold the scenario as text, without the overrides.
-    assert_eq!(
-        parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap(),
-        scenario
-    );
+    assert_eq!(read_again(&scenario), scenario);
 }
 
 #[test]

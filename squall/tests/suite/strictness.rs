@@ -1,6 +1,7 @@
 //! The keys that ask more of a system: final refusals, a wipe that is announced once, and bounds on growth.
 
 use super::assumptions::write;
+use crate::traced;
 use raft_kv::RaftKv;
 use simulator::{NodeId, Step, StepKind};
 use squall::run::{RunOptions, run};
@@ -20,11 +21,7 @@ fn find_failure(scenario: &Scenario, seeds: u64) -> Option<Failure> {
 #[test]
 fn a_refused_operation_is_given_up_and_left_out_of_the_history() {
     for system in ["raft-kv", "paxos"] {
-        let options = RunOptions {
-            trace: true,
-            ..RunOptions::default()
-        };
-        let report = run(&write(system, FINAL, &[]), 0, options);
+        let report = traced(&write(system, FINAL, &[]), 0);
         assert_eq!(report.failure, None);
         let returns = report.trace.iter().filter(|event| event.kind == "return");
         let (refused, others): (Vec<_>, Vec<_>) =

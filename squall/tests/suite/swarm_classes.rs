@@ -1,6 +1,7 @@
 //! The classes that a swarm draws for each system.
 
 use super::assumptions::write;
+use crate::read_again;
 use squall::run::{RunOptions, run};
 use squall::scenario::{FOR_ANY_SYSTEM, Scenario, When, parse};
 use squall::swarm;
@@ -27,10 +28,7 @@ fn what_a_seed_draws_can_be_written_and_read_again() {
     assert_eq!(swarms.len(), 6);
     swarms.push(write("raft-kv", "[swarm]\nshare = \"100%\"", &[]));
     for scenario in swarms {
-        assert_eq!(
-            parse("again", &scenario.to_toml(), &[], &scenario.known).as_ref(),
-            Ok(&scenario)
-        );
+        assert_eq!(read_again(&scenario), scenario);
         for seed in 0..15 {
             let drawn = draw(&scenario, seed);
             let again = parse("again", &drawn.to_toml(), &[], &drawn.known);

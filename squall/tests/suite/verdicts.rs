@@ -1,10 +1,10 @@
 //! Regression tests for wrong verdicts: that a healthy cluster did not recover, that a fault was survived when it never
 //! fired, or that the code under test panicked when the harness did. The longer inputs are in `tests/cases`.
 
-use crate::{load_builtin, parse_text};
+use crate::{load_builtin, load_text, parse_text};
 use raft_kv::find;
 use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{Scenario, parse};
+use squall::scenario::Scenario;
 use squall::verdict::FailureKind;
 use squall_engine::internal::expectation::coverage;
 use squall_scenario::scenario::idle;
@@ -38,7 +38,7 @@ fn signatures(report: &SweepReport) -> Vec<&str> {
 fn case(file: &str) -> Scenario {
     let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases")).join(file);
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    parse(file, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+    load_text(file, &text, &[])
 }
 
 fn passes(scenario: &Scenario, seeds: u64) {
@@ -71,7 +71,7 @@ fn a_fault_whose_situation_may_come_and_does_not_is_noticed_by_its_rate() {
     // A single node never has a rival candidate.
     let text = "schema = \"squall-scenario/1\"\nname = \"alone\"\n[cluster]\nnodes = 1\n[time]\nchaos = \"500ms\"\n\
                 [[fault]]\nkind = \"pause\"\nwhen = \"two-candidates\"\nfor = \"10ms\"\nfires = \"1/2\"\n";
-    let alone = parse("alone", text, &[], &raft_kv::known()).unwrap();
+    let alone = load_text("alone", text, &[]);
     assert_eq!(idle(&alone), []);
     let few = swept(&alone, 19);
     assert_eq!(

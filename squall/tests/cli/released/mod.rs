@@ -13,6 +13,7 @@ mod sweeps;
 mod traces;
 
 use super::{Called, command, folder};
+use crate::{CallExt, test_name};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -36,7 +37,7 @@ struct Stored(PathBuf);
 
 impl Stored {
     fn copy(release: &str) -> Self {
-        let test = std::thread::current().name().unwrap_or("main").replace("::", "-");
+        let test = test_name();
         let to = folder(&format!("{test}-{release}"));
         copy_folder(&frozen(release), &to);
         Self(to)
@@ -72,7 +73,7 @@ impl Stored {
     fn call(&self, line: &str) -> Called {
         let mut command = command();
         command.current_dir(&self.0).env("SQUALL_JOBS", "1");
-        command.args(line.split(' ')).output().unwrap().into()
+        command.args(line.split(' ')).call()
     }
 
     /// Runs a command line and returns its JSON.

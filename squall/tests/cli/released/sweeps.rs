@@ -1,6 +1,7 @@
 //! Stored sweeps, shards, campaigns, trials and queues. They are of another build, so they are read and never added to.
 
 use super::{FIFTH, FOURTH, RELEASES, SECOND, SIGNATURE, Stored, THIRD};
+use crate::assert_contains;
 use serde_json::{Value, json};
 use std::fs;
 
@@ -111,10 +112,7 @@ fn an_unfinished_shard_is_left_to_the_binary_that_began_it() {
         );
         let merged = stored.ask("merge shard-1 shard-2 --out all", 98);
         let advice = merged["missing"][0].as_str().unwrap();
-        assert!(
-            advice.contains("resumes it, but only in the binary that began"),
-            "{advice}"
-        );
+        assert_contains(advice, &["resumes it, but only in the binary that began"]);
     }
 }
 

@@ -1,7 +1,7 @@
 //! The order of a boot, and what a failed boot says about it.
 
+use super::Lab;
 use super::processes::TEST;
-use super::{Lab, assert_ends};
 
 /// Returns a process that runs `script`, and is ready when that prints `up`.
 fn process(name: &str, script: &str, keys: &str) -> String {
@@ -38,11 +38,8 @@ fn each_waits_for_what_it_names_on_all_nodes_also_under_faults() {
     let db = "sleep {number}; echo step-1-{node}; echo up; exec sleep 999";
     let lab = Lab::new(&chain("", db, "sleep 1; echo step-2-ends", QUICK));
     for run in ["calm --seed 0", "first-boot --seed 0", "first-boot --seed 1"] {
-        assert_ends(
-            &lab.squall(&format!("run {run} --trace t.jsonl")),
-            0,
-            &["test seed 1 of 1"],
-        );
+        lab.squall(&format!("run {run} --trace t.jsonl"))
+            .assert_ends(0, &["test seed 1 of 1"]);
         let trace = lab.read("t.jsonl");
         let words = ["step-1-n1", "step-2", "step-2-ends", "step-3", "step-4"];
         let places = words.map(|word| trace.find(&format!("\"{word}\"")).expect(word));
@@ -58,7 +55,7 @@ fn each_step_has_all_of_the_patience() {
         "sleep 2",
         &format!("sleep 2; {QUICK}"),
     ));
-    assert_ends(&lab.run_calm(), 0, &["test seed 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test seed 1 of 1"]);
 }
 
 #[test]
@@ -71,11 +68,8 @@ fn after_a_fault_there_is_no_order() {
         "crash.toml",
         &format!("schema = 'squall-scenario/1'\nname = 'crash'\n{fault}"),
     );
-    assert_ends(
-        &lab.squall("run crash.toml --seed 0"),
-        100,
-        &["app on n0 has exited with code 7"],
-    );
+    lab.squall("run crash.toml --seed 0")
+        .assert_ends(100, &["app on n0 has exited with code 7"]);
 }
 
 #[test]
@@ -96,27 +90,28 @@ fn a_failed_boot_names_the_cause_and_not_what_waits_for_it() {
         ),
     ] {
         lab.describe(&chain("time.settle = '8s'", db, migrate, app));
-        assert_ends(&lab.run_calm(), code, &[words]);
+        lab.run_calm().assert_ends(code, &[words]);
     }
 }
 
 #[test]
 fn a_known_failure_of_a_test_holds_nothing_up() {
     let lab = Lab::new(&chain("expect.known = ['test/migrate']", SLOW, "exit 1", QUICK));
-    assert_ends(&lab.run_calm(), 0, &["test seed 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test seed 1 of 1"]);
 }
 
 #[test]
 fn a_failed_boot_without_an_order_suggests_one() {
     let db = process("db", SLOW, "");
     let lab = Lab::new(&format!("{db}{}{TEST}", process("app", "exit 1", "")));
-    assert_ends(&lab.run_calm(), 3, &["app on n0 did not get ready", "after = [\"db\"]"]);
+    lab.run_calm()
+        .assert_ends(3, &["app on n0 did not get ready", "after = [\"db\"]"]);
     let app = process("app", "exit 1", "supervised = true\nafter = ['db']");
     lab.describe(&format!(
         "time.settle = '8s'\n{db}{app}{}{TEST}",
         setup("migrate", "true", "")
     ));
     let called = lab.run_calm();
-    assert_ends(&called, 3, &["app on n0 did not get ready", "after = [\"migrate\"]"]);
+    called.assert_ends(3, &["app on n0 did not get ready", "after = [\"migrate\"]"]);
     assert!(!called.err.contains("does not wait for"), "{}", called.err);
 }

@@ -1,7 +1,7 @@
 //! The lines of Antithesis's SDKs. `systems/servers/sdks/test` has the real SDKs write them.
 
+use super::Lab;
 use super::processes::script;
-use super::{Lab, assert_ends};
 use serde_json::json;
 use std::process::Command;
 
@@ -21,11 +21,8 @@ fn open_lab(assertions: &[String]) -> Lab {
 #[test]
 fn a_false_always_fails_with_its_place_and_details() {
     let lab = open_lab(&[assertion("always", "stock is left", true, false)]);
-    assert_ends(
-        &lab.run_calm(),
-        100,
-        &["assertion/", "stock is left", "app.go:12", r#"{"stock":-1}"#],
-    );
+    lab.run_calm()
+        .assert_ends(100, &["assertion/", "stock is left", "app.go:12", r#"{"stock":-1}"#]);
 }
 
 #[test]
@@ -36,7 +33,7 @@ fn a_sweep_lists_the_assertions_that_no_run_has_reached() {
         assertion("always", "only announced", false, false),
     ]);
     let swept = lab.squall("sweep calm --seeds 0..2");
-    assert_ends(&swept, 0, &["1 of 3 reached", "never true", "only announced"]);
+    swept.assert_ends(0, &["1 of 3 reached", "never true", "only announced"]);
 }
 
 const HEAD: &str = r#"{"antithesis_assert":{"assert_type":"always","condition":false,"details":"#;
@@ -70,7 +67,7 @@ fn a_false_assertion_fails_whatever_its_details_hold() {
     ];
     for (details, shown) in cases {
         let lab = write_bytes(&[HEAD.as_bytes(), details, TAIL.as_bytes(), b"\n"].concat());
-        assert_ends(&lab.run_calm(), 100, &["assertion/no debt", shown]);
+        lab.run_calm().assert_ends(100, &["assertion/no debt", shown]);
     }
 }
 
@@ -78,7 +75,9 @@ fn a_false_assertion_fails_whatever_its_details_hold() {
 fn an_assertion_needs_no_line_of_its_own() {
     let holds = format!("{HEAD}1{TAIL}").replace("false", "true");
     for text in [format!("{holds} {HEAD}1{TAIL}\n"), format!("{HEAD}1{TAIL}")] {
-        assert_ends(&write_bytes(text.as_bytes()).run_calm(), 100, &["assertion/no debt"]);
+        write_bytes(text.as_bytes())
+            .run_calm()
+            .assert_ends(100, &["assertion/no debt"]);
     }
 }
 
@@ -106,7 +105,7 @@ fn assert_is_not_buffered(compiler: &str, source: &str, header: &str, statements
         .current_dir(&lab.0)
         .status();
     assert!(built.expect("the compiler is installed").success());
-    assert_ends(&lab.run_calm(), 100, &["assertion/no debt"]);
+    lab.run_calm().assert_ends(100, &["assertion/no debt"]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A pass says what it rests on.
 
 use super::processes::{TEST, script};
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 
 fn test_of_faults(command: &str) -> String {
     format!("[[test]]\nname = 'load'\nphase = 'faults'\ncommand = '{command}'\n")
@@ -10,19 +10,14 @@ fn test_of_faults(command: &str) -> String {
 #[test]
 fn a_sweep_in_which_no_test_reaches_a_server_is_inconclusive() {
     let lab = Lab::new(&format!("{SERVER}{TEST}"));
-    assert_ends(
-        &lab.squall("sweep calm --seeds 0..2"),
-        98,
-        &["not-exercised/servers", "the test any never had"],
-    );
-    assert_ends(&lab.run_calm(), 0, &["warning no client or test reached a server"]);
+    lab.squall("sweep calm --seeds 0..2")
+        .assert_ends(98, &["not-exercised/servers", "the test any never had"]);
+    lab.run_calm()
+        .assert_ends(0, &["warning no client or test reached a server"]);
     let audit = "[[test]]\nname = 'fill'\nphase = 'end'\ncommand = '{here}/store add 7'\n";
     lab.describe(&format!("{SERVER}{audit}{}", test_of_faults("sleep 1")));
-    assert_ends(
-        &lab.squall("sweep calm --seeds 0..2"),
-        0,
-        &["the test load has not reached a server in 2 runs"],
-    );
+    lab.squall("sweep calm --seeds 0..2")
+        .assert_ends(0, &["the test load has not reached a server in 2 runs"]);
 }
 
 #[test]
@@ -30,15 +25,12 @@ fn a_sweep_in_which_no_test_meets_a_fault_is_inconclusive() {
     let test = test_of_faults("{here}/store add 7");
     let lab = Lab::new(&format!("{SERVER}{test}"));
     let sweep = "sweep crashes --seeds 0..2";
-    assert_ends(
-        &lab.squall(sweep),
-        98,
-        &["not-exercised/faults", "the test load had ended before"],
-    );
-    assert_ends(&lab.squall("sweep calm --seeds 0..2"), 0, &["PASS"]);
+    lab.squall(sweep)
+        .assert_ends(98, &["not-exercised/faults", "the test load had ended before"]);
+    lab.squall("sweep calm --seeds 0..2").assert_ends(0, &["PASS"]);
     lab.describe(&format!("{SERVER}{test}repeat = true\n"));
     let repeated = lab.squall(sweep);
-    assert_ends(&repeated, 0, &["PASS"]);
+    repeated.assert_ends(0, &["PASS"]);
     assert!(!repeated.out.contains("warning"), "{repeated:?}");
 }
 
@@ -48,23 +40,21 @@ fn a_loop_of_restarts_fails_only_if_it_goes_on_after_the_faults() {
     for life in [0, 1, 6] {
         let process = script(&format!("sleep 0.1; sleep {life}; echo cannot work; exit 1"));
         lab.describe(&format!("{process}supervised = true\n{TEST}"));
-        assert_ends(
-            &lab.run_calm(),
-            102,
-            &["keeps-running/restarts/app/cannot-work", "restarts app"],
-        );
+        lab.run_calm()
+            .assert_ends(102, &["keeps-running/restarts/app/cannot-work", "restarts app"]);
     }
     let looping = script("sleep 0.1; echo cannot work");
     lab.describe(&format!("time.settle = '10s'\n{looping}supervised = true\n{TEST}"));
-    assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app/cannot-work"]);
+    lab.run_calm()
+        .assert_ends(102, &["keeps-running/restarts/app/cannot-work"]);
     lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3")));
-    assert_ends(&lab.run_calm(), 0, &["restarts app"]);
+    lab.run_calm().assert_ends(0, &["restarts app"]);
     let recycled = script("sleep 11; exit 1");
     lab.describe(&format!(
         "{recycled}supervised = true\n{}",
         TEST.replace("true", "sleep 50")
     ));
-    assert_ends(&lab.run_calm(), 0, &["restarts app"]);
+    lab.run_calm().assert_ends(0, &["restarts app"]);
     // It waits for something that takes a few seconds longer than the faults.
     let process = script("echo >>starts; [ $(wc -l <starts) -gt 9 ] || exit 1; sleep 999");
     lab.describe(&format!("{process}supervised = true\n{TEST}"));
@@ -93,11 +83,8 @@ fn a_pattern_that_matches_no_line_is_warned_of() {
 fn a_calm_run_whose_operations_mostly_fail_is_warned_of() {
     let late = script("sleep 9; exec \"{here}/store\" serve sync");
     let lab = Lab::new(&format!("{CLIENT}{late}[time]\nchaos = '10s'\n"));
-    assert_ends(
-        &lab.run_calm(),
-        0,
-        &["the operation `add` mostly failed without any fault"],
-    );
+    lab.run_calm()
+        .assert_ends(0, &["the operation `add` mostly failed without any fault"]);
     lab.describe(&format!("{CLIENT}{SERVER}"));
     assert!(!lab.run_calm().out.contains("warning"));
 }
@@ -114,12 +101,13 @@ fn a_run_waits_for_the_last_restart() {
         &format!("schema = 'squall-scenario/1'\nname = 'once'\n{crash}"),
     );
     let run = "run once.toml --seed 0 --set system.converge=1s";
-    assert_ends(&lab.squall(run), 100, &["keeps-running/stops/app"]);
+    lab.squall(run).assert_ends(100, &["keeps-running/stops/app"]);
     lab.write(
         "system.toml",
         &lab.read("system.toml").replace("sleep 9;", "sleep 999;"),
     );
-    assert_ends(&lab.squall(run), 0, &["excused app was not ready again at the end"]);
+    lab.squall(run)
+        .assert_ends(0, &["excused app was not ready again at the end"]);
 }
 
 #[test]
@@ -137,9 +125,9 @@ fault = [{ kind = "pause", target = "n0", at = "500ms", for = "3s" }]
     // The client gives up after 400 ms.
     let hasty = lab.squall("sweep pause.toml --seeds 0..2 --set workload.timeout=100ms");
     let warning = "its own timeout is longer than 200ms, which is twice `workload.timeout` (100ms)";
-    assert_ends(&hasty, 0, &[warning]);
+    hasty.assert_ends(0, &[warning]);
     assert_eq!(hasty.err.matches("again and again").count(), 1, "{hasty:?}");
     let patient = lab.squall("sweep pause.toml --seeds 0..2 --set workload.timeout=500ms");
-    assert_ends(&patient, 0, &["PASS"]);
+    patient.assert_ends(0, &["PASS"]);
     assert!(!patient.err.contains("again and again"), "{patient:?}");
 }

@@ -2,29 +2,25 @@
 
 use super::crashes::{build, run};
 use super::processes::{TEST, script};
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 
 #[test]
 fn a_gap_is_blamed_only_if_the_same_process_has_not_survived_it() {
     let lab = build("");
-    assert_ends(
-        &run(&lab, "calm", "exec \"$crash\" gap segv"),
-        98,
-        &["unsupported/pidfd_open"],
-    );
+    run(&lab, "calm", "exec \"$crash\" gap segv").assert_ends(98, &["unsupported/pidfd_open"]);
     for line in [
         "exec \"$crash\" gap sleep segv",
         "exec \"$crash\" gap sleep gap segv",
         "\"$crash\" gap & exec \"$crash\" segv",
     ] {
-        assert_ends(&run(&lab, "calm", line), 100, &["keeps-running/dies"]);
+        run(&lab, "calm", line).assert_ends(100, &["keeps-running/dies"]);
     }
 }
 
 #[test]
 fn a_missing_file_of_proc_is_our_gap() {
     let lab = Lab::new(&format!("{}{TEST}", script("sleep 1; cat /proc/slabinfo || exit 1")));
-    assert_ends(&lab.run_calm(), 98, &["unsupported/", "for /proc/slabinfo"]);
+    lab.run_calm().assert_ends(98, &["unsupported/", "for /proc/slabinfo"]);
 }
 
 #[test]
@@ -38,12 +34,13 @@ fn a_missing_tool_is_no_violation() {
         lab.describe(&format!(
             "{SERVER}[[test]]\nname = 'up'\nphase = 'end'\ncommand = \"{command}\"\n"
         ));
-        assert_ends(&lab.run_calm(), 98, &["not-exercised/missing-tool", "nosuchtool"]);
+        lab.run_calm()
+            .assert_ends(98, &["not-exercised/missing-tool", "nosuchtool"]);
     }
     lab.describe(&format!(
         "{SERVER}[[test]]\nname = 'up'\nphase = 'end'\ncommand = \"sh -c 'echo key: 7: not found; exit 1'\"\n"
     ));
-    assert_ends(&lab.run_calm(), 100, &["test/up/exit/key-not-found"]);
+    lab.run_calm().assert_ends(100, &["test/up/exit/key-not-found"]);
 }
 
 #[test]
@@ -51,10 +48,8 @@ fn answers_after_the_timeout_are_no_violation() {
     let slowly = "sh -c 'while read -r line; do sleep 1.1; echo \"$line\"; done | \"$0\" client' {here}/store";
     let client = CLIENT.replace("\"{here}/store client\"", &format!("'''{slowly}'''"));
     let lab = Lab::new(&format!("{client}{SERVER}"));
-    assert_ends(
-        &lab.run_calm(),
-        98,
-        &["not-exercised/slow-answers", "Raise `workload.timeout`"],
-    );
-    assert_ends(&lab.squall("run calm --seed 0 --set workload.timeout=3s"), 0, &["PASS"]);
+    lab.run_calm()
+        .assert_ends(98, &["not-exercised/slow-answers", "Raise `workload.timeout`"]);
+    lab.squall("run calm --seed 0 --set workload.timeout=3s")
+        .assert_ends(0, &["PASS"]);
 }

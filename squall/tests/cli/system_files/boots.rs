@@ -1,7 +1,7 @@
 //! Seeds share a booted cluster, which changes no run.
 
 use super::processes::{TEST, script};
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{Called, unsaved_command};
 
 /// Returns a lab of two nodes, each with a shell, its child and a pipe between them beside the store.
@@ -42,7 +42,7 @@ fn a_failure_of_a_copy_is_confirmed_from_nothing_once() {
     );
     let sweep = "sweep calm --seeds 16..20 -j1 --max-fail 0 --shrink off --verify-determinism off";
     let (found, boots) = count_boots(&lab, sweep);
-    assert_ends(&found, 100, &["4 of 4 runs failed", "test/any"]);
+    found.assert_ends(100, &["4 of 4 runs failed", "test/any"]);
     assert_eq!(boots, 2, "the second run is confirmed, and the others fail as it did");
 }
 
@@ -62,7 +62,7 @@ fn one_run_in_twenty_is_repeated_whatever_the_number_of_scenarios() {
 #[test]
 fn a_sweep_of_one_run_compares_a_copy_with_a_run_from_nothing() {
     let (swept, boots) = count_boots(&describe_cluster(), "sweep calm --seeds 7..8");
-    assert_ends(&swept, 0, &["PASS 1 run of 1 scenario, 1 repeated"]);
+    swept.assert_ends(0, &["PASS 1 run of 1 scenario, 1 repeated"]);
     let first_line = swept.err.lines().find(|line| line.starts_with("n0 t=")).unwrap();
     let runs = swept.err.lines().filter(|line| *line == first_line).count();
     assert_eq!((runs, boots), (3, 2));
@@ -102,9 +102,9 @@ fn only_one_scenario_has_faults_in_the_first_boot() {
         "[ -e begun ] && [ ! -e done ] && exit 1; touch begun; sync; sleep 1; touch done; sync; echo up; sleep 999";
     let text = script(start).replace("ready = ''", "ready = 'up'");
     let lab = Lab::new(&format!("system.durable = true\n{text}{TEST}"));
-    assert_ends(&lab.squall("run crashes --seed 0"), 0, &["PASS"]);
+    lab.squall("run crashes --seed 0").assert_ends(0, &["PASS"]);
     let found = lab.squall_unsaved("sweep first-boot --seeds 0..8 -j1");
-    assert_ends(&found, 100, &["keeps-running/stops"]);
+    found.assert_ends(100, &["keeps-running/stops"]);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_first_boot_passes_although_its_setup_outlasts_the_faults() {
     let lab = Lab::new(&format!("{CLIENT}{SERVER}{setup}"));
     // The one request that waits for the setup may be a read.
     let swept = lab.squall_unsaved("sweep first-boot --seeds 0..4 -j1 --set workload.clients=1");
-    assert_ends(&swept, 0, &["PASS"]);
+    swept.assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_known_failure_that_keeps_the_setup_from_passing_leaves_the_exit_code_alone(
         "#,
     );
     let swept = lab.squall_unsaved("sweep calm first-boot --seeds 0..4 -j1");
-    assert_ends(&swept, 0, &["known keeps-running/stops", "excused add"]);
+    swept.assert_ends(0, &["known keeps-running/stops", "excused add"]);
 }
 
 #[test]
@@ -168,7 +168,7 @@ fault = [{ kind = "crash", target = "n0", max_down = 1, at = "10ms", for = "100m
     );
     // A coin decides whether the peers of a crashed node are told.
     let swept = lab.squall_unsaved("sweep kill.toml --seeds 0..6 --verify-determinism off");
-    assert_ends(&swept, 0, &["PASS"]);
+    swept.assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -179,15 +179,11 @@ fn a_signature_names_its_first_seed_in_each_other_scenario() {
         &(lab.read("system.toml") + &TEST.replace("true", "false")),
     );
     let swept = lab.squall_unsaved("sweep calm pauses one-way --seeds 16..18 --max-fail 0");
-    assert_ends(
-        &swept,
-        100,
-        &["6 with this signature", "other causes: pauses 16, one-way 16"],
-    );
+    swept.assert_ends(100, &["6 with this signature", "other causes: pauses 16, one-way 16"]);
 }
 
 #[test]
 fn a_sweep_counts_the_mixed_faults_that_have_had_an_effect() {
     let swept = describe_cluster().squall_unsaved("sweep pauses --seeds 16..32");
-    assert_ends(&swept, 0, &["busy-server 4", "chain ", "long-stall "]);
+    swept.assert_ends(0, &["busy-server 4", "chain ", "long-stall "]);
 }

@@ -1,6 +1,7 @@
 //! The warning for a name in braces that looks misspelt reaches the user. `squall-servers` tests which names get one.
 
-use super::{Lab, assert_ends};
+use super::Lab;
+use crate::assert_contains;
 
 #[test]
 fn a_result_warns_of_a_name_that_nothing_replaces_but_not_of_a_choice() {
@@ -8,17 +9,14 @@ fn a_result_warns_of_a_name_that_nothing_replaces_but_not_of_a_choice() {
     let test = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true {snapshots}'\n";
     let lab = Lab::new(&format!("system.choices = 'snapshots=7'\n{server}{test}"));
     let run = lab.squall("run calm --seed 0 --format json");
-    assert_ends(&run, 0, &[]);
+    run.assert_ends(0, &[]);
     let warnings = run.json()["warnings"].to_string();
-    assert!(
-        warnings.contains("system.toml:7:") && warnings.contains("mean {address}?"),
-        "{warnings}"
-    );
+    assert_contains(&warnings, &["system.toml:7:", "mean {address}?"]);
     assert!(!warnings.contains("snapshots"), "{warnings}");
 }
 
 #[test]
 fn the_warning_comes_even_if_the_server_does_not_start() {
     let lab = Lab::new("[[process]]\nname = 'app'\ncommand = 'sleep {id}'\n");
-    assert_ends(&lab.run_calm(), 3, &["did you mean {number}?"]);
+    lab.run_calm().assert_ends(3, &["did you mean {number}?"]);
 }

@@ -1,6 +1,6 @@
 //! `system.durable`, the writes after the faults, and the runs that wait for a late crash.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{Called, command};
 
 const TERM: &str = "kind = 'stop'";
@@ -58,12 +58,8 @@ fn a_loss_fails_only_at_a_restart_that_the_claim_covers() {
         ("writes", POWER_CUT, "kill", "true"),
     ] {
         describe(&lab, way, "g-set");
-        assert_ends(
-            &run(&lab, fault, &claim(strongest_kept)),
-            0,
-            &["as `system.durable` allows"],
-        );
-        assert_ends(&run(&lab, fault, &claim(broken)), 100, &["g-set/lost"]);
+        run(&lab, fault, &claim(strongest_kept)).assert_ends(0, &["as `system.durable` allows"]);
+        run(&lab, fault, &claim(broken)).assert_ends(100, &["g-set/lost"]);
     }
 }
 
@@ -75,12 +71,13 @@ fn without_a_claim_a_loss_at_a_restart_is_inconclusive_also_in_a_replay() {
         "durable/unstated",
         "Set `system.durable` to true, \"kill\", \"stop\" or false",
     ];
-    assert_ends(&run(&lab, KILL, "--capsule run.capsule.json"), 98, &parts);
-    assert_ends(&lab.squall("replay run.capsule.json"), 0, &["REPRODUCED", parts[0]]);
+    run(&lab, KILL, "--capsule run.capsule.json").assert_ends(98, &parts);
+    lab.squall("replay run.capsule.json")
+        .assert_ends(0, &["REPRODUCED", parts[0]]);
     describe(&lab, "writes", "g-set");
-    assert_ends(&run(&lab, KILL, ""), 0, &["PASS"]);
+    run(&lab, KILL, "").assert_ends(0, &["PASS"]);
     let wrong = run(&lab, KILL, &claim("crash"));
-    assert_ends(&wrong, 2, &["--set", "true, \"kill\", \"stop\", false"]);
+    wrong.assert_ends(2, &["--set", "true, \"kill\", \"stop\", false"]);
 }
 
 #[test]
@@ -90,7 +87,7 @@ fn a_grace_period_that_the_scenario_cuts_short_is_a_kill() {
     let whole = run(&lab, TERM, &claim("stop"));
     assert!(whole.code == Some(0) && !whole.out.contains("allows"), "{}", whole.out);
     let short = run(&lab, TERM, &format!("{} --set time.settle=3s", claim("stop")));
-    assert_ends(&short, 0, &["did not end after SIGTERM", "as `system.durable` allows"]);
+    short.assert_ends(0, &["did not end after SIGTERM", "as `system.durable` allows"]);
 }
 
 #[test]
@@ -98,9 +95,9 @@ fn in_every_workload_a_store_in_memory_may_forget_but_not_invent() {
     let lab = Lab::new("");
     for (workload, of_invention) in WORKLOADS {
         describe(&lab, "memory", workload);
-        assert_ends(&run(&lab, KILL, &claim("false")), 0, &["PASS"]);
+        run(&lab, KILL, &claim("false")).assert_ends(0, &["PASS"]);
         describe(&lab, "invents", workload);
-        assert_ends(&run(&lab, KILL, &claim("false")), 100, &[of_invention]);
+        run(&lab, KILL, &claim("false")).assert_ends(100, &[of_invention]);
     }
 }
 
@@ -109,7 +106,7 @@ fn no_restart_explains_the_loss_of_a_later_write() {
     let lab = Lab::new("");
     for (workload, _) in WORKLOADS {
         describe(&lab, "drops", workload);
-        assert_ends(&run(&lab, KILL, ""), 100, &["No restart explains this"]);
+        run(&lab, KILL, "").assert_ends(100, &["No restart explains this"]);
     }
 }
 
@@ -124,7 +121,7 @@ fn beside_another_process_a_store_may_forget_at_a_restart_but_not_after_the_faul
         let idle = "[[process]]\nname = 'idle'\nready = ''\ncommand = 'sleep 9999'\n";
         lab.write("system.toml", &(lab.read("system.toml") + idle));
         let fault = format!("{KILL}, target = 'keeper'");
-        assert_ends(&run(&lab, &fault, &claim("false")), code, &[said]);
+        run(&lab, &fault, &claim("false")).assert_ends(code, &[said]);
     }
 }
 
@@ -133,7 +130,7 @@ fn in_every_workload_a_store_that_only_reads_has_not_recovered() {
     let lab = Lab::new("");
     for (workload, _) in WORKLOADS {
         describe(&lab, "read-only", workload);
-        assert_ends(&run(&lab, KILL, "--set time.settle=2s"), 102, &["recovers/"]);
+        run(&lab, KILL, "--set time.settle=2s").assert_ends(102, &["recovers/"]);
     }
 }
 
@@ -142,16 +139,8 @@ fn a_store_may_stay_read_only_after_a_failed_sync_but_not_after_a_full_disk() {
     let lab = Lab::new("");
     describe(&lab, "sulks", "g-set");
     let options = "--set system.durable=true --set time.settle=5s --set fault.0.for=500ms";
-    assert_ends(
-        &run(&lab, "kind = 'disk-error', target = 'n0'", options),
-        0,
-        &["sync-error", "sigkill"],
-    );
-    assert_ends(
-        &run(&lab, "kind = 'disk-full', target = 'n0'", options),
-        102,
-        &["recovers/"],
-    );
+    run(&lab, "kind = 'disk-error', target = 'n0'", options).assert_ends(0, &["sync-error", "sigkill"]);
+    run(&lab, "kind = 'disk-full', target = 'n0'", options).assert_ends(102, &["recovers/"]);
 }
 
 #[test]
@@ -181,7 +170,7 @@ fn a_maelstrom_node_is_held_to_the_same_rules() {
                         --set network.clients=connections"
             .to_owned();
         line.extend(durable.map(|durable| format!(" {}", claim(durable))));
-        assert_ends(&lab.call_with(squall, &line), code, &[said]);
+        lab.call_with(squall, &line).assert_ends(code, &[said]);
     }
 }
 
@@ -190,7 +179,7 @@ fn the_first_run_of_kills_waits_for_a_late_crash() {
     let lab = Lab::new("");
     describe(&lab, "dies", "lin-kv");
     let called = lab.squall("run kills --seed 0 --set time.chaos=2s --set time.settle=5s");
-    assert_ends(&called, 100, &["keeps-running/dies"]);
+    called.assert_ends(100, &["keeps-running/dies"]);
 }
 
 #[test]
@@ -210,7 +199,7 @@ fn the_limit_of_a_stop_counts_and_a_stopped_dependency_does_not() {
             ),
         );
         let called = lab.squall("run both.toml --seed 0");
-        assert_ends(&called, 0, &[]);
+        called.assert_ends(0, &[]);
         !called.out.contains("was skipped")
     };
     assert!(!run_both(false, "max_down = 1", "kind = 'crash'"));

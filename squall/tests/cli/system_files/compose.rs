@@ -1,7 +1,7 @@
 //! `squall new server --from`. The inputs have the form that `docker compose config --format json` prints.
 
+use super::Lab;
 use super::images::Root;
-use super::{Lab, assert_ends};
 use serde_json::{Value, json};
 
 /// Returns the text of the system file.
@@ -10,11 +10,8 @@ fn convert(lab: &Lab, services: &Value) -> String {
         "compose.json",
         &json!({ "name": "shop", "services": services }).to_string(),
     );
-    assert_ends(
-        &lab.call("new server made --from compose.json"),
-        0,
-        &["wrote made/system.toml"],
-    );
+    lab.call("new server made --from compose.json")
+        .assert_ends(0, &["wrote made/system.toml"]);
     lab.read("made/system.toml")
 }
 
@@ -48,7 +45,7 @@ fn a_converted_project_runs_without_an_edit() {
         "docker save -o made/store-1.tar store:1",
         "docker save -o made/shop-web.tar shop-web:latest",
     ];
-    assert_ends(&lab.call("new server made --from compose.json"), 0, &saves);
+    lab.call("new server made --from compose.json").assert_ends(0, &saves);
     let file = parse(&lab.read("made/system.toml"));
     assert_eq!(file["process"][0]["supervised"], true);
     assert_eq!(file["process"][1]["nodes"], json!(["n1", "n2"]));
@@ -61,7 +58,7 @@ fn a_converted_project_runs_without_an_edit() {
         root.save(&lab, name, &json!({}));
     }
     let called = lab.call("run calm --seed 0 --system made/system.toml");
-    assert_ends(&called, 0, &["db-recovers 1 of 1"]);
+    called.assert_ends(0, &["db-recovers 1 of 1"]);
 }
 
 #[test]
@@ -115,7 +112,7 @@ fn a_program_gets_the_braces_of_its_compose_file() {
     root.write("/bin/probe", "#!/bin/sh\n");
     root.save(&lab, "made/store-1.tar", &json!({}));
     let called = lab.call("run calm --seed 0 --system made/system.toml");
-    assert_ends(&called, 0, &["check 1 of 1"]);
+    called.assert_ends(0, &["check 1 of 1"]);
     assert!(!called.err.contains("nothing replaces"), "{}", called.err);
 }
 
@@ -177,15 +174,13 @@ fn other_input_is_refused_and_nothing_is_overwritten() {
         ),
     ] {
         lab.write("compose.json", input);
-        assert_ends(
-            &lab.call("new server made --from compose.json"),
-            3,
-            &["compose.json", what],
-        );
+        lab.call("new server made --from compose.json")
+            .assert_ends(3, &["compose.json", what]);
         assert!(!lab.0.join("made").exists());
     }
     let text = convert(&lab, &json!({ "db": { "image": "a" } })) + "# mine\n";
     lab.write("made/system.toml", &text);
-    assert_ends(&lab.call("new server made --from compose.json"), 3, &["exists already"]);
+    lab.call("new server made --from compose.json")
+        .assert_ends(3, &["exists already"]);
     assert_eq!(lab.read("made/system.toml"), text);
 }

@@ -1,7 +1,7 @@
 //! No node changes a real file, reaches a real socket, reads a private file or has the user's variables.
 
-use super::{HEAD, Lab, SERVER, assert_ends};
-use crate::{BINARY, Called, command, start, write_program};
+use super::{HEAD, Lab, SERVER};
+use crate::{BINARY, CallExt, Called, command, start, write_program};
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{TcpListener, UdpSocket};
@@ -46,7 +46,7 @@ impl Lab {
     fn run_node(&self, mut squall: Command, program: &str, options: &[&str]) -> Called {
         squall.current_dir(self.0.join("project")).env("DEPLOY_TOKEN", SECRET);
         squall.args("run -w echo --node-count 1 --time-limit 1 --seed 0 --trace ../trace.jsonl".split(' '));
-        squall.args(["--bin", program]).args(options).output().unwrap().into()
+        squall.args(["--bin", program]).args(options).call()
     }
 
     fn describe_data(&self) -> (String, u32, i64, i64) {
@@ -125,11 +125,7 @@ fn a_careless_node_does_no_harm_however_it_is_run_unless_it_is_unconfined() {
         let mut squall = start("sh");
         squall.args(["-c", r#"exec "$0" "$@" 7>>data"#, BINARY]);
         let called = lab.run_node(squall, program, &[]);
-        assert_ends(
-            &called,
-            code,
-            &["private/key. If it needs that, link to it beside the program"],
-        );
+        called.assert_ends(code, &["private/key. If it needs that, link to it beside the program"]);
         let trace = fs::read_to_string(lab.0.join("trace.jsonl")).unwrap_or_default();
         assert!(!format!("{called:?}{trace}").contains(SECRET), "{program}");
         assert_eq!(lab.describe_data(), before, "{program}");
@@ -137,7 +133,8 @@ fn a_careless_node_does_no_harm_however_it_is_run_unless_it_is_unconfined() {
         assert_eq!(sockets.count_reached(), 0, "{program}");
     }
 
-    assert_ends(&lab.run_node(command(), "sh steps.sh", &["--unconfined"]), 0, &[]);
+    lab.run_node(command(), "sh steps.sh", &["--unconfined"])
+        .assert_ends(0, &[]);
     assert_eq!(sockets.count_reached(), 5);
     assert!(!lab.0.join("project/data").exists() && lab.0.join("project/new").exists());
 }
@@ -163,7 +160,7 @@ fn a_private_file_is_hidden_and_named_until_a_link_declares_it() {
             ("./native", &["--native"]),
         ] {
             let called = lab.run_node(command(), program, options);
-            assert_ends(&called, 0, &[]);
+            called.assert_ends(0, &[]);
             assert_eq!(lab.read("trace.jsonl").contains(SECRET), is_declared, "{program}");
             assert_eq!(called.err.contains("private/key"), !is_declared, "{called:?}");
         }
@@ -177,8 +174,7 @@ fn a_system_file_hides_a_private_file_by_default_and_a_worker_names_it() {
     let test = "[[test]]\nname = \"read\"\nphase = \"end\"\ncommand = \"cat {here}/../private/key\"\n";
     lab.write("project/system.toml", &format!("{HEAD}{SERVER}{test}"));
     let swept = lab.call("sweep calm --seeds 0..1 --isolate --system project/system.toml");
-    assert_ends(
-        &swept,
+    swept.assert_ends(
         100,
         &["private/key. If it needs that, link to it beside the system file"],
     );
@@ -195,7 +191,8 @@ fn a_project_in_the_home_folder_does_not_open_its_dot_files() {
     lab.write("project/node.py", start);
     let mut squall = command();
     squall.env("HOME", lab.0.join("project"));
-    assert_ends(&lab.run_node(squall, "python3 node.py", &[]), 0, &[".aws/key"]);
+    lab.run_node(squall, "python3 node.py", &[])
+        .assert_ends(0, &[".aws/key"]);
 
     let test = "[[test]]\nname = \"read\"\nphase = \"end\"\ncommand = \"cat {here}/project/data {here}/.key\"\n";
     lab.describe(&format!("{SERVER}{test}"));
@@ -203,7 +200,7 @@ fn a_project_in_the_home_folder_does_not_open_its_dot_files() {
     let mut squall = command();
     squall.env("HOME", &lab.0);
     let called = lab.call_with(squall, "run calm --seed 0 --system system.toml");
-    assert_ends(&called, 100, &["precious", "lab/.key. If it needs that"]);
+    called.assert_ends(100, &["precious", "lab/.key. If it needs that"]);
     assert!(!called.out.contains(SECRET), "{called:?}");
 }
 
@@ -233,7 +230,7 @@ fn code_is_found_in_an_environment_behind_a_shim_and_in_packages_above_the_proje
         let mut squall = command();
         squall.env("PATH", &path).env("CHOSEN", lab.0.join("venv/bin/python"));
         let called = lab.run_node(squall, program, &[]);
-        assert_ends(&called, 0, &["PASS"]);
+        called.assert_ends(0, &["PASS"]);
         assert!(!called.err.contains("warning"), "{called:?}");
     }
 }
@@ -249,10 +246,10 @@ fn without_landlock_a_node_starts_only_with_the_option() {
         squall.arg(BINARY);
         lab.run_node(squall, "sh node.sh", options)
     };
-    assert_ends(&run(&[]), 3, &["Landlock is missing", "--native", "--unconfined"]);
-    assert_ends(&run(&["--set", "system.unconfined=true"]), 3, &["Landlock is missing"]);
+    run(&[]).assert_ends(3, &["Landlock is missing", "--native", "--unconfined"]);
+    run(&["--set", "system.unconfined=true"]).assert_ends(3, &["Landlock is missing"]);
     assert_eq!(lab.read("project/data"), "precious");
-    assert_ends(&run(&["--unconfined"]), 0, &["PASS"]);
+    run(&["--unconfined"]).assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -267,11 +264,11 @@ fn replay_lines_and_workers_keep_the_option_but_a_capsule_does_not() {
     );
     write_program(&lab.0.join("node"), "#!/bin/sh\nexec python3 node.py steps\n");
     let swept = lab.call("sweep calm --program ./node --unconfined -w echo --seeds 0..1 --isolate");
-    assert_ends(&swept, 100, &["echo/differs", "./node --unconfined"]);
+    swept.assert_ends(100, &["echo/differs", "./node --unconfined"]);
     let run = lab.call("run calm --program ./node --unconfined -w echo --seed 0 --capsule it.capsule.json");
-    assert_ends(&run, 100, &[]);
+    run.assert_ends(100, &[]);
     fs::remove_file(lab.0.join("starts")).unwrap();
     let replayed = lab.call("replay it.capsule.json --program ./node");
-    assert_ends(&replayed, 0, &["only the option --unconfined"]);
+    replayed.assert_ends(0, &["only the option --unconfined"]);
     assert!(!lab.0.join("starts").exists());
 }

@@ -1,6 +1,6 @@
 //! Squall within a container: under a seccomp filter like Docker's default profile, and without capabilities.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{BINARY, Called, start, write_program};
 
 /// The numbers of calls on x86-64.
@@ -36,7 +36,7 @@ fn find_digest(called: &Called) -> &str {
 #[track_caller]
 fn assert_keeps_digest(lab: &Lab, line: &str, parts: &[&str]) {
     let confined = call_confined(lab, NOTHING, line);
-    assert_ends(&confined, 0, parts);
+    confined.assert_ends(0, parts);
     assert_eq!(find_digest(&confined), find_digest(&lab.call(line)));
 }
 
@@ -101,11 +101,7 @@ fn what_the_machine_refuses_is_named_and_no_server_is_blamed() {
         (IOCTL, "`ioctl`"),
     ] {
         let called = call_confined(&lab, number, "run calm --seed 0 --system system.toml");
-        assert_ends(
-            &called,
-            3,
-            &["this machine does not let Squall", name, "seccomp profile"],
-        );
+        called.assert_ends(3, &["this machine does not let Squall", name, "seccomp profile"]);
     }
 }
 
@@ -113,12 +109,8 @@ fn what_the_machine_refuses_is_named_and_no_server_is_blamed() {
 fn a_sweep_on_such_a_machine_ends_at_its_first_run() {
     let lab = open_lab(&format!("{SERVER}{CLIENT}"));
     for line in ["sweep --system system.toml".to_owned(), format!("sweep {NATIVE}")] {
-        assert_ends(
-            &call_confined(&lab, PTRACE, &line),
-            3,
-            &["boot/machine/ptrace", "after 1 run"],
-        );
+        call_confined(&lab, PTRACE, &line).assert_ends(3, &["boot/machine/ptrace", "after 1 run"]);
     }
     let called = call_confined(&lab, PTRACE, &format!("run {NATIVE} --seed 0"));
-    assert_ends(&called, 3, &["`ptrace`"]);
+    called.assert_ends(3, &["`ptrace`"]);
 }

@@ -2,7 +2,7 @@
 
 use super::panics::compile;
 use super::processes::{TEST, script};
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{Called, write_program};
 
 /// Returns a lab with `crash.c`, built as `crash` with these options.
@@ -33,18 +33,10 @@ fn a_fatal_signal_fails_in_any_process_and_names_its_function() {
         "\"$crash\" handle segv 2>/dev/null; sleep 999",
     ] {
         let parts = ["keeps-running/dies/app/write_nowhere", "invalid address"];
-        assert_ends(&run(&lab, "calm", line), 100, &parts);
+        run(&lab, "calm", line).assert_ends(100, &parts);
     }
-    assert_ends(
-        &run(&lab, "calm", "exec \"$crash\" fork abort"),
-        100,
-        &["the child \"crash\" of app on n0 has aborted"],
-    );
-    assert_ends(
-        &run(&lab, "calm", "sleep 1; sh -c 'kill -KILL $$'; sleep 999"),
-        100,
-        &["dies/app/signal-9"],
-    );
+    run(&lab, "calm", "exec \"$crash\" fork abort").assert_ends(100, &["the child \"crash\" of app on n0 has aborted"]);
+    run(&lab, "calm", "sleep 1; sh -c 'kill -KILL $$'; sleep 999").assert_ends(100, &["dies/app/signal-9"]);
 }
 
 #[test]
@@ -58,11 +50,11 @@ fn a_signal_that_is_survived_or_sent_on_purpose_is_no_crash() {
         "yes | head -1; sleep 999",
     ] {
         let called = run(&lab, "calm", line);
-        assert_ends(&called, 0, &["PASS"]);
+        called.assert_ends(0, &["PASS"]);
         assert!(!called.out.contains("excused"), "{line}");
     }
     let by_parent = run(&lab, "calm", "sleep 9 & sleep 1; kill -ABRT $!; sleep 999");
-    assert_ends(&by_parent, 0, &["excused app aborted a child (1 time)"]);
+    by_parent.assert_ends(0, &["excused app aborted a child (1 time)"]);
 }
 
 #[test]
@@ -70,29 +62,24 @@ fn after_a_disk_error_only_a_deliberate_stop_is_excused_and_counted() {
     let lab = build("");
     let after_error = |step: &str| run(&lab, "disk-errors", &format!("exec \"$crash\" write {step}"));
     for step in ["exit", "abort"] {
-        assert_ends(
-            &after_error(step),
-            0,
-            &["excused app stopped or panicked after a disk error ("],
-        );
+        after_error(step).assert_ends(0, &["excused app stopped or panicked after a disk error ("]);
     }
-    assert_ends(&after_error("segv"), 100, &["keeps-running/dies/app/write_nowhere"]);
-    assert_ends(&after_error("free"), 100, &["keeps-running/dies/app", "double free"]);
+    after_error("segv").assert_ends(100, &["keeps-running/dies/app/write_nowhere"]);
+    after_error("free").assert_ends(100, &["keeps-running/dies/app", "double free"]);
     for (message, code) in [
         ("cannot sync: Os { code: 5 }", 0),
         ("index out of bounds: the len is 0", 101),
     ] {
         let panic = format!("echo \"thread 'main' panicked at src/log.rs:3:5:\"; echo '{message}'; exit 101");
         let called = run(&lab, "disk-errors", &format!("\"$crash\" write exit; {panic}"));
-        assert_ends(&called, code, &[]);
+        called.assert_ends(code, &[]);
     }
 }
 
 #[test]
 fn a_long_report_does_not_hide_its_cause() {
     let called = run(&build(""), "calm", "exec \"$crash\" report segv");
-    assert_ends(
-        &called,
+    called.assert_ends(
         100,
         &[
             "write_nowhere/fatal-the-index-is-damaged",
@@ -125,7 +112,7 @@ fn the_report_of_a_sanitizer_fails_and_is_shown_wherever_it_goes() {
             format!("{to_file} \"$crash\" {step}; sleep 999"),
         ] {
             let called = run(&lab, "calm", &line);
-            assert_ends(&called, 101, &parts);
+            called.assert_ends(101, &parts);
             assert!(!called.out.contains("supervised"), "{called:?}");
         }
     }
@@ -136,13 +123,14 @@ fn a_crash_in_a_test_or_a_client_fails() {
     let lab = build("");
     let test = "[[test]]\nname = 'load'\nphase = 'faults'\ncommand = '''sh -c '\"$0\" segv; true' {here}/crash'''\n";
     lab.describe(&format!("{SERVER}{test}"));
-    assert_ends(&lab.run_calm(), 100, &["test/load/crash/write_nowhere"]);
+    lab.run_calm().assert_ends(100, &["test/load/crash/write_nowhere"]);
     let client = "''sh -c '\"$0/crash\" segv & exec \"$0/store\" client' {here}''";
     lab.describe(&format!(
         "{}{SERVER}",
         CLIENT.replace("\"{here}/store client\"", &format!("'{client}'"))
     ));
-    assert_ends(&lab.run_calm(), 100, &["keeps-running/dies/client/write_nowhere"]);
+    lab.run_calm()
+        .assert_ends(100, &["keeps-running/dies/client/write_nowhere"]);
 }
 
 #[test]
@@ -151,7 +139,7 @@ fn a_crash_of_a_child_fails_a_native_node() {
     let node = "#!/bin/sh\n\"${0%/*}/crash\" segv &\nexec \"${0%/*}/store\" echo\n";
     write_program(&lab.0.join("node"), node);
     let called = lab.call("run calm --seed 0 --program ./node --native -w echo");
-    assert_ends(&called, 101, &["program/trap", "invalid address in `write_nowhere`"]);
+    called.assert_ends(101, &["program/trap", "invalid address in `write_nowhere`"]);
 }
 
 #[test]
@@ -162,13 +150,13 @@ fn a_report_names_the_file_that_was_torn() {
     ));
     let lab = Lab::new(&format!("system.durable = true\n{process}{TEST}"));
     let called = lab.squall("run crashes --seed 0 --set disk.torn=100% --set disk.lost=0% --set disk.kill=0%");
-    assert_ends(&called, 100, &["A write was torn in these files of n0: log"]);
+    called.assert_ends(100, &["A write was torn in these files of n0: log"]);
 }
 
 #[test]
 fn a_handler_that_never_returns_is_a_crash() {
     let called = run(&build(""), "calm", "exec \"$crash\" hang segv");
-    assert_ends(&called, 100, &["keeps-running/dies/app/write_nowhere"]);
+    called.assert_ends(100, &["keeps-running/dies/app/write_nowhere"]);
 }
 
 #[test]
@@ -177,11 +165,8 @@ fn a_disk_error_excuses_only_the_process_that_has_met_it() {
     let writer = "[[process]]\nname = 'writer'\nready = ''\ncommand = '{here}/crash write mark exit'\n";
     let other = script("while [ ! -e /dev/shm/failed ]; do sleep 0.05; done; exit 1");
     lab.describe(&format!("system.durable = true\n{writer}{other}{TEST}"));
-    assert_ends(
-        &lab.squall("run disk-errors --seed 0"),
-        100,
-        &["keeps-running/stops/app", "excused writer stopped"],
-    );
+    lab.squall("run disk-errors --seed 0")
+        .assert_ends(100, &["keeps-running/stops/app", "excused writer stopped"]);
 }
 
 #[test]
@@ -205,16 +190,12 @@ fn the_ordinary_probes_of_a_script_are_no_crashes() {
         let test =
             format!("[[test]]\nname = 't'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{line}\n'''\n");
         lab.describe(&format!("{SERVER}{test}"));
-        assert_ends(&lab.run_calm(), 0, &[excuse]);
+        lab.run_calm().assert_ends(0, &[excuse]);
         lab.describe(&format!(
             "{SERVER}{}",
             test.replace(line, &format!("{line}; echo no order; exit 1"))
         ));
-        assert_ends(&lab.run_calm(), 100, &["test/t/exit/no-order"]);
+        lab.run_calm().assert_ends(100, &["test/t/exit/no-order"]);
     }
-    assert_ends(
-        &run(&lab, "calm", "sleep 1; python3 -c 'import nosuchmodule'"),
-        98,
-        &["missing-tool"],
-    );
+    run(&lab, "calm", "sleep 1; python3 -c 'import nosuchmodule'").assert_ends(98, &["missing-tool"]);
 }

@@ -1,6 +1,6 @@
 //! A client answers with an error that means "certainly failed", although the operation has taken effect.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 
 const BLAME: [&str; 2] = ["which was answered with error 11", "The client may be wrong"];
 
@@ -31,12 +31,8 @@ fn an_element_of_a_refused_add_is_not_said_to_come_from_nobody() {
     let cases = r#"*'"add"'*) field element; all=${all:+$all,}$value; mostly_refuse;;
         *) body='"type":"read_ok","value":['$all']';;"#;
     let called = run("g-set", cases);
-    assert_ends(
-        &called,
-        100,
-        &["g-set/unexpected", "but its add was answered with error 11."],
-    );
-    assert_ends(&called, 100, &BLAME);
+    called.assert_ends(100, &["g-set/unexpected", "but its add was answered with error 11."]);
+    called.assert_ends(100, &BLAME);
 }
 
 #[test]
@@ -46,7 +42,7 @@ fn the_client_is_not_doubted_for_an_element_that_nobody_added() {
         r#"*'"add"'*) field element; mostly_refuse && all=$all,$value;;
         *) body='"type":"read_ok","value":[-7'$all']';;"#,
     );
-    assert_ends(&called, 100, &["nobody added it"]);
+    called.assert_ends(100, &["nobody added it"]);
     assert!(!called.out.contains("may be wrong"), "{called:?}");
 }
 
@@ -54,7 +50,7 @@ fn the_client_is_not_doubted_for_an_element_that_nobody_added() {
 fn a_total_that_refused_adds_explain_casts_doubt_on_the_client() {
     let cases = r#"*'"add"'*) field delta; sum=$((sum + value)); mostly_refuse;;
         *) body='"type":"read_ok","value":'$((sum));;"#;
-    assert_ends(&run("g-counter", cases), 100, &BLAME);
+    run("g-counter", cases).assert_ends(100, &BLAME);
 }
 
 #[test]
@@ -63,7 +59,7 @@ fn a_total_that_no_add_explains_casts_none() {
         "g-counter",
         r#"*'"add"'*) mostly_refuse;; *) body='"type":"read_ok","value":-7';;"#,
     );
-    assert_ends(&called, 100, &["g-counter/"]);
+    called.assert_ends(100, &["g-counter/"]);
     assert!(!called.out.contains("may be wrong"), "{called:?}");
 }
 
@@ -74,7 +70,7 @@ fn a_read_of_a_refused_write_casts_doubt_on_the_client() {
         held=${held:-$value};;
         *'"cas"'*) body='"type":"error","code":14';;
         *) body='"type":"read_ok","value":'${held:-null};;"#;
-    assert_ends(&run("lin-kv", cases), 100, &BLAME);
+    run("lin-kv", cases).assert_ends(100, &BLAME);
 }
 
 #[test]
@@ -84,5 +80,5 @@ fn a_transaction_that_reads_a_refused_one_casts_doubt_on_the_client() {
         if [ -z "$held" ] && [ "${txn#*append}" != "$txn" ]; then
             held=${txn#*append\",*,}; held=${held%%]*}; body=$sure
         else body='"type":"txn_ok","txn":'$(echo "$txn" | sed "s/null/[$held]/g"); fi;;"#;
-    assert_ends(&run("txn-list-append", cases), 100, &BLAME);
+    run("txn-list-append", cases).assert_ends(100, &BLAME);
 }

@@ -1,7 +1,7 @@
 //! A process that is not under test: its disk loses nothing, and nobody is blamed if it does not come back.
 
 use super::processes::TEST;
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 
 const INCONCLUSIVE: i32 = 98;
 const LOST: &str = "not-exercised/dependency/db";
@@ -33,9 +33,9 @@ fn a_dependency_without_syncs_loses_no_write() {
     let server = SERVER.replace("serve sync", "serve nosync");
     let lab = Lab::new(&format!("{CLIENT}{server}"));
     let sweep = "sweep crashes --seeds 0..2 -j1 --verify-determinism off";
-    assert_ends(&lab.squall_unsaved(sweep), 100, &["g-set/lost"]);
+    lab.squall_unsaved(sweep).assert_ends(100, &["g-set/lost"]);
     lab.describe(&format!("{CLIENT}{server}dependency = true\n"));
-    assert_ends(&lab.squall_unsaved(sweep), 0, &["PASS"]);
+    lab.squall_unsaved(sweep).assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn the_files_of_a_neighbour_still_suffer() {
     let app = process("app", &script("app"), "");
     let lab = Lab::new(&format!("{db}{app}{TEST}"));
     for kind in ["crash", "wipe"] {
-        assert_ends(&run_with(&lab, kind), 0, &[]);
+        run_with(&lab, kind).assert_ends(0, &[]);
         let trace = lab.read("t.jsonl");
         assert!(trace.contains("db finds [kept]"), "{kind}");
         assert!(!trace.contains("app finds [kept]"), "{kind}");
@@ -65,7 +65,7 @@ fn a_dependency_that_does_not_come_back_is_named_and_nobody_is_blamed() {
     ] {
         for test in [TEST, CALLING_TEST] {
             lab.describe(&format!("time.settle = '20s'\n{}{test}", dependency(again, keys)));
-            assert_ends(&run_with(&lab, "crash"), INCONCLUSIVE, &[LOST, reason]);
+            run_with(&lab, "crash").assert_ends(INCONCLUSIVE, &[LOST, reason]);
         }
     }
 }
@@ -93,7 +93,7 @@ fn only_a_failure_that_the_dependency_may_explain_is_dropped() {
     ] {
         let app = process("app", &format!("echo up; sleep 2.5; {app}"), "nodes = ['n1']");
         lab.describe(&format!("cluster.nodes = 2\ntime.settle = '20s'\n{db}{app}{test}"));
-        assert_ends(&run_with(&lab, "crash"), code, &[signature]);
+        run_with(&lab, "crash").assert_ends(code, &[signature]);
     }
 }
 
@@ -102,6 +102,6 @@ fn a_dependency_that_never_starts_is_a_failed_boot() {
     let lab = Lab::new("");
     for script in ["exit 1", "kill -SEGV $$"] {
         lab.describe(&format!("{}{TEST}", process("db", script, "dependency = true")));
-        assert_ends(&lab.run_calm(), 3, &["system.toml:5:", "remedy:"]);
+        lab.run_calm().assert_ends(3, &["system.toml:5:", "remedy:"]);
     }
 }

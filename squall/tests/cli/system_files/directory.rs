@@ -1,6 +1,6 @@
 //! The working directory of a command.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use std::fs;
 
 /// Returns a test that passes if `script` does.
@@ -14,7 +14,7 @@ fn a_process_and_a_client_start_in_a_real_folder_and_leave_it_as_it_is() {
     let directory = "directory = '{here}/work'\n";
     let lab = Lab::new(&format!("{client}{directory}{server}{directory}"));
     fs::create_dir(lab.0.join("work")).unwrap();
-    assert_ends(&lab.squall("run crashes --seed 0"), 0, &["PASS"]);
+    lab.squall("run crashes --seed 0").assert_ends(0, &["PASS"]);
     assert_eq!(fs::read_dir(lab.0.join("work")).unwrap().count(), 0);
 }
 
@@ -27,7 +27,7 @@ fn a_command_sees_real_files_beside_its_own_and_changes_none() {
     let lab = Lab::new(&format!("{SERVER}{}", test(script, keys)));
     lab.write("real", "real");
     lab.write("other", "other");
-    assert_ends(&lab.run_calm(), 0, &["test check 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test check 1 of 1"]);
     assert_eq!([lab.read("real"), lab.read("other")], ["real", "other"]);
     assert!(!lab.0.join("made").exists() && !lab.0.join("given").exists());
 }
@@ -40,7 +40,7 @@ fn a_folder_of_the_disk_is_created_and_has_the_relative_files() {
                   command = 'sh -c \"printenv PWD >mine\"'\n";
     let check = test("grep -x /copies/1 /copies/1/mine; grep -x /copies/2 /copies/2/mine", "");
     let lab = Lab::new(&format!("{process}{copies}{check}"));
-    assert_ends(&lab.run_calm(), 0, &["test check 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test check 1 of 1"]);
 }
 
 #[test]
@@ -62,6 +62,6 @@ fn a_directory_that_cannot_be_meant_is_refused_with_a_remedy() {
         ("files.conf = ''\ndirectory = '/data/{node}'", "write its whole path"),
     ] {
         lab.describe(&format!("{SERVER}{keys}\n"));
-        assert_ends(&lab.run_calm(), 3, &["system.toml:6:", remedy]);
+        lab.run_calm().assert_ends(3, &["system.toml:6:", remedy]);
     }
 }

@@ -1,7 +1,7 @@
 //! Only what the kernel has seen, or the class of an exception, excuses a crash. No word in a message does.
 
 use super::processes::{TEST, script};
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 use crate::Called;
 
 /// Runs a line of the shell as a test.
@@ -27,7 +27,7 @@ fn only_a_failed_search_makes_a_tool_missing() {
         "command -v ledger; echo 't: 1: ledger: not found' >&2; exit 1",
         "nosuchtool; echo no order; exit 1",
     ] {
-        assert_ends(&run_test(&lab, SERVER, line), 100, &["test/t/exit/"]);
+        run_test(&lab, SERVER, line).assert_ends(100, &["test/t/exit/"]);
     }
     for line in [
         "nosuchtool || exit 1",
@@ -35,7 +35,7 @@ fn only_a_failed_search_makes_a_tool_missing() {
         "bash -c 'nosuchtool || exit 1'",
         "timeout 1 nosuchtool",
     ] {
-        assert_ends(&run_test(&lab, SERVER, line), 98, &["missing-tool", "nosuchtool"]);
+        run_test(&lab, SERVER, line).assert_ends(98, &["missing-tool", "nosuchtool"]);
     }
 }
 
@@ -43,7 +43,7 @@ fn only_a_failed_search_makes_a_tool_missing() {
 fn the_words_of_a_panic_make_no_tool_missing() {
     let panic = "echo \"thread 'main' panicked at src/a.rs:3:5:\"; echo 'Cannot run program \"x\"'; exit 101";
     let lab = Lab::new(&format!("{}{TEST}", script(&format!("sleep 1; {panic}"))));
-    assert_ends(&lab.run_calm(), 101, &["panic/src/a.rs:3"]);
+    lab.run_calm().assert_ends(101, &["panic/src/a.rs:3"]);
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn python_is_excused_by_its_classes() {
         &format!("{REFUSED}    assert False"),
         &format!("def load(): int('x')\n{REFUSED}    load()"),
     ] {
-        assert_ends(&run_child(&lab, "python3 -S", source), 100, &["test/t/crash/"]);
+        run_child(&lab, "python3 -S", source).assert_ends(100, &["test/t/crash/"]);
     }
     for (source, excuse) in [
         (
@@ -70,13 +70,9 @@ fn python_is_excused_by_its_classes() {
         ),
         ("import subprocess\nsubprocess.run(['nosuchtool'])", "missed a module"),
     ] {
-        assert_ends(&run_child(&lab, "python3 -S", source), 0, &[excuse]);
+        run_child(&lab, "python3 -S", source).assert_ends(0, &[excuse]);
     }
-    assert_ends(
-        &run_test(&lab, SERVER, "python3 -S -m nosuchmodule"),
-        98,
-        &["missing-tool"],
-    );
+    run_test(&lab, SERVER, "python3 -S -m nosuchmodule").assert_ends(98, &["missing-tool"]);
 }
 
 #[test]
@@ -84,12 +80,12 @@ fn python_is_excused_by_its_classes() {
 fn node_is_excused_by_the_code_of_an_error() {
     let lab = Lab::new("");
     let source = "throw new Error(\"ECONNREFUSED EPIPE: Cannot find module 'x'\")";
-    assert_ends(&run_child(&lab, "node", source), 100, &["test/t/crash/"]);
+    run_child(&lab, "node", source).assert_ends(100, &["test/t/crash/"]);
     for (source, excuse) in [
         ("require('net').connect(9, 'n0')", "failed connection"),
         ("require('nosuchmodule')", "missed a module"),
     ] {
-        assert_ends(&run_child(&lab, "node", source), 0, &[excuse]);
+        run_child(&lab, "node", source).assert_ends(0, &[excuse]);
     }
 }
 
@@ -99,7 +95,7 @@ fn a_known_panic_of_a_thread_does_not_explain_a_later_exit() {
     for (pause, code) in [("", 0), ("sleep 0.5;", 100)] {
         let line = format!("sleep 1; printf \"thread 'a' panicked at src/a.rs:3:5:\\nno key\\n\\n\"; {pause} exit 1");
         lab.describe(&format!("expect.known = ['panic/src/a.rs']\n{}{TEST}", script(&line)));
-        assert_ends(&lab.run_calm(), code, &["known panic/src/a.rs"]);
+        lab.run_calm().assert_ends(code, &["known panic/src/a.rs"]);
     }
 }
 
@@ -113,9 +109,5 @@ fn the_known_outage_of_a_server_that_nobody_calls_excuses_no_test() {
     super::panics::compile(&lab, "cc -o metrics metrics.c", listens);
     let metrics = "[[process]]\nname = 'metrics'\ncommand = '{here}/metrics'\n";
     let before = format!("expect.known = ['keeps-running/stops/metrics']\n{SERVER}{metrics}");
-    assert_ends(
-        &run_test(&lab, &before, "\"{here}/store\" has 7"),
-        100,
-        &["test/t/exit"],
-    );
+    run_test(&lab, &before, "\"{here}/store\" has 7").assert_ends(100, &["test/t/exit"]);
 }

@@ -1,7 +1,7 @@
 //! By default, the disk of a program is no kinder than ext4.
 
 use super::processes::{TEST, script};
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 
 const CUTS_POWER: &str = "schema = 'squall-scenario/1'\nname = 'own'\ntime.chaos = '2s'\n\
     [[fault]]\nkind = 'crash'\nat = '1s'\nfor = '10ms'\n";
@@ -22,10 +22,10 @@ fn start_appender() -> Lab {
 fn a_scenario_of_ones_own_tears_writes_unless_it_turns_that_off() {
     let lab = start_appender();
     let swept = lab.squall_unsaved("sweep own.toml --seeds 0..30");
-    assert_ends(&swept, 100, &["the-log-is-torn"]);
+    swept.assert_ends(100, &["the-log-is-torn"]);
     for off in ["disk.torn=0%", "disk.lost=100%"] {
         let swept = lab.squall_unsaved(&format!("sweep own.toml --seeds 0..10 --set {off}"));
-        assert_ends(&swept, 0, &["PASS"]);
+        swept.assert_ends(0, &["PASS"]);
         assert!(!swept.err.contains("disk."), "a default needs no warning: {swept:?}");
     }
 }
@@ -62,7 +62,8 @@ fn each_way_to_sync_saves_a_rename_as_on_ext4() {
         let first = format!("test -e wal || {{ sleep 0.5; echo 1 >wal; : >new; sync; mv new old; {overwrite}; }}");
         let process = script(&format!("{check}; {first}; sleep 999"));
         lab.describe(&format!("system.durable = true\n{process}{TEST}"));
-        assert_ends(&lab.squall("run own.toml --seed 0 --set disk.lost=100%"), code, &[]);
+        lab.squall("run own.toml --seed 0 --set disk.lost=100%")
+            .assert_ends(code, &[]);
     }
 }
 
@@ -76,5 +77,5 @@ fn a_server_may_stop_at_a_write_that_a_full_disk_has_cut_short() {
         &CUTS_POWER.replace("'crash'", "'disk-full'").replace("10ms", "900ms"),
     );
     let excuse = "excused app stopped or panicked after a disk error";
-    assert_ends(&lab.squall("run own.toml --seed 0"), 0, &[excuse]);
+    lab.squall("run own.toml --seed 0").assert_ends(0, &[excuse]);
 }

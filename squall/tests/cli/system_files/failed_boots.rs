@@ -1,7 +1,7 @@
 //! The boot before a run: its trace, its progress, and what becomes of one that fails.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
-use crate::command;
+use super::{CLIENT, Lab, SERVER};
+use crate::{assert_contains, command};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
@@ -28,14 +28,14 @@ fn a_trace_has_the_calls_of_the_boot_even_if_that_fails() {
         ": >/in-boot; echo up; sleep 0.5; : >/in-run; exec sleep 999",
     ));
     let (called, trace) = trace_calls(&lab);
-    assert_ends(&called, 0, &[]);
+    called.assert_ends(0, &[]);
     let find = |word: &str| trace.lines().position(|line| line.contains(word)).expect(word);
     assert!(find("execve") < find("/in-boot") && find("/in-boot") < find("squall:booted"));
     assert!(find("squall:booted") < find("/in-run"));
 
     lab.describe(&with_script("", ": >/in-boot; exit 1"));
     let (called, trace) = trace_calls(&lab);
-    assert_ends(&called, 3, &["squall explain t.jsonl"]);
+    called.assert_ends(3, &["squall explain t.jsonl"]);
     assert!(trace.contains("execve") && trace.contains("/in-boot") && !trace.contains("squall:booted"));
 }
 
@@ -57,7 +57,7 @@ fn an_event_has_one_number_with_and_without_a_trace() {
     );
     // The boot has succeeded, so the story is of the run alone.
     let story = lab.call("explain t.jsonl");
-    assert_ends(&story, 0, &["has exited with code 1"]);
+    story.assert_ends(0, &["has exited with code 1"]);
     assert!(!story.out.contains("is ready"), "{}", story.out);
 }
 
@@ -65,7 +65,7 @@ fn an_event_has_one_number_with_and_without_a_trace() {
 fn a_run_boots_once() {
     let lab = Lab::new(&with_script("", "echo up; exec sleep 999"));
     let called = lab.call_printing("run calm --seed 0 --system system.toml");
-    assert_ends(&called, 0, &[]);
+    called.assert_ends(0, &[]);
     assert_eq!(called.err.matches("server: up").count(), 1, "{}", called.err);
 }
 
@@ -80,10 +80,7 @@ fn the_advice_does_not_depend_on_what_a_server_prints() {
         let output = command().current_dir(&lab.0).args(arguments).output().unwrap();
         let error = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(3), "{error}");
-        assert!(
-            error.contains("src/main.rs:7") && error.contains("read what it has printed"),
-            "{error}"
-        );
+        assert_contains(&error, &["src/main.rs:7", "read what it has printed"]);
         assert!(!error.contains("`ready`"), "{error}");
     }
 }
@@ -102,7 +99,7 @@ fn one_cause_gives_one_verdict_for_every_seed_and_scenario() {
             assert_eq!(codes, [0, 3], "{modes} in {scenario}");
         }
         let swept = lab.squall_unsaved("sweep calm --seeds 0..6");
-        assert_ends(&swept, 3, &["error: system.toml:7:", "check its options", "replay: "]);
+        swept.assert_ends(3, &["error: system.toml:7:", "check its options", "replay: "]);
     }
 }
 
@@ -110,7 +107,7 @@ fn one_cause_gives_one_verdict_for_every_seed_and_scenario() {
 fn a_sweep_ends_at_once_if_its_first_boot_fails() {
     let lab = Lab::new(&with_script("", "exit 1"));
     let swept = lab.squall_unsaved("sweep --max-fail 0 --jobs 1");
-    assert_ends(&swept, 3, &["did not boot, after 1 run"]);
+    swept.assert_ends(3, &["did not boot, after 1 run"]);
 }
 
 #[test]
@@ -118,7 +115,7 @@ fn a_failed_boot_has_a_story_with_its_own_times() {
     let other = "[[process]]\nname = 'cache'\ncommand = \"sh -c 'echo warm; exec sleep 999'\"\nready = 'warm'\n";
     let script = "echo reading the config; sleep 2; echo no such user; exit 4";
     let lab = Lab::new(&format!("{}{other}", with_script("", script)));
-    assert_ends(&lab.squall("run calm --seed 0 --trace t.jsonl"), 3, &[]);
+    lab.squall("run calm --seed 0 --trace t.jsonl").assert_ends(3, &[]);
     let story = lab.call("explain t.jsonl");
     let parts = [
         "cache is ready",
@@ -126,7 +123,7 @@ fn a_failed_boot_has_a_story_with_its_own_times() {
         "server: no such user",
         "exited with code 4",
     ];
-    assert_ends(&story, 0, &parts);
+    story.assert_ends(0, &parts);
     assert!(story.out.contains("The nodes at 2.0"), "{}", story.out);
 }
 
@@ -136,7 +133,7 @@ fn a_crash_of_a_server_that_is_ready_is_a_bug_while_another_still_boots() {
     let panic = "thread 'worker' panicked at src/pool.rs:3:1:\nno job\nnote: run with RUST_BACKTRACE=1";
     let script = format!("echo up; sleep 1; echo \"{panic}\" >&2; exec sleep 999");
     let lab = Lab::new(&format!("{}{slow}", with_script("", &script)));
-    assert_ends(&lab.run_calm(), 101, &["src/pool.rs:3"]);
+    lab.run_calm().assert_ends(101, &["src/pool.rs:3"]);
 }
 
 #[test]
@@ -165,7 +162,7 @@ fn each_reason_has_its_own_remedy() {
         ("exec sleep 999", "flush"),
     ] {
         lab.describe(&with_script("", script));
-        assert_ends(&lab.run_calm(), 3, &[remedy]);
+        lab.run_calm().assert_ends(3, &[remedy]);
     }
 }
 
@@ -181,7 +178,7 @@ fn nothing_makes_a_pass_of_a_server_that_never_comes_up() {
         lab.describe(&with_script("time.settle = '8s'", script));
         for scenario in ["calm", "first-boot"] {
             let called = lab.squall(&format!("run {scenario} --seed 0{options}"));
-            assert_ends(&called, 3, &["did not get ready"]);
+            called.assert_ends(3, &["did not get ready"]);
         }
     }
 }
@@ -195,7 +192,8 @@ fn whether_a_server_has_come_up_depends_on_neither_the_seed_nor_its_neighbours()
             lab.describe(&(with_script("", &format!("echo up; sleep {lifetime}; exit 1")) + neighbour));
             // A pause strikes in the first millisecond of that seed of `first-boot`.
             for run in ["calm --seed 0", "calm --seed 1", "calm --seed 2", "first-boot --seed 2"] {
-                assert_ends(&lab.squall(&format!("run {run}")), code, &["exited with code 1"]);
+                lab.squall(&format!("run {run}"))
+                    .assert_ends(code, &["exited with code 1"]);
             }
         }
     }
@@ -206,9 +204,9 @@ fn a_boot_that_fails_only_with_wrong_clocks_has_found_a_bug() {
     // Without an offset, the date is the same in every run.
     let script = "[ $(date +%H%M) = 0000 ] || exit 1; echo up; exec sleep 999";
     let lab = Lab::new(&with_script("system.date = '2027-01-01'", script));
-    assert_ends(&lab.run_calm(), 0, &[]);
+    lab.run_calm().assert_ends(0, &[]);
     let skewed = lab.squall("run calm --seed 0 --set clock.offset=1h");
-    assert_ends(&skewed, 100, &["keeps-running/stops/server"]);
+    skewed.assert_ends(100, &["keeps-running/stops/server"]);
 }
 
 /// Returns a command of the shell that reports a false assertion.
@@ -223,7 +221,7 @@ fn a_property_that_is_left_out_does_not_end_a_boot() {
     let script = format!("{}; sleep 1; echo up; exec sleep 999", assert_false("holds"));
     let lab = Lab::new(&with_script("", &script).replace("'true'", "'false'"));
     let called = lab.squall("run calm --seed 0 --skip-property assertion");
-    assert_ends(&called, 100, &["test/nothing/exit"]);
+    called.assert_ends(100, &["test/nothing/exit"]);
 }
 
 #[test]
@@ -231,14 +229,14 @@ fn a_signature_has_no_secret() {
     let script = format!("{}; echo up; exec sleep 999", assert_false("is hunter2hunter2"));
     let lab = Lab::new(&with_script("", &script).replace("ready =", "env.TOKEN = 'hunter2hunter2'\nready ="));
     let called = lab.squall("run calm --seed 0 --trace t.jsonl");
-    assert_ends(&called, 100, &["assertion/is <"]);
+    called.assert_ends(100, &["assertion/is <"]);
     assert!(!(called.out + &lab.read("t.jsonl")).contains("hunter2"));
 }
 
 #[test]
 fn a_mended_system_file_leaves_nothing_open() {
     let lab = Lab::new(&with_script("", "exit 1"));
-    assert_ends(&lab.squall("sweep calm --seeds 0..1"), 3, &["explained.txt"]);
+    lab.squall("sweep calm --seeds 0..1").assert_ends(3, &["explained.txt"]);
     lab.describe(&with_script("", "echo up; exec sleep 999"));
     let retried = lab.squall("sweep --failed");
     assert!(!(retried.out + &retried.err).contains("boot/exits"));
@@ -265,10 +263,11 @@ fn with_restart(again: &str, neighbour: &str) -> String {
 #[test]
 fn a_restart_in_the_boot_changes_no_verdict() {
     let lab = Lab::new(&with_restart("sleep 9; echo up; exec sleep 999", "sleep 1.5; exit 2"));
-    assert_ends(&lab.run_calm(), 3, &["other on n0 did not get ready"]);
+    lab.run_calm().assert_ends(3, &["other on n0 did not get ready"]);
     lab.describe(&with_restart("kill -ABRT $$", "sleep 3; echo warm; exec sleep 999"));
-    assert_ends(&lab.run_calm(), 100, &["keeps-running/dies/server"]);
-    assert_ends(&lab.squall("run calm --seed 0 --skip-property keeps-running"), 0, &[]);
+    lab.run_calm().assert_ends(100, &["keeps-running/dies/server"]);
+    lab.squall("run calm --seed 0 --skip-property keeps-running")
+        .assert_ends(0, &[]);
 }
 
 #[test]
@@ -278,5 +277,6 @@ fn a_server_that_a_fault_has_kept_from_ever_getting_ready_is_no_pass() {
     let crash = "[[fault]]\nkind = 'crash'\nat = '500ms'\ntarget = 'n0'\nfor = '100ms'\n";
     let head = "schema = 'squall-scenario/1'\nname = 'early'\nsystem.first_boot_faults = true\n";
     lab.write("early.toml", &format!("{head}{crash}"));
-    assert_ends(&lab.squall("run early.toml --seed 0"), 98, &["not-exercised/not-ready"]);
+    lab.squall("run early.toml --seed 0")
+        .assert_ends(98, &["not-exercised/not-ready"]);
 }

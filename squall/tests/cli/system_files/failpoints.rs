@@ -2,7 +2,7 @@
 
 use super::processes::TEST;
 use super::stops::list_lines;
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{Called, command};
 use std::path::Path;
 use std::process::Command;
@@ -45,11 +45,11 @@ fn count_entries(lab: &Lab) -> usize {
 fn a_thread_is_held_at_the_entry_of_a_function_while_another_runs() {
     let lab = create_lab(CREDIT);
     let called = run(&lab, "");
-    assert_ends(&called, 0, &["PASS"]);
+    called.assert_ends(0, &["PASS"]);
     assert_eq!(list_lines(&called), [""; 0]);
 
     let called = run(&lab, HOLD);
-    assert_ends(&called, 0, &["PASS", "hold-thread 1"]);
+    called.assert_ends(0, &["PASS", "hold-thread 1"]);
     assert_eq!(list_lines(&called), ["n0 1 bank: unbalanced", "n0 3 bank: balanced"]);
 }
 
@@ -86,24 +86,22 @@ fn any_fault_can_wait_for_a_function_also_after_a_restart() {
 fn a_function_can_be_ruled_out_from_some_time_on() {
     let lab = create_lab(CREDIT);
     let called = run(&lab, "expect.never = ['half-done']\nexpect.never_from = '2500ms'\n");
-    assert_ends(
-        &called,
-        100,
-        &["half-done/bank/entered", "bank on n0 entered credit", "t=3"],
-    );
+    called.assert_ends(100, &["half-done/bank/entered", "bank on n0 entered credit", "t=3"]);
 }
 
 #[test]
 fn a_hot_function_is_watched_only_while_a_fault_can_fire_and_a_replay_does_the_same() {
     let lab = create_lab("situations.half-done = { function = 'add_interest' }");
-    assert_ends(&run(&lab, ""), 0, &["PASS"]);
+    run(&lab, "").assert_ends(0, &["PASS"]);
     assert_eq!(count_entries(&lab), 300);
 
     let often = HOLD.replace("limit = 1", "limit = 500").replace("2s", "1ms");
-    assert_ends(&run(&lab, &often), 0, &["PASS", "hold-thread 500"]);
+    run(&lab, &often).assert_ends(0, &["PASS", "hold-thread 500"]);
     assert_eq!(count_entries(&lab), 500);
-    assert_ends(&lab.squall("run faults.toml --seed 0 --capsule capsule.json"), 0, &[]);
-    assert_ends(&lab.squall("replay capsule.json --trace trace.jsonl"), 0, &[]);
+    lab.squall("run faults.toml --seed 0 --capsule capsule.json")
+        .assert_ends(0, &[]);
+    lab.squall("replay capsule.json --trace trace.jsonl")
+        .assert_ends(0, &[]);
     assert_eq!(count_entries(&lab), 500);
 }
 
@@ -117,7 +115,7 @@ fn a_function_may_be_in_a_library_that_is_loaded_late() {
         "situations.half-done = { function = 'plugin_work' }",
     );
     let called = run(&lab, HOLD);
-    assert_ends(&called, 0, &["PASS", "hold-thread 1"]);
+    called.assert_ends(0, &["PASS", "hold-thread 1"]);
     assert!(!format!("{}{}", called.out, called.err).contains("has a function"));
 }
 
@@ -130,18 +128,14 @@ fn an_unknown_function_is_named_and_a_fault_that_waits_for_it_is_no_pass() {
         "Near names: `credit`",
         "inlined",
     ];
-    assert_ends(&run(&lab, ""), 0, &named);
+    run(&lab, "").assert_ends(0, &named);
     let called = run(&lab, HOLD);
-    assert_ends(&called, 98, &named);
-    assert_ends(
-        &called,
-        98,
-        &["not-exercised/unknown-function", "waits in vain for `half-done`"],
-    );
+    called.assert_ends(98, &named);
+    called.assert_ends(98, &["not-exercised/unknown-function", "waits in vain for `half-done`"]);
 
     compile(&lab, "bank", &["-pthread", "-s"]);
     describe(&lab, "", CREDIT);
-    assert_ends(&run(&lab, HOLD), 98, &["The names are stripped from bank"]);
+    run(&lab, HOLD).assert_ends(98, &["The names are stripped from bank"]);
 }
 
 #[test]
@@ -150,7 +144,7 @@ fn a_sweep_names_a_function_that_is_never_called() {
     let lab = Lab::new(&format!("{SERVER}{situations}\n{CLIENT}"));
     let called = lab.squall("sweep calm --seeds 0..2 --set time.chaos=2s");
     let warning = "the function `getpwnam` of the situation `looked-up` has not been called in 2 runs";
-    assert_ends(&called, 0, &[warning]);
+    called.assert_ends(0, &[warning]);
     assert!(!called.out.contains("`fsync`"), "{}", called.out);
 }
 
@@ -168,17 +162,14 @@ fn a_wrong_hold_is_refused_with_a_remedy() {
         ),
         (HOLD.replace("for = '2s'", ""), "how long it lasts"),
     ] {
-        assert_ends(&run(&lab, &fault), 3, &["faults.toml:", advice]);
+        run(&lab, &fault).assert_ends(3, &["faults.toml:", advice]);
     }
-    assert_ends(&run(&lab, &format!("{HOLD}target = 'observed'")), 0, &["PASS"]);
-    assert_ends(
-        &lab.call("run faults.toml --seed 0"),
-        3,
-        &["needs the processes of a system file", "kind = \"pause\""],
-    );
+    run(&lab, &format!("{HOLD}target = 'observed'")).assert_ends(0, &["PASS"]);
+    lab.call("run faults.toml --seed 0")
+        .assert_ends(3, &["needs the processes of a system file", "kind = \"pause\""]);
     describe(&lab, "", "situations = {}");
     let timed = HOLD.replace("when = 'half-done'\nlimit = 1", "every = '1s'");
-    assert_ends(&run(&lab, &timed), 3, &["add situations.NAME = { function ="]);
+    run(&lab, &timed).assert_ends(3, &["add situations.NAME = { function ="]);
 }
 
 #[test]
@@ -187,7 +178,7 @@ fn the_scenario_situations_finds_the_race_and_shrinks_it_to_one_hold() {
     let mut shrinking = command();
     shrinking.env_remove("SQUALL_SHRINK");
     let called = lab.call_with(shrinking, "sweep situations --seeds 0..10 -j1 --system system.toml");
-    assert_ends(&called, 100, &["keeps-running/stops/bank/unbalanced"]);
+    called.assert_ends(100, &["keeps-running/stops/bank/unbalanced"]);
 
     let folder = "out/failures/keeps-running--stops--bank--unbalanced";
     let capsule: serde_json::Value = serde_json::from_str(&lab.read(&format!("{folder}/capsule.json"))).unwrap();
@@ -196,7 +187,7 @@ fn the_scenario_situations_finds_the_race_and_shrinks_it_to_one_hold() {
     };
     assert_eq!(fault["action"]["kind"], "hold-thread");
     let replayed = lab.squall(&format!("replay {folder}/capsule.json --expect pass"));
-    assert_ends(&replayed, 100, &["keeps-running/stops/bank/unbalanced"]);
+    replayed.assert_ends(100, &["keeps-running/stops/bank/unbalanced"]);
     let story = lab.read(&format!("{folder}/explained.txt"));
     assert!(story.contains("held") && story.contains("credit"), "{story}");
 }

@@ -1,6 +1,6 @@
 //! A driven client's history is checked, and a failure is shrunk, stored, replayed and dumped.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::run_printed;
 use std::fs;
 
@@ -10,7 +10,7 @@ const FAILURE: &str = "out/failures/g-set--lost";
 pub(super) fn lose_a_write(options: &str) -> Lab {
     let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("sync", "nosync")));
     let found = lab.squall(&format!("sweep crashes -j1 --set workload.operations=10 {options}"));
-    assert_ends(&found, 100, &["g-set/lost"]);
+    found.assert_ends(100, &["g-set/lost"]);
     lab
 }
 
@@ -18,7 +18,7 @@ pub(super) fn lose_a_write(options: &str) -> Lab {
 fn a_correct_server_passes_under_faults_and_repeats() {
     let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
     let swept = lab.squall("sweep crashes broken-connections --seeds 0..1 --verify-determinism all");
-    assert_ends(&swept, 0, &["PASS 2 runs of 2 scenarios, 2 repeated", "succeeded add"]);
+    swept.assert_ends(0, &["PASS 2 runs of 2 scenarios, 2 repeated", "succeeded add"]);
 }
 
 #[test]
@@ -28,29 +28,24 @@ fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
     assert!(story.contains("store: added") && story.contains("loses"), "{story}");
 
     let replay = format!("replay {FAILURE}");
-    assert_ends(&lab.squall(&replay), 0, &["REPRODUCED", "every event is the same"]);
+    lab.squall(&replay)
+        .assert_ends(0, &["REPRODUCED", "every event is the same"]);
     for command in ["replay", "explain", "shrink"] {
-        assert_ends(
-            &lab.call(&format!("{command} {FAILURE}/capsule.json")),
-            3,
-            &["--system FILE"],
-        );
+        lab.call(&format!("{command} {FAILURE}/capsule.json"))
+            .assert_ends(3, &["--system FILE"]);
     }
 
     // The capsule still has the old command. The one that runs is that of the file.
     lab.describe(&format!("{CLIENT}{SERVER}"));
-    assert_ends(
-        &lab.squall(&replay),
-        97,
-        &["system.toml has changed", "GONE", "sweep --failed --out"],
-    );
+    lab.squall(&replay)
+        .assert_ends(97, &["system.toml has changed", "GONE", "sweep --failed --out"]);
 }
 
 #[test]
 fn a_dump_has_the_files_the_log_and_a_core_of_each_process() {
     let lab = lose_a_write("--shrink off");
     let dump = format!("replay {FAILURE} --break-at 200 --dump dump");
-    assert_ends(&lab.squall(&dump), 100, &["dump/n0/core.store."]);
+    lab.squall(&dump).assert_ends(100, &["dump/n0/core.store."]);
     let added = lab.read("dump/n0/log").matches("added").count();
     assert!(added > 0);
     assert_eq!(fs::read(lab.0.join("dump/n0/files/log")).unwrap().len(), 8 * added);
@@ -62,7 +57,7 @@ fn a_dump_has_the_files_the_log_and_a_core_of_each_process() {
         .collect();
     assert_eq!(cores.len(), 1);
     assert!(fs::read(&cores[0]).unwrap().starts_with(b"\x7fELF"));
-    assert_ends(&lab.squall(&dump), 3, &["it is not empty"]);
+    lab.squall(&dump).assert_ends(3, &["it is not empty"]);
 }
 
 #[test]
@@ -73,7 +68,7 @@ fn a_dump_in_the_middle_of_a_power_cut_waits_for_its_end() {
     let lost = trace.lines().find(|line| line.contains("\"kind\":\"lost\"")).unwrap();
     let event = &serde_json::from_str::<serde_json::Value>(lost).unwrap()["seq"];
     let dumped = lab.squall(&format!("replay {FAILURE} --break-at {event} --dump dump"));
-    assert_ends(&dumped, 100, &["wrote the files"]);
+    dumped.assert_ends(100, &["wrote the files"]);
 }
 
 #[test]
@@ -94,7 +89,7 @@ fn a_client_that_never_succeeds_earns_no_pass() {
         ("sleep 1000", "Does it flush its replies"),
     ] {
         lab.describe(&format!("{}{SERVER}", CLIENT.replace("{here}/store client", command)));
-        assert_ends(&lab.run_calm(), 98, &["not-exercised/client", said]);
+        lab.run_calm().assert_ends(98, &["not-exercised/client", said]);
     }
 }
 
@@ -124,8 +119,7 @@ fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
 
     lab.describe(&format!("{}{SERVER}", CLIENT.replace("durable = true\n", "")));
     let swept = lab.squall("sweep --seeds 0..1 --verify-determinism off --set workload.operations=2");
-    assert_ends(
-        &swept,
+    swept.assert_ends(
         0,
         &["left out, since `system.durable` does not claim that writes survive their faults: crashes"],
     );
@@ -137,7 +131,7 @@ fn a_story_keeps_the_first_of_many_failed_syncs() {
         "{CLIENT}{SERVER}[[test]]\nname = 'fails'\nphase = 'end'\ncommand = 'false'\n"
     ));
     let run = lab.squall("run calm --seed 0 --set disk.error=30% --set time.chaos=30s --trace trace.jsonl");
-    assert_ends(&run, 100, &["test/fails"]);
+    run.assert_ends(100, &["test/fails"]);
     let trace = lab.read("trace.jsonl");
     let failed: Vec<&str> = trace
         .lines()
@@ -145,9 +139,6 @@ fn a_story_keeps_the_first_of_many_failed_syncs() {
         .collect();
     assert!(failed.len() > 4, "{failed:?}");
     let first: serde_json::Value = serde_json::from_str(failed[0]).unwrap();
-    assert_ends(
-        &lab.call("explain trace.jsonl --lines 8"),
-        0,
-        &[&format!("#{} store (n0)", first["seq"])],
-    );
+    lab.call("explain trace.jsonl --lines 8")
+        .assert_ends(0, &[&format!("#{} store (n0)", first["seq"])]);
 }

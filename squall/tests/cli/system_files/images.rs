@@ -1,7 +1,7 @@
 //! Commands in container images, which the tests assemble from this machine's programs. The crate `squall-image` has
 //! the tests of their formats.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -118,7 +118,7 @@ fn a_server_and_its_client_run_from_an_image_through_its_entry_script() {
     let lab = lab_with_image(&format!(
         "{CLIENT}{IN_IMAGE}situations.entered = '^entered as store$'\n"
     ));
-    assert_ends(&lab.squall("run crashes --seed 0"), 0, &["PASS", "entered"]);
+    lab.squall("run crashes --seed 0").assert_ends(0, &["PASS", "entered"]);
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn the_image_gives_what_the_file_does_not_override() {
     let process = format!("{IN_IMAGE}command = \"{{entrypoint}} sh -c 'echo {{node}}; sleep 999'\"\nready = '^n0$'\n");
     let lab = Lab::new(&format!("{process}{}", test("check", script, keys)));
     Root::new(&lab).save(&lab, "image", &json!({ "User": "store" }));
-    assert_ends(&lab.run_calm(), 0, &["test check 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test check 1 of 1"]);
 }
 
 #[test]
@@ -151,11 +151,8 @@ fn programs_change_the_files_of_their_image_and_of_no_other_root() {
     root.save(&lab, "other", &json!({ "Cmd": null }));
     // The second run shows that the cache is as it was.
     for _ in 0..2 {
-        assert_ends(
-            &lab.run_calm(),
-            0,
-            &["change 1 of 1", "same 1 of 1", "other 1 of 1", "host 1 of 1"],
-        );
+        lab.run_calm()
+            .assert_ends(0, &["change 1 of 1", "same 1 of 1", "other 1 of 1", "host 1 of 1"]);
     }
 }
 
@@ -176,7 +173,8 @@ fn a_power_cut_can_undo_only_the_unsynced_changes_to_an_image() {
     let scenario = "schema = 'squall-scenario/1'\nname = 'cut'\ntime.chaos = '2s'\nexpect.reach = ['undone', 'lost']\n\
                     fault = [{ kind = 'power-loss', at = '1s', for = '200ms' }]\n";
     lab.write("cut.toml", scenario);
-    assert_ends(&lab.squall("sweep cut.toml --seeds 0..16"), 0, &["undone", "lost"]);
+    lab.squall("sweep cut.toml --seeds 0..16")
+        .assert_ends(0, &["undone", "lost"]);
 }
 
 #[test]
@@ -208,7 +206,8 @@ fn no_path_or_link_leads_from_an_image_to_a_real_file() {
         test("plain", hidden, &keys),
         test("writes", writes, &keys)
     ));
-    assert_ends(&lab.run_calm(), 0, &["plain 1 of 1", "shared 1 of 1", "writes 1 of 1"]);
+    lab.run_calm()
+        .assert_ends(0, &["plain 1 of 1", "shared 1 of 1", "writes 1 of 1"]);
     assert_eq!(fs::read_to_string(outside).unwrap(), "real");
 }
 
@@ -225,24 +224,22 @@ fn a_program_gets_the_loader_of_its_image_and_a_missing_one_is_named() {
 
     let process = format!("{IN_IMAGE}command = 'become store store serve sync'\n");
     lab.describe(&format!("{CLIENT}{process}"));
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.run_calm().assert_ends(0, &["PASS"]);
     for (process, why) in [
         (process.replace("/image", "/without"), "is not in the image"),
         (SERVER.replace("/store", "/become"), "is not on this machine"),
     ] {
         lab.describe(&format!("{CLIENT}{process}"));
-        assert_ends(
-            &lab.run_calm(),
-            3,
-            &[&format!("its dynamic loader /only/here.so {why}")],
-        );
+        lab.run_calm()
+            .assert_ends(3, &[&format!("its dynamic loader /only/here.so {why}")]);
     }
 }
 
 #[test]
 fn a_capsule_replays_from_another_folder_and_cache_and_names_another_image() {
     let lab = lab_with_image(&format!("{CLIENT}{IN_IMAGE}"));
-    assert_ends(&lab.squall("run crashes --seed 0 --capsule capsule.json"), 0, &[]);
+    lab.squall("run crashes --seed 0 --capsule capsule.json")
+        .assert_ends(0, &[]);
     let capsule = lab.0.join("capsule.json");
     let text = fs::read_to_string(&capsule).unwrap();
     assert!(
@@ -260,11 +257,10 @@ fn a_capsule_replays_from_another_folder_and_cache_and_names_another_image() {
         squall.env("XDG_CACHE_HOME", moved.0.join("cache"));
         moved.call_with(squall, "replay capsule.json --expect same --system system.toml")
     };
-    assert_ends(&replay(), 0, &[]);
+    replay().assert_ends(0, &[]);
     Root(lab.0.with_file_name("root")).save(&moved, "image", &json!({ "Cmd": null }));
     let changed = replay();
-    assert_ends(
-        &changed,
+    changed.assert_ends(
         changed.code.unwrap(),
         &["the image of store is sha256:", "but was sha256:"],
     );
@@ -297,6 +293,6 @@ fn a_mistake_about_an_image_is_refused_with_its_line_and_a_remedy() {
         ("", "lacks `command`"),
     ] {
         lab.describe(&format!("[[process]]\nname = 'store'\n{keys}\n"));
-        assert_ends(&lab.run_calm(), 3, &["system.toml:", what]);
+        lab.run_calm().assert_ends(3, &["system.toml:", what]);
     }
 }

@@ -1,6 +1,6 @@
 //! Transactions on registers are held to strict serializability, unless the user or a stored run says otherwise.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 use crate::write_program;
 
 /// A store that each process keeps for itself. That is read committed, and no more. It is a node or a client.
@@ -33,13 +33,13 @@ fn every_entrance_demands_strict_serializability_and_names_the_level() {
     let lab = open_lab();
     for entrance in [NODE, &format!("{NODE} --native"), "--system system.toml"] {
         let strict = lab.call(&format!("{RUN} {entrance}"));
-        assert_ends(&strict, 100, &["the transactions are not strict-serializable"]);
+        strict.assert_ends(100, &["the transactions are not strict-serializable"]);
     }
     let weak = "--set system.isolation=read-committed";
     let run = lab.call(&format!("{RUN} {NODE} {weak}"));
-    assert_ends(&run, 0, &["; isolation: read-committed"]);
+    run.assert_ends(0, &["; isolation: read-committed"]);
     let swept = lab.call(&format!("sweep calm --seeds 0..1 {NODE} {weak}"));
-    assert_ends(&swept, 0, &["; isolation: read-committed"]);
+    swept.assert_ends(0, &["; isolation: read-committed"]);
     let empty = lab.call(&format!("{RUN} {NODE} --set system.isolation=\"\" --format json"));
     assert_eq!(empty.json()["isolation"], "strict-serializable");
 }
@@ -48,12 +48,12 @@ fn every_entrance_demands_strict_serializability_and_names_the_level() {
 fn a_capsule_of_an_earlier_release_keeps_its_level() {
     let lab = open_lab();
     let weak = "--set system.isolation=read-committed --capsule it.json";
-    assert_ends(&lab.call(&format!("{RUN} {NODE} {weak}")), 0, &[]);
+    lab.call(&format!("{RUN} {NODE} {weak}")).assert_ends(0, &[]);
     // Those releases stored their default as an empty text.
     let capsule = lab.read("it.json");
     let named = r#"isolation = \"read-committed\""#;
     assert!(capsule.contains(named), "{capsule}");
     lab.write("it.json", &capsule.replace(named, r#"isolation = \"\""#));
     let replayed = lab.call("replay it.json --program ./apart");
-    assert_ends(&replayed, 0, &["PASS", "isolation: read-committed"]);
+    replayed.assert_ends(0, &["PASS", "isolation: read-committed"]);
 }

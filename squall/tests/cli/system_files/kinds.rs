@@ -1,6 +1,6 @@
 //! One kind of failure hides no other, whether both are in one history or differ only in a number.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 use serde_json::Value;
 
 /// Asserts that a run fails with `first`, and with `second` once that is known. `cases` are the branches of a `case`
@@ -23,13 +23,10 @@ done
          {SERVER}[client]\ncommand = './client'\nfiles.client = '''{client}'''\n"
     );
     let lab = Lab::new(&system);
-    assert_ends(&lab.run_calm(), 100, &[&format!("calm {first} ")]);
+    lab.run_calm().assert_ends(100, &[&format!("calm {first} ")]);
     lab.describe(&format!("expect.known = ['{first}']\n{system}"));
-    assert_ends(
-        &lab.run_calm(),
-        100,
-        &[&format!("calm {second} "), &format!("also {first}:")],
-    );
+    lab.run_calm()
+        .assert_ends(100, &[&format!("calm {second} "), &format!("also {first}:")]);
 }
 
 #[test]
@@ -79,7 +76,7 @@ fn lines_that_differ_in_a_count_are_listed_with_a_run_each() {
          files.audit = '''#!/bin/sh\n{script}\n'''\n"
     ));
     let called = lab.squall("sweep calm --seeds 0..8 --max-fail 0 --shrink off");
-    assert_ends(&called, 100, &["1 signature", "lines:", "out 0 times", "out 2 times"]);
+    called.assert_ends(100, &["1 signature", "lines:", "out 0 times", "out 2 times"]);
     let page = lab.read("out/report.html");
     assert!(page.contains("out 0 times") && page.contains("out 2 times"));
     let results: Value = serde_json::from_str(&lab.read("out/results.json")).unwrap();
@@ -87,12 +84,9 @@ fn lines_that_differ_in_a_count_are_listed_with_a_run_each() {
     assert_eq!(variants.len(), 2, "{variants:?}");
     for variant in variants {
         let replayed = lab.squall(&format!("run calm --seed {}", variant["seed"].as_str().unwrap()));
-        assert_ends(&replayed, 100, &[variant["line"].as_str().unwrap()]);
+        replayed.assert_ends(100, &[variant["line"].as_str().unwrap()]);
     }
     // A merge has only the journal.
-    assert_ends(
-        &lab.squall("merge out --out merged"),
-        100,
-        &["lines:", "out 0 times", "out 2 times"],
-    );
+    lab.squall("merge out --out merged")
+        .assert_ends(100, &["lines:", "out 0 times", "out 2 times"]);
 }

@@ -1,6 +1,6 @@
 //! The place of a spin loop is an input of the run, and no other seed's business.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::Called;
 
 const TIMER: &str = "a real timer has decided";
@@ -62,10 +62,10 @@ fn a_pass_names_the_timer_and_the_line_with_which_the_same_run_needs_none() {
     let lab = open_lab("ready", "true");
     let timed = lab.squall("run calm --seed 0 --stuck-after 500ms");
     let line = format!("loops = \"{}\"", find_loops(&timed, "replay"));
-    assert_ends(&timed, 0, &[TIMER, RESTART, &line]);
+    timed.assert_ends(0, &[TIMER, RESTART, &line]);
     lab.write("system.toml", &format!("{}[system]\n{line}\n", lab.read("system.toml")));
     let told = lab.squall("run calm --seed 0");
-    assert_ends(&told, 0, &[]);
+    told.assert_ends(0, &[]);
     assert_needs_no_timer(&told);
     assert_eq!(find_line(&told, "digest"), find_line(&timed, "digest"));
 }
@@ -74,11 +74,11 @@ fn a_pass_names_the_timer_and_the_line_with_which_the_same_run_needs_none() {
 fn a_failure_names_the_timer_and_its_capsule_needs_none() {
     let lab = open_lab("ready", "false");
     let timed = lab.squall("run calm --seed 0 --stuck-after 500ms --format json");
-    assert_ends(&timed, 100, &[TIMER, "\"spin_loops\"", "system.loops=loops+0x"]);
+    timed.assert_ends(100, &[TIMER, "\"spin_loops\"", "system.loops=loops+0x"]);
     let shrunk = lab.squall("shrink calm --seed 0 --stuck-after 500ms --output found.json");
-    assert_ends(&shrunk, 0, &[]);
+    shrunk.assert_ends(0, &[]);
     let replayed = lab.squall("replay found.json --expect fail");
-    assert_ends(&replayed, 0, &["test/check"]);
+    replayed.assert_ends(0, &["test/check"]);
     assert_needs_no_timer(&replayed);
 }
 
@@ -88,7 +88,7 @@ fn the_seeds_of_one_boot_wait_once_for_its_loop_and_each_names_the_timer() {
     lab.write("system.toml", &format!("{}{SERVER}{CLIENT}", lab.read("system.toml")));
     let line = "sweep calm --seeds 0..3 -j1 --stuck-after 500ms --set system.boot=0 --system system.toml";
     let swept = lab.call_printing(line);
-    assert_ends(&swept, 0, &[&format!("{TIMER} 3 runs")]);
+    swept.assert_ends(0, &[&format!("{TIMER} 3 runs")]);
     // Only a boot that the timer has ended prints the first line without the second.
     let begun = swept
         .err
@@ -100,13 +100,10 @@ fn the_seeds_of_one_boot_wait_once_for_its_loop_and_each_names_the_timer() {
 #[test]
 fn a_word_that_names_no_loop_is_refused_and_one_of_another_build_does_nothing() {
     let lab = open_lab("ready", "true");
-    assert_ends(
-        &lab.squall("run calm --seed 0 --set system.loops=main"),
-        3,
-        &["`main`", "names no loop"],
-    );
+    lab.squall("run calm --seed 0 --set system.loops=main")
+        .assert_ends(3, &["`main`", "names no loop"]);
     let stale = lab.squall("run calm --seed 0 --stuck-after 500ms --set system.loops=loops+0x1101/0102030405060708");
-    assert_ends(&stale, 0, &[TIMER]);
+    stale.assert_ends(0, &[TIMER]);
 }
 
 #[test]
@@ -119,11 +116,7 @@ fn an_endless_loop_of_one_seed_is_not_seen_in_the_computation_of_another() {
     );
     lab.compile("loops", &["-O2"]);
     let swept = lab.squall_unsaved("sweep calm --seeds 5..7 -j1 --max-fail 0 --stuck-after 3s");
-    assert_ends(
-        &swept,
-        102,
-        &["1 of 2 runs failed", "A real timer has decided this verdict"],
-    );
+    swept.assert_ends(102, &["1 of 2 runs failed", "A real timer has decided this verdict"]);
 }
 
 /// Runs the statements, which must count without taking simulated time.
@@ -140,7 +133,7 @@ fn assert_counts_at_once(statements: &str) {
         &format!("{PYTHON}start = time.monotonic()\n{statements}\n{check}\n"),
     );
     let called = lab.call_printing("run calm --seed 0 --stuck-after 1s --system system.toml");
-    assert_ends(&called, 0, &["ready at once", "/round="]);
+    called.assert_ends(0, &["ready at once", "/round="]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A limit of the real machine is never blamed on a server.
 
+use super::Lab;
 use super::panics::compile;
-use super::{Lab, assert_ends};
 use crate::{BINARY, Called, start};
 
 /// After a second, it gets memory in the way that its argument names, and aborts if that fails.
@@ -51,7 +51,7 @@ fn a_hard_limit_is_named_and_gives_no_verdict() {
         ("malloc", "-d 2000000", "ulimit -d"),
         ("protect", "-d 2000000", "ulimit -d"),
     ] {
-        assert_ends(&run(&lab, way, limit), 98, &[named]);
+        run(&lab, way, limit).assert_ends(98, &[named]);
     }
 }
 
@@ -63,15 +63,15 @@ fn a_soft_limit_is_raised() {
         ("malloc", "-S -v 2000000"),
         ("none", "-S -n 100"),
     ] {
-        assert_ends(&run(&lab, way, limit), 0, &["PASS"]);
+        run(&lab, way, limit).assert_ends(0, &["PASS"]);
     }
 }
 
 #[test]
 fn a_limit_that_does_no_harm_changes_no_verdict() {
     let lab = build();
-    assert_ends(&run(&lab, "probe", "-v 2000000"), 0, &["PASS"]);
-    assert_ends(&run(&lab, "overflow", "-v 2000000"), 100, &["keeps-running"]);
+    run(&lab, "probe", "-v 2000000").assert_ends(0, &["PASS"]);
+    run(&lab, "overflow", "-v 2000000").assert_ends(100, &["keeps-running"]);
     assert_eq!(run(&lab, "none", "-v 2000000").out, run(&lab, "none", "-c 0").out);
 }
 
@@ -79,5 +79,5 @@ fn a_limit_that_does_no_harm_changes_no_verdict() {
 fn a_limit_that_lets_no_process_start_is_named() {
     let run = run(&build(), "none", "-n 200");
     assert!(matches!(run.code, Some(3 | 98)), "{}", run.err);
-    assert_ends(&run, run.code.unwrap(), &["ulimit -n"]);
+    run.assert_ends(run.code.unwrap(), &["ulimit -n"]);
 }

@@ -1,7 +1,7 @@
 //! The files of a node: AIO under faults, rot, shared memory, output, and the path of a program.
 
+use super::Lab;
 use super::panics::compile;
-use super::{Lab, assert_ends};
 use crate::{BINARY, Called, command, start};
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -109,7 +109,7 @@ fn a_write_of_aio_survives_a_power_cut_only_if_it_was_synced() {
     lab.describe(&format!("{}{PASSES}", process("{here}/app aio")));
     let crash = "[disk]\nlost = '100%'\ntorn = '0%'\n[[fault]]\nkind = 'crash'\nat = '3s'\ntarget = 'n0'\nfor = '1s'\n";
     let kept = ["plain gives 3", "plain has []", "dsync has [two]", "fsync has [three]"];
-    assert_ends(&run_scripted(&lab, crash, ""), 0, &kept);
+    run_scripted(&lab, crash, "").assert_ends(0, &kept);
 }
 
 #[test]
@@ -118,8 +118,8 @@ fn an_error_of_the_disk_arrives_in_the_event_of_aio() {
     lab.describe(&format!("{}{PASSES}", process("{here}/app aio")));
     let fault = |kind: &str| format!("[[fault]]\nkind = '{kind}'\nat = '100ms'\ntarget = 'n0'\nfor = '3s'\n");
     let failed = ["dsync gives -5", "fsync gives -5", "plain gives 3"];
-    assert_ends(&run_scripted(&lab, &fault("disk-error"), ""), 0, &failed);
-    assert_ends(&run_scripted(&lab, &fault("disk-full"), ""), 0, &["plain gives -28"]);
+    run_scripted(&lab, &fault("disk-error"), "").assert_ends(0, &failed);
+    run_scripted(&lab, &fault("disk-full"), "").assert_ends(0, &["plain gives -28"]);
 }
 
 #[test]
@@ -135,9 +135,10 @@ fn a_file_that_is_written_once_rots_and_the_story_names_it() {
             "[cluster]\nnodes = 3\n{process}files.settings = 'fine'\n{PASSES}"
         ));
         let called = run_scripted(&lab, rot, " --trace rot.jsonl");
-        assert_ends(&called, 0, &["snapshot differ"]);
+        called.assert_ends(0, &["snapshot differ"]);
         assert_eq!(called.err.matches("settings are fine").count(), 3, "{}", called.err);
-        assert_ends(&lab.call("explain rot.jsonl"), 0, &["has corrupt data in snapshot"]);
+        lab.call("explain rot.jsonl")
+            .assert_ends(0, &["has corrupt data in snapshot"]);
     }
 }
 
@@ -158,10 +159,10 @@ fn shared_memory_has_a_limit_that_no_cap_decides() {
         ("{here}/app reserve", "8192 MiB"),
     ] {
         lab.describe(&format!("{}{PASSES}", process(command)));
-        assert_ends(&run_capped(&lab, ""), 98, &["unsupported/memory", "`/dev/shm`", limit]);
+        run_capped(&lab, "").assert_ends(98, &["unsupported/memory", "`/dev/shm`", limit]);
     }
     lab.describe(&format!("{}{PASSES}", process("{here}/app frugal")));
-    assert_ends(&run_capped(&lab, ""), 0, &["PASS"]);
+    run_capped(&lab, "").assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -169,22 +170,18 @@ fn a_flood_of_output_meets_a_limit() {
     let lab = Lab::new("");
     let lines = ["unsupported/output", "500,000 lines", "\"yes\""];
     lab.describe(&format!("{}{PASSES}", process("sh -c 'sleep 1; yes >&2'")));
-    assert_ends(&run_capped(&lab, " --trace flood.jsonl"), 98, &lines);
+    run_capped(&lab, " --trace flood.jsonl").assert_ends(98, &lines);
     lab.describe(&(process("sleep 100") + &PASSES.replace("true", "yes")));
-    assert_ends(&run_capped(&lab, ""), 98, &lines);
+    run_capped(&lab, "").assert_ends(98, &lines);
     lab.describe(&format!("{}{PASSES}", process("sh -c 'sleep 1; cat /dev/zero'")));
-    assert_ends(&run_capped(&lab, ""), 98, &["unsupported/output", "256 MiB"]);
+    run_capped(&lab, "").assert_ends(98, &["unsupported/output", "256 MiB"]);
     lab.describe(&format!(
         "{}{PASSES}",
         process("sh -c 'sleep 1; while :; do printf .; done'")
     ));
-    assert_ends(&run_capped(&lab, ""), 98, &["unsupported/output", "100,000 times"]);
+    run_capped(&lab, "").assert_ends(98, &["unsupported/output", "100,000 times"]);
     lab.describe(&(process("yes").replace("ready = ''", "ready = 'up'") + PASSES));
-    assert_ends(
-        &run_capped(&lab, ""),
-        3,
-        &["500,000 lines", "a limit of every simulated machine"],
-    );
+    run_capped(&lab, "").assert_ends(3, &["500,000 lines", "a limit of every simulated machine"]);
 }
 
 #[test]
@@ -202,7 +199,7 @@ fn a_program_resolves_its_own_path_in_a_folder_that_is_hidden() {
     squall.env("PATH", format!("{}/path:/usr/bin:/bin", outside.display()));
     squall.env("SQUALL_PRINT", "all");
     let called = lab.call_with(squall, "run calm --seed 0 --system system.toml");
-    assert_ends(&called, 0, &[&format!("it is {}/real/deep/app", outside.display())]);
+    called.assert_ends(0, &[&format!("it is {}/real/deep/app", outside.display())]);
 }
 
 #[test]
@@ -211,7 +208,7 @@ fn a_run_that_truncates_a_private_mapping_spoils_no_later_run() {
     lab.describe(&(process("{here}/app private").replace("ready = ''", "ready = 'up'") + PASSES));
     let swept = lab.squall_unsaved("sweep calm --seeds 0..12 --jobs 1");
     // The test never connects to the server, so the sweep is no pass.
-    assert_ends(&swept, 98, &["12 runs, none failed"]);
+    swept.assert_ends(98, &["12 runs, none failed"]);
     // A failure in a snapshot is repeated without one, and would show only as a warning.
     assert!(
         !(swept.out.clone() + &swept.err).contains("warning"),

@@ -1,6 +1,6 @@
 //! Loops without system calls: those that wait give way at the same round in every run, and endless ones are found.
 
-use super::{Lab, assert_ends};
+use super::Lab;
 use crate::Called;
 
 /// None of these loops ends by itself, so the limit decides only how long the test takes.
@@ -26,7 +26,7 @@ fn assert_gives_way_at_one_round(mode: &str) {
     let lab = lab(mode);
     let [first, second] = ["1s", "1300ms"].map(|limit| {
         let called = run(&lab, limit);
-        assert_ends(&called, 0, &["The run starts again"]);
+        called.assert_ends(0, &["The run starts again"]);
         let lines = called.out.lines().chain(called.err.lines());
         let facts = lines.filter(|line| line.starts_with("digest") || line.contains("done after"));
         facts.map(str::to_owned).collect::<Vec<_>>()
@@ -52,36 +52,36 @@ fn a_thread_gives_way_in_the_outer_of_two_loops() {
 
 #[test]
 fn a_thread_that_copies_memory_in_each_round_gives_way() {
-    assert_ends(&run(&lab("copy"), "1s"), 0, &["done after"]);
+    run(&lab("copy"), "1s").assert_ends(0, &["done after"]);
 }
 
 #[test]
 fn a_thread_that_polls_to_the_end_is_named_and_fails_the_run_if_it_has_a_request() {
     let lab = lab("idle");
-    assert_ends(&run(&lab, "1s"), 0, &["on its thread 1 was still in a loop at the end"]);
+    run(&lab, "1s").assert_ends(0, &["on its thread 1 was still in a loop at the end"]);
     lab.write("system.toml", &lab.read("system.toml").replace("idle", "request"));
-    assert_ends(&run(&lab, "1s"), 102, &["process/timeout", "has read from a socket"]);
+    run(&lab, "1s").assert_ends(102, &["process/timeout", "has read from a socket"]);
 }
 
 #[test]
 fn an_endless_loop_that_reads_the_clock_is_no_calibration() {
-    assert_ends(&run(&lab("clock"), "1s"), 102, &["process/timeout"]);
+    run(&lab("clock"), "1s").assert_ends(102, &["process/timeout"]);
 }
 
 #[test]
 fn a_calibration_against_cpu_time_ends() {
-    assert_ends(&run(&lab("cpu-time"), "1s"), 0, &["done after"]);
+    run(&lab("cpu-time"), "1s").assert_ends(0, &["done after"]);
 }
 
 #[test]
 fn a_lone_thread_gives_way_to_its_timer() {
-    assert_ends(&run(&lab("alarm"), "1s"), 0, &["done after"]);
+    run(&lab("alarm"), "1s").assert_ends(0, &["done after"]);
 }
 
 #[test]
 fn a_short_calibration_ends_without_a_restart() {
     let called = run(&lab("microsecond"), "10s");
-    assert_ends(&called, 0, &["done after"]);
+    called.assert_ends(0, &["done after"]);
     assert!(!called.err.contains("starts again"), "{called:?}");
 }
 
@@ -93,7 +93,7 @@ fn a_long_calibration_ends() {
 #[test]
 fn the_trace_of_a_restarted_run_has_each_event_once() {
     let lab = lab("mutex");
-    assert_ends(&run(&lab, "1s --trace trace.jsonl"), 0, &[]);
+    run(&lab, "1s --trace trace.jsonl").assert_ends(0, &[]);
     let trace = lab.read("trace.jsonl");
     let mut lines: Vec<&str> = trace.lines().collect();
     let count = lines.len();
@@ -101,30 +101,22 @@ fn the_trace_of_a_restarted_run_has_each_event_once() {
     lines.dedup();
     assert_eq!(lines.len(), count);
     assert_eq!(trace.matches("done after").count(), 1);
-    assert_ends(&lab.call("explain trace.jsonl"), 0, &[]);
+    lab.call("explain trace.jsonl").assert_ends(0, &[]);
 }
 
 #[test]
 fn a_loop_without_an_exit_is_a_bug_of_the_server() {
-    assert_ends(
-        &run(&lab("endless"), "1s"),
-        102,
-        &["process/timeout", "in count_for_ever"],
-    );
+    run(&lab("endless"), "1s").assert_ends(102, &["process/timeout", "in count_for_ever"]);
 }
 
 #[test]
 fn a_loop_that_nothing_else_can_end_is_one_too() {
-    assert_ends(
-        &run(&lab("alone"), "1s"),
-        102,
-        &["process/timeout", "on its main thread"],
-    );
+    run(&lab("alone"), "1s").assert_ends(102, &["process/timeout", "on its main thread"]);
 }
 
 #[test]
 fn a_search_through_a_ring_is_no_wait() {
-    assert_ends(&run(&lab("ring"), "1s"), 102, &["process/timeout", "in search_ring"]);
+    run(&lab("ring"), "1s").assert_ends(102, &["process/timeout", "in search_ring"]);
 }
 
 #[test]
@@ -135,5 +127,5 @@ fn a_loop_that_cannot_give_way_is_a_gap_and_names_its_thread() {
         "in generated code on its thread 1",
         "gap of Squall",
     ];
-    assert_ends(&run(&lab("new-code"), "1s"), 98, &parts);
+    run(&lab("new-code"), "1s").assert_ends(98, &parts);
 }

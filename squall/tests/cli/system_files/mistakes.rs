@@ -1,6 +1,6 @@
 //! A mistake in the file gets its line and a remedy, before any run. `squall-servers` tests most messages itself.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use std::os::unix::fs::PermissionsExt;
 
 #[test]
@@ -14,7 +14,7 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
     ] {
         lab.describe(&text);
         let refused = lab.run_calm();
-        assert_ends(&refused, 3, &[&format!("error: system.toml:{line}:"), remedy]);
+        refused.assert_ends(3, &[&format!("error: system.toml:{line}:"), remedy]);
         assert_eq!(refused.out, "", "{text}");
     }
 }
@@ -22,33 +22,32 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
 #[test]
 fn a_server_that_never_gets_ready_is_a_mistake_with_its_last_lines() {
     let lab = Lab::new(&format!("{SERVER}ready = 'never'\n"));
-    assert_ends(&lab.squall("sweep"), 3, &["system.toml:6:", "it last printed: serves"]);
+    lab.squall("sweep")
+        .assert_ends(3, &["system.toml:6:", "it last printed: serves"]);
     lab.describe("[[process]]\nname = 'a'\ncommand = \"sh -c 'echo no port given; exit 2'\"\n");
-    assert_ends(
-        &lab.run_calm(),
-        3,
-        &["system.toml:5:", "code 2", "it last printed: no port given"],
-    );
+    lab.run_calm()
+        .assert_ends(3, &["system.toml:5:", "code 2", "it last printed: no port given"]);
 }
 
 #[test]
 fn a_server_that_cannot_start_without_a_missing_call_is_not_blamed() {
     let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("serve sync", "ring")));
-    assert_ends(&lab.run_calm(), 3, &["io_uring_setup", "a gap of Squall"]);
+    lab.run_calm().assert_ends(3, &["io_uring_setup", "a gap of Squall"]);
 }
 
 #[test]
 fn a_system_file_and_a_scenario_are_told_apart() {
     let lab = Lab::new(SERVER);
-    assert_ends(&lab.call("run system.toml"), 3, &["--system"]);
+    lab.call("run system.toml").assert_ends(3, &["--system"]);
     lab.write("system.toml", "schema = \"squall-scenario/1\"\nname = \"x\"\n");
-    assert_ends(&lab.run_calm(), 3, &["this is a scenario"]);
+    lab.run_calm().assert_ends(3, &["this is a scenario"]);
 }
 
 #[test]
 fn a_file_that_is_named_without_its_extension_is_suggested() {
     let lab = Lab::new(SERVER);
-    assert_ends(&lab.call("run calm --system system"), 2, &["the file system.toml?"]);
+    lab.call("run calm --system system")
+        .assert_ends(2, &["the file system.toml?"]);
 }
 
 /// Returns a lab whose client has its replies edited by `sed`.
@@ -68,18 +67,13 @@ fn a_malformed_reply_is_never_blamed_on_the_server() {
         (r#"s/.*"body":(.*)\}/\1/"#, "must wrap"),
         (r#"s/"add_ok"/"error","code":"11"/"#, "a number as its `code`"),
     ] {
-        assert_ends(
-            &edit_replies(edit).run_calm(),
-            98,
-            &[remedy, "says nothing about the servers"],
-        );
+        edit_replies(edit)
+            .run_calm()
+            .assert_ends(98, &[remedy, "says nothing about the servers"]);
     }
     let logs = edit_replies(r#"s/^/{"type":"error","body":"a log"}\n/"#);
-    assert_ends(
-        &logs.squall("run calm --seed 0 --set workload.operations=3"),
-        0,
-        &["PASS"],
-    );
+    logs.squall("run calm --seed 0 --set workload.operations=3")
+        .assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -95,8 +89,7 @@ fn a_client_that_exits_is_named_and_never_stalls_the_server() {
         );
     lab.write("system.toml", &text);
     let run = lab.squall("run calm --seed 0 --set workload.operations=5");
-    assert_ends(
-        &run,
+    run.assert_ends(
         98,
         &["warning: the [client] has exited", "keeps exiting", "a traceback"],
     );
@@ -110,13 +103,13 @@ fn a_real_script_without_a_first_line_goes_to_sh_as_in_a_shell() {
     ));
     lab.write("start.py", "\n#!/bin/sh\nexec sleep 999\n");
     std::fs::set_permissions(lab.0.join("start.py"), PermissionsExt::from_mode(0o755)).unwrap();
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.run_calm().assert_ends(0, &["PASS"]);
 }
 
 #[test]
 fn a_new_system_file_points_to_a_schema_that_exists() {
     let lab = Lab::new("");
-    assert_ends(&lab.call("new server mine"), 0, &[]);
+    lab.call("new server mine").assert_ends(0, &[]);
     let text = lab.read("mine/system.toml");
     let schema = text.lines().next().unwrap().strip_prefix("#:schema ").unwrap();
     let printed = lab.call("schema system");

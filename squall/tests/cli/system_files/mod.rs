@@ -44,7 +44,7 @@ mod survivors;
 mod test_programs;
 mod two_files;
 
-use crate::{Called, command, folder, unsaved_command};
+use crate::{CallExt, Called, command, folder, test_name, unsaved_command};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -72,7 +72,7 @@ struct Lab(PathBuf);
 impl Lab {
     /// `text` is the system file after its schema and its name.
     fn new(text: &str) -> Self {
-        let test = std::thread::current().name().unwrap().replace("::", "-");
+        let test = test_name();
         // Printed commands must quote such a path.
         let lab = Self(folder(&test).join("it's a lab"));
         fs::create_dir(&lab.0).unwrap();
@@ -122,7 +122,7 @@ impl Lab {
 
     fn call_with(&self, mut squall: Command, line: &str) -> Called {
         squall.current_dir(&self.0).env("SQUALL_OUT", self.0.join("out"));
-        squall.args(line.split(' ')).output().unwrap().into()
+        squall.args(line.split(' ')).call()
     }
 
     /// Calls Squall with the words of `line` and the system file.
@@ -132,16 +132,5 @@ impl Lab {
 
     fn run_calm(&self) -> Called {
         self.squall("run calm --seed 0")
-    }
-}
-
-/// Asserts the exit code, and that all of `parts` were printed, however the lines were wrapped.
-#[track_caller]
-fn assert_ends(called: &Called, code: i32, parts: &[&str]) {
-    let printed = format!("{}\n{}", called.out, called.err);
-    assert_eq!(called.code, Some(code), "{printed}");
-    let words = called.words();
-    for part in parts {
-        assert!(words.contains(part), "no `{part}` in:\n{printed}");
     }
 }

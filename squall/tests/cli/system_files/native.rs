@@ -1,7 +1,7 @@
 //! `--program --native` runs any executable as a Maelstrom node.
 
-use super::{Lab, assert_ends};
-use crate::{command, unsaved_command, write_program};
+use super::Lab;
+use crate::{CallExt, command, unsaved_command, write_program};
 
 fn open_lab(node: &str) -> Lab {
     let lab = Lab::new("");
@@ -13,23 +13,21 @@ fn open_lab(node: &str) -> Lab {
 fn a_node_with_a_thread_passes_and_repeats() {
     let lab = open_lab(r#"exec "${0%/*}/store" echo"#);
     let swept = lab.call("sweep calm --program ./node --native -w echo --seeds 0..2 --verify-determinism all");
-    assert_ends(&swept, 0, &["PASS 2 runs of 1 scenario, 2 repeated", "succeeded echo"]);
+    swept.assert_ends(0, &["PASS 2 runs of 1 scenario, 2 repeated", "succeeded echo"]);
 }
 
 #[test]
 fn a_wrong_answer_is_found_and_its_command_keeps_the_flag() {
     let lab = open_lab(r#"sed -u 's/"echo":"/&not /' | "${0%/*}/store" echo"#);
-    assert_ends(
-        &lab.call("sweep calm --program ./node --native -w echo"),
-        100,
-        &["echo/", "./node --native"],
-    );
+    lab.call("sweep calm --program ./node --native -w echo")
+        .assert_ends(100, &["echo/", "./node --native"]);
 }
 
 #[test]
 fn without_the_flag_the_refusal_names_it() {
     let lab = open_lab("exit 0");
-    assert_ends(&lab.call("run calm --program ./node -w echo"), 3, &["--native"]);
+    lab.call("run calm --program ./node -w echo")
+        .assert_ends(3, &["--native"]);
 }
 
 #[test]
@@ -40,7 +38,7 @@ fn a_script_in_a_nested_command_is_readable() {
         let mut squall = command();
         squall.args(["run", "calm", "--seed=0", "--native", "-w", "echo", "--program"]);
         let program = format!("/bin/sh -c {}", shell_quote(&nested));
-        assert_ends(&squall.arg(program).output().unwrap().into(), 0, &[]);
+        squall.arg(program).call().assert_ends(0, &[]);
     }
 }
 
@@ -55,7 +53,7 @@ fn a_crash_long_after_a_restart_is_found_among_the_first_seeds() {
         : >seen; exec "${0%/*}/store" echo"#,
     );
     let line = "sweep crashes --program ./node --native -w echo --seeds 0..2 --set system.durable=kill";
-    assert_ends(&lab.call_with(unsaved_command(), line), 101, &["program/"]);
+    lab.call_with(unsaved_command(), line).assert_ends(101, &["program/"]);
 }
 
 #[test]
@@ -63,11 +61,12 @@ fn a_node_that_syncs_is_no_pass_until_it_is_restarted_or_claims_nothing() {
     let line = "sweep --program ./node --native -w echo --seeds 0..1 --set time.chaos=200ms";
     let lab = open_lab(r#"echo 1 >data; sync data; exec "${0%/*}/store" echo"#);
     let choices = ["not-exercised/restart", "durable=true", "durable=kill", "durable=false"];
-    assert_ends(&lab.call(line), 98, &choices);
-    assert_ends(&lab.call(&format!("{line} --set system.durable=false")), 0, &[]);
+    lab.call(line).assert_ends(98, &choices);
+    lab.call(&format!("{line} --set system.durable=false"))
+        .assert_ends(0, &[]);
 
     let logging = open_lab(r#"echo started >log; exec "${0%/*}/store" echo"#).call(line);
-    assert_ends(&logging, 0, &[]);
+    logging.assert_ends(0, &[]);
     assert!(!logging.err.contains("warning"), "{logging:?}");
 }
 
@@ -77,7 +76,7 @@ fn a_retry_of_a_native_node_knows_its_scenario_to_be_unchanged() {
     for which in ["calm --seeds 0..1", "--failed"] {
         let line = format!("sweep {which} --program ./node --native -w echo");
         let swept = lab.call_with(unsaved_command(), &line);
-        assert_ends(&swept, 100, &["echo/"]);
+        swept.assert_ends(100, &["echo/"]);
         assert!(!format!("{swept:?}").contains("has changed"), "{swept:?}");
     }
 }

@@ -1,6 +1,6 @@
 //! `--set` has the same effect as a key in the system file. `hosts/servers/src/file/tests.rs` tries every key.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 
 const CLIENT: &str = "[client]\ncommand = '{here}/store client'\n";
 
@@ -26,7 +26,7 @@ fn a_run_is_the_same_with_its_keys_in_the_file_or_on_the_command_line() {
     for scenario in ["halves", "swarm"] {
         let run = |options: &str| {
             let called = lab.squall(&format!("run {scenario} --seed 1 --format json{options}"));
-            assert_ends(&called, 0, &[]);
+            called.assert_ends(0, &[]);
             called.json()["digest"].as_str().unwrap().to_owned()
         };
         lab.describe(&format!("{in_file}{bare}"));
@@ -38,11 +38,8 @@ fn a_run_is_the_same_with_its_keys_in_the_file_or_on_the_command_line() {
             "{scenario}"
         );
         // The capsule brings the overrides along.
-        assert_ends(
-            &lab.squall(&format!("replay {scenario}.capsule.json")),
-            0,
-            &["REPRODUCED"],
-        );
+        lab.squall(&format!("replay {scenario}.capsule.json"))
+            .assert_ends(0, &["REPRODUCED"]);
     }
 }
 
@@ -55,6 +52,6 @@ fn a_mistake_in_an_override_is_not_blamed_on_the_file() {
         ("disk.snyc=1ms", 2),
     ] {
         let called = lab.squall(&format!("run calm --seed 0 --set {mistake}"));
-        assert_ends(&called, code, &[&format!("--set {mistake}")]);
+        called.assert_ends(code, &[&format!("--set {mistake}")]);
     }
 }

@@ -1,7 +1,7 @@
 //! The starter, the guide and the examples, which need packages of Debian. `make test-system-files` runs these.
 
+use super::Lab;
 use super::failures::lose_a_write;
-use super::{Lab, assert_ends};
 use crate::{Called, run_printed, squall_unsaved};
 use std::fs;
 
@@ -16,23 +16,23 @@ fn sweep_example(name: &str, options: &[&str]) -> Called {
 #[ignore = "needs python3"]
 fn the_starter_passes_and_loses_a_write_as_its_comment_says() {
     let lab = Lab::new("");
-    assert_ends(&lab.call("new server mine"), 0, &["mine/system.toml"]);
+    lab.call("new server mine").assert_ends(0, &["mine/system.toml"]);
     let lab = Lab(lab.0.join("mine"));
     let sweep = "sweep crashes -j1 --verify-determinism off";
-    assert_ends(&lab.squall_unsaved(&format!("{sweep} --seeds 0..1")), 0, &["PASS"]);
-    assert_ends(
-        &lab.squall_unsaved(&format!("{sweep} --set system.choices=sync=no")),
-        100,
-        &[],
-    );
+    lab.squall_unsaved(&format!("{sweep} --seeds 0..1"))
+        .assert_ends(0, &["PASS"]);
+    lab.squall_unsaved(&format!("{sweep} --set system.choices=sync=no"))
+        .assert_ends(100, &[]);
 }
 
 #[test]
 #[ignore = "needs python3"]
 fn slowly_the_starter_passes_its_default_sweep() {
     let lab = Lab::new("");
-    assert_ends(&lab.call("new server mine"), 0, &["mine/system.toml"]);
-    assert_ends(&Lab(lab.0.join("mine")).squall_unsaved("sweep"), 0, &["PASS"]);
+    lab.call("new server mine").assert_ends(0, &["mine/system.toml"]);
+    Lab(lab.0.join("mine"))
+        .squall_unsaved("sweep")
+        .assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn gdb_opens_a_core() {
         "cd \"{folder}\"; {} -batch -ex 'info threads' -ex bt",
         gdb.unwrap()
     ));
-    assert_ends(&opened, 0, &["LWP", "in serve ()", "in main ()"]);
+    opened.assert_ends(0, &["LWP", "in serve ()", "in main ()"]);
 }
 
 #[test]
@@ -61,18 +61,18 @@ fn redis_does_what_the_guide_says() {
     lab.write("redis_client.py", &read("redis_client.py"));
     lab.write("system.toml", &read("redis.toml"));
     let sweep = "sweep crashes -j1 --verify-determinism off";
-    assert_ends(&lab.squall_unsaved(sweep), 100, &[]);
+    lab.squall_unsaved(sweep).assert_ends(100, &[]);
     let sweep = format!("{sweep} --set disk.safe_append=true");
-    assert_ends(&lab.squall_unsaved(&sweep), 100, &["g-set/lost"]);
+    lab.squall_unsaved(&sweep).assert_ends(100, &["g-set/lost"]);
     let mended = read("redis.toml").replace("--appendonly yes", "--appendonly yes --appendfsync always");
     lab.write("system.toml", &mended);
-    assert_ends(&lab.squall(&format!("{sweep} --seeds 0..1")), 0, &["PASS"]);
+    lab.squall(&format!("{sweep} --seeds 0..1")).assert_ends(0, &["PASS"]);
 }
 
 #[test]
 #[ignore = "needs redis-server and python3-redis"]
 fn slowly_the_default_sweep_of_sentinel_finds_a_lost_write() {
-    assert_ends(&sweep_example("sentinel", &["--shrink", "off"]), 100, &["g-set/lost"]);
+    sweep_example("sentinel", &["--shrink", "off"]).assert_ends(100, &["g-set/lost"]);
 }
 
 /// Builds a copy of an example with the command in its system file's comment. Its client and its test must then pass
@@ -90,9 +90,9 @@ fn build_and_sweep_example(name: &str) {
     let build = file.lines().find_map(|line| line.strip_prefix("#   ")).unwrap();
     // Go would otherwise ask Git about the checkout, which the tests hide from it.
     let build = format!("cd \"{}\"; export GOFLAGS=-buildvcs=false; {build}", lab.0.display());
-    assert_ends(&run_printed(&build), 0, &[]);
+    run_printed(&build).assert_ends(0, &[]);
     let swept = lab.squall_unsaved("sweep crashes --seeds 0..1 --verify-determinism off");
-    assert_ends(&swept, 0, &["succeeded", "read ", "write ", "test durability 1 of 1"]);
+    swept.assert_ends(0, &["succeeded", "read ", "write ", "test durability 1 of 1"]);
 }
 
 #[test]
@@ -112,19 +112,15 @@ fn the_client_and_the_test_in_java_pass() {
 fn slowly_the_default_sweep_of_nats_finds_a_lost_write() {
     // Its late syncs also leave replicas different, which an earlier run may show.
     let known = ["--set", "expect.known=['g-set/diverged']"];
-    assert_ends(&sweep_example("nats", &known), 100, &["g-set/lost"]);
+    sweep_example("nats", &known).assert_ends(100, &["g-set/lost"]);
 }
 
 #[test]
 #[ignore = "needs what shop.toml names"]
 fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
-    assert_ends(
-        &sweep_example("shop", &["crashes", "--seeds", "0..1"]),
-        0,
-        &["test audit 1 of 1"],
-    );
+    sweep_example("shop", &["crashes", "--seeds", "0..1"]).assert_ends(0, &["test audit 1 of 1"]);
     let unsynced = sweep_example("shop", &["--tag", "crash", "--set", "system.choices=commit=off"]);
-    assert_ends(&unsynced, 100, &["test/audit", "were confirmed, and are gone"]);
+    unsynced.assert_ends(100, &["test/audit", "were confirmed, and are gone"]);
 }
 
 #[test]
@@ -132,7 +128,7 @@ fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
 fn the_default_sweep_of_the_payments_finds_their_mistake_and_the_mended_job_passes() {
     let cheaply = ["-j1", "--verify-determinism", "off", "--shrink", "off"];
     let found = sweep_example("payments/system", &cheaply);
-    assert_ends(&found, 100, &["test/payments/exit", "test_each_payment_is_booked_once"]);
+    found.assert_ends(100, &["test/payments/exit", "test_each_payment_is_booked_once"]);
     let mended = [
         "kills",
         "deploys",
@@ -142,7 +138,7 @@ fn the_default_sweep_of_the_payments_finds_their_mistake_and_the_mended_job_pass
         "system.choices=job=book_once",
     ];
     let passed = sweep_example("payments/system", &[&mended[..], &cheaply].concat());
-    assert_ends(&passed, 0, &["test payments 4 of 4"]);
+    passed.assert_ends(0, &["test payments 4 of 4"]);
 }
 
 #[test]
@@ -155,7 +151,7 @@ fn pytest_imports_from_its_directory_and_leaves_no_real_file() {
         "test_shop.py",
         "import shop\ndef test_price():\n    assert shop.PRICE == 3\n",
     );
-    assert_ends(&lab.run_calm(), 0, &["test unit 1 of 1"]);
+    lab.run_calm().assert_ends(0, &["test unit 1 of 1"]);
     assert!(!lab.0.join("__pycache__").exists() && !lab.0.join(".pytest_cache").exists());
 }
 
@@ -176,16 +172,13 @@ command = """/usr/bin/python3 -c 'import etcd3; etcd3.client("n0", ca_cert="cert
     );
     let make = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -days 36500 -subj /CN=n0 \
                 -addext subjectAltName=DNS:n0";
-    assert_ends(&run_printed(&format!("cd \"{}\"; {make}", lab.0.display())), 0, &[]);
+    run_printed(&format!("cd \"{}\"; {make}", lab.0.display())).assert_ends(0, &[]);
     let [cert, key] = ["cert", "key"].map(|name| format!("files.{name} = '''{}'''\n", lab.read(name)));
     let text = lab
         .read("system.toml")
         .replace("[[test]]", &format!("{cert}{key}[[test]]"));
     lab.write("system.toml", &(text + &cert));
     // The certificate is valid from today on.
-    assert_ends(
-        &lab.squall("run calm --seed 0 --set system.date=2099-01-01"),
-        0,
-        &["test put 1 of 1"],
-    );
+    lab.squall("run calm --seed 0 --set system.date=2099-01-01")
+        .assert_ends(0, &["test put 1 of 1"]);
 }

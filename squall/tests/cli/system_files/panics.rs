@@ -1,7 +1,7 @@
 //! What each language prints for a panic or an uncaught exception becomes a failure with its message and its place.
 
+use super::Lab;
 use super::processes::TEST;
-use super::{Lab, assert_ends};
 use std::process::Command;
 
 const PYTHON: &str = r#"import asyncio, logging, sys, threading, time
@@ -66,10 +66,10 @@ fn an_assertion_of_c_has_its_place() {
     let source = "#include <assert.h>\n#include <unistd.h>\nint main(void) { assert(sleep(1) == 7); }";
     compile(&lab, "cc -o app app.c", source);
     describe(&lab, "{here}/app");
-    assert_ends(&lab.run_calm(), 101, &["panic/app.c:3", "sleep(1) == 7"]);
+    lab.run_calm().assert_ends(101, &["panic/app.c:3", "sleep(1) == 7"]);
     for script in ["\"$0\"; sleep 999", "\"$0\" 2>&1 | cat"] {
         describe(&lab, &format!("sh -c '{script}' {{here}}/app"));
-        assert_ends(&lab.run_calm(), 101, &["panic/app.c:3", "sleep(1) == 7"]);
+        lab.run_calm().assert_ends(101, &["panic/app.c:3", "sleep(1) == 7"]);
     }
 }
 
@@ -80,7 +80,7 @@ fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
     for addresses in ["", " +0x6c", " +0x6c fp=0xc0 sp=0xa0 pc=0x46"] {
         let frame = format!("main.put(...)\n\t/my code/store/app.go:3{addresses}\n");
         lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
-        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app", "no key"]);
+        lab.run_calm().assert_ends(101, &["panic/store/app.go:3/app", "no key"]);
     }
 }
 
@@ -101,7 +101,7 @@ fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
         "trap : URG; printf loading; cat \"$0\" >&2; exit 2",
         "trap : URG; cat \"$0\"; kill -ABRT $$",
     ] {
-        assert_ends(&run(script), 101, &["panic/store/app.go:3/app", "no key"]);
+        run(script).assert_ends(101, &["panic/store/app.go:3/app", "no key"]);
     }
     // A script shows an old log, and then it or one of its tools fails.
     for script in [
@@ -120,9 +120,9 @@ fn a_panic_that_go_has_recovered_from_fails_only_if_it_is_raised_again() {
     let (start, frame) = ("\ngoroutine 1 [running]:\n", "main.put(...)\n\t/store/app.go:3\n");
     let logged = format!("panic: no key\n{start}runtime/debug.Stack()\n\t/go/debug/stack.go:24\n{frame}");
     lab.write("printed", &logged);
-    assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app"]);
+    lab.run_calm().assert_ends(102, &["keeps-running/restarts/app"]);
     lab.write("printed", &format!("{logged}{start}{frame}"));
-    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app", "no key"]);
+    lab.run_calm().assert_ends(101, &["panic/store/app.go:3/app", "no key"]);
 }
 
 #[test]
@@ -135,11 +135,11 @@ fn a_panic_of_go_needs_no_stack_but_other_exits_are_no_panics() {
         "fatal error: sync: no key\n",
     ] {
         lab.write("printed", printed);
-        assert_ends(&lab.run_calm(), 101, &["panic/unknown/app", "no key"]);
+        lab.run_calm().assert_ends(101, &["panic/unknown/app", "no key"]);
     }
     for printed in ["fatal error: no peer yet\n", "panic: dealt with\nno peer yet\n"] {
         lab.write("printed", printed);
-        assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app"]);
+        lab.run_calm().assert_ends(102, &["keeps-running/restarts/app"]);
     }
 }
 
@@ -149,11 +149,8 @@ fn a_panic_of_go_is_found_behind_a_megabyte_of_stacks() {
     describe(&lab, LIKE_GO);
     let stacks = "\ngoroutine 1 [running]:\nmain.put(...)\n\t/store/app.go:3 +0x6c\n".repeat(20_000);
     lab.write("printed", &format!("fatal error: concurrent map writes\n{stacks}"));
-    assert_ends(
-        &lab.run_calm(),
-        101,
-        &["panic/store/app.go:3/app", "concurrent map writes"],
-    );
+    lab.run_calm()
+        .assert_ends(101, &["panic/store/app.go:3/app", "concurrent map writes"]);
 }
 
 #[test]
@@ -174,7 +171,8 @@ fn a_panic_that_the_process_survives_is_found_in_each_of_its_forms() {
         (of_handler, "unknown"),
     ] {
         lab.write("printed", &format!("{printed}\n"));
-        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place}/app"), "no key"]);
+        lab.run_calm()
+            .assert_ends(101, &[&format!("panic/{place}/app"), "no key"]);
     }
 }
 
@@ -191,7 +189,8 @@ fn an_exception_of_python_is_found_though_its_thread_is_held_up() {
     lab.write("printed", &lines.join("\n"));
     let slowly = "while IFS= read -r line; do echo \"$line\"; sleep 0.1; done <\"$0\"";
     describe(&lab, &format!("sh -c 'sleep 1; {slowly}; sleep 999' {{here}}/printed"));
-    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2/app", "KeyError: 'k'"]);
+    lab.run_calm()
+        .assert_ends(101, &["panic/app.py:2/app", "KeyError: 'k'"]);
 }
 
 #[test]
@@ -213,10 +212,10 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
         "import multiprocessing; multiprocessing.Process(target=put).start()",
         "import os; os.fork() or put()",
     ] {
-        assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
+        run(code).assert_ends(101, &["panic/app.py:2", "KeyError: 'k'"]);
     }
     let refuses = run("threading.Thread(target=refuse).start()");
-    assert_ends(&refuses, 101, &["panic/app.py:14", "ExceptionGroup: all"]);
+    refuses.assert_ends(101, &["panic/app.py:14", "ExceptionGroup: all"]);
     for code in [
         "log()",
         "threading.Thread(target=hang_up).start()",
@@ -224,7 +223,7 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
         "in_group(hang_up)",
         "threading.Thread(target=log, args=[\"Exception in thread A:\"]).start()",
     ] {
-        assert_ends(&run(code), 0, &["PASS"]);
+        run(code).assert_ends(0, &["PASS"]);
     }
 }
 
@@ -239,13 +238,14 @@ fn python_may_catch_an_exception_at_its_top_print_it_and_exit() {
              time.sleep(1)\ntry: {{}}['k']\nexcept KeyError: {show}; exit(1)\n"
         );
         lab.write("app.py", &source);
-        assert_ends(&lab.run_calm(), 0, &["restarts app 1"]);
+        lab.run_calm().assert_ends(0, &["restarts app 1"]);
     }
     lab.write(
         "system.toml",
         &lab.read("system.toml").replace("supervised = true\n", ""),
     );
-    assert_ends(&lab.run_calm(), 101, &["panic/app.py:5/app", "KeyError: 'k'"]);
+    lab.run_calm()
+        .assert_ends(101, &["panic/app.py:5/app", "KeyError: 'k'"]);
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn an_exception_of_node_fails_though_it_is_supervised() {
         ),
     ] {
         lab.write("app.js", &format!("setTimeout({code}, 1000);\n"));
-        assert_ends(&lab.run_calm(), 101, &parts);
+        lab.run_calm().assert_ends(101, &parts);
     }
 }
 
@@ -282,9 +282,9 @@ fn slowly_an_error_of_erlang_fails_and_an_exit_does_not() {
         "proc_lib:spawn(app, share, [0])",
         "app:share(0)",
     ] {
-        assert_ends(&run(code), 101, &["panic/app.erl:3/app", "arith"]);
+        run(code).assert_ends(101, &["panic/app.erl:3/app", "arith"]);
     }
-    assert_ends(&run("proc_lib:spawn(erlang, exit, [done])"), 0, &["PASS"]);
+    run("proc_lib:spawn(erlang, exit, [done])").assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -299,7 +299,7 @@ fn slowly_go_and_java_may_handle_an_invalid_address() {
     compile(&lab, "javac App.java", java);
     for command in ["{here}/of-go", "java -cp {here} App"] {
         describe(&lab, command);
-        assert_ends(&lab.run_calm(), 0, &["PASS"]);
+        lab.run_calm().assert_ends(0, &["PASS"]);
     }
 }
 
@@ -331,7 +331,7 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
     ] {
         describe(&lab, command);
         let run = lab.run_calm();
-        assert_ends(&run, 101, &parts);
+        run.assert_ends(101, &parts);
         assert!(!run.out.contains("main.main()"), "{run:?}");
     }
 }
@@ -342,10 +342,6 @@ fn a_crash_names_the_rule_that_it_needs_but_no_setting_that_would_hide_it() {
     let script = r#"sleep 1; mkdir d; cd d; touch a b c d e f; [ "$(ls -U)" = "$(ls)" ] || kill -SEGV $$; sleep 999"#;
     describe(&lab, &format!("sh -c '{script}' "));
     let swept = lab.squall("sweep calm --seeds 0..1 --shrink first");
-    assert_ends(
-        &swept,
-        100,
-        &["it needs: a directory is listed in any order (as on ext4)"],
-    );
+    swept.assert_ends(100, &["it needs: a directory is listed in any order (as on ext4)"]);
     assert!(!swept.out.contains("ordered_listings"), "{}", swept.out);
 }

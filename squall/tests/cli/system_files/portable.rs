@@ -1,7 +1,7 @@
 //! The same files give the same run wherever they lie, and a replay that differs names what has changed.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
-use crate::{Called, command};
+use super::{CLIENT, Lab, SERVER};
+use crate::{CallExt, Called, assert_contains, command};
 use serde_json::Value;
 use std::process::Command;
 
@@ -66,7 +66,7 @@ impl Lab {
         shell
             .env("COMPATIBILITY", COMPATIBILITY)
             .env("TESTS", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cli"));
-        let called = Called::from(shell.output().unwrap());
+        let called = shell.call();
         assert_eq!(called.code, Some(0), "{script}: {called:?}");
     }
 
@@ -91,7 +91,7 @@ fn check_changes(system: &str, install: &str) {
         touch -d 2021-01-01 project/data/limit"
     ));
     let recorded = lab.squall_at("first", "run calm --seed 0 --capsule capsule.json");
-    assert_ends(&recorded, 100, &["the test audit has exited"]);
+    recorded.assert_ends(100, &["the test audit has exited"]);
     lab.shell("mv first original");
     for (number, (change, then)) in CHANGES.iter().enumerate() {
         let site = format!("elsewhere/{number}/{}", "x".repeat(1 + 9 * number));
@@ -102,11 +102,11 @@ fn check_changes(system: &str, install: &str) {
         let causes = replayed.out.matches("that may be why the run differs").count();
         match then {
             Then::Same => {
-                assert_ends(&replayed, 0, &["every event is the same"]);
+                replayed.assert_ends(0, &["every event is the same"]);
                 assert!(!replayed.out.contains("the real file"), "{change}: {replayed:?}");
             }
             Then::Names(words) => {
-                assert_ends(&replayed, 103, &[words, &site]);
+                replayed.assert_ends(103, &[words, &site]);
                 assert_eq!(causes, 1, "{change}: {replayed:?}");
             }
         }
@@ -187,7 +187,8 @@ fn a_program_sees_fixed_paths_and_the_user_real_ones() {
     let real = lab.0.canonicalize().unwrap();
     lab.write("real", real.to_str().unwrap());
     lab.shell("cp /bin/cat .");
-    assert_ends(&lab.run_calm(), 100, &[&format!("all is well in {}", real.display())]);
+    lab.run_calm()
+        .assert_ends(100, &[&format!("all is well in {}", real.display())]);
 }
 
 #[test]
@@ -225,7 +226,7 @@ fn a_command_that_works_above_the_folder_of_the_file_sees_its_real_name() {
         let digests = ["a", "b/other"].map(|top| {
             lab.shell(&format!("mkdir -p {top}/tests; cp store system.toml {top}/tests"));
             let run = lab.call(&format!("run calm --seed 0 --system {top}/tests/system.toml"));
-            assert_ends(&run, 100, &["has exited with code"]);
+            run.assert_ends(100, &["has exited with code"]);
             assert!(!run.out.contains("with code 1\n"), "{key}: {run:?}");
             run.out
                 .lines()
@@ -242,7 +243,8 @@ fn a_new_file_is_found_by_a_path_that_leaves_its_folder_and_comes_back() {
     let script = "cd {here}; echo 1 >made; cat ../tests/made; echo 2 >{here}/../tests/other; cat other";
     let lab = Lab::new(&format!("{SERVER}{}", test("end", script)));
     lab.shell("mkdir tests; mv store system.toml tests");
-    assert_ends(&lab.call("run calm --seed 0 --system tests/system.toml"), 0, &["PASS"]);
+    lab.call("run calm --seed 0 --system tests/system.toml")
+        .assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -250,15 +252,12 @@ fn a_finding_of_be3b190_replays_and_is_retried_in_another_folder() {
     let lab = Lab::new("");
     lab.shell("cp -R \"$TESTS/../released/be3b190\" out; cp out/system.toml .");
     let replayed = lab.squall("replay out/findings/g-set--lost-8fae41fb070e.capsule.json");
-    assert!(
-        replayed.out.contains("an earlier release made the capsule"),
-        "{replayed:?}"
-    );
+    assert_contains(&replayed.out, &["an earlier release made the capsule"]);
     assert!(!replayed.out.contains("is gone"), "{replayed:?}");
     let retry = || lab.squall("sweep --failed --shrink off --jobs 1");
-    assert_ends(&retry(), 100, &["g-set/lost"]);
+    retry().assert_ends(100, &["g-set/lost"]);
     lab.write("system.toml", &lab.read("system.toml").replace("nosync", "sync"));
-    assert_ends(&retry(), 0, &["PASS"]);
+    retry().assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -267,11 +266,8 @@ fn a_signature_has_no_folder_of_the_machine() {
         "{SERVER}{}",
         test("end", "echo cannot open {here}/orders; exit 1")
     ));
-    assert_ends(
-        &lab.run_calm(),
-        100,
-        &["test/check/exit/cannot-open-orders ", "s a lab/orders"],
-    );
+    lab.run_calm()
+        .assert_ends(100, &["test/check/exit/cannot-open-orders ", "s a lab/orders"]);
 }
 
 #[test]
@@ -292,7 +288,7 @@ fn the_capsule_records_the_processor_and_a_replay_names_another() {
     capsule["outcome"]["digest"] = "1".repeat(32).into();
     lab.write("capsule.json", &capsule.to_string());
     let replayed = lab.squall("replay capsule.json --expect same");
-    assert_ends(&replayed, 103, &["the processor differs", "saw the real Z80"]);
+    replayed.assert_ends(103, &["the processor differs", "saw the real Z80"]);
 }
 
 #[test]
@@ -335,7 +331,7 @@ fn confined_commands_read_nothing_outside_their_folders_and_the_refusal_is_named
     lab.describe(&text);
     lab.shell("cp system.toml project");
     let confined = run();
-    assert_ends(&confined, 100, &["a node was kept from the real", "s a lab/home/key."]);
+    confined.assert_ends(100, &["a node was kept from the real", "s a lab/home/key."]);
     assert!(
         !confined.out.contains("hunter2") && !confined.out.contains("diary"),
         "{confined:?}"

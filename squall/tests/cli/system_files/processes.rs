@@ -1,6 +1,6 @@
 //! What a process is given, and what is read from its lines and its end.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 
 /// Without it, a run has checked nothing.
 pub(super) const TEST: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
@@ -17,7 +17,7 @@ fn names_are_replaced_in_arguments_variables_and_files() {
     let lab = Lab::new(&format!(
         "cluster.nodes = 2\nsystem.choices = 'size=7'\n{text}{rest}{TEST}"
     ));
-    assert_ends(&lab.squall("run calm --trace trace.jsonl"), 0, &[]);
+    lab.squall("run calm --trace trace.jsonl").assert_ends(0, &[]);
     let trace = lab.read("trace.jsonl");
     assert!(trace.contains("n0 1 kept 7 [] 198.18.0.1 {other}"), "{trace}");
     assert!(trace.contains("n1 2 kept 7 [] 198.18.0.2 {other}"), "{trace}");
@@ -26,17 +26,18 @@ fn names_are_replaced_in_arguments_variables_and_files() {
 #[test]
 fn an_exit_fails_unless_it_is_supervised_and_a_crash_always_does() {
     let lab = Lab::new(&format!("{}{TEST}", script("sleep 3; echo gave up; exit 4")));
-    assert_ends(&lab.run_calm(), 100, &["keeps-running/stops", "code 4", "gave up"]);
+    lab.run_calm()
+        .assert_ends(100, &["keeps-running/stops", "code 4", "gave up"]);
     lab.describe(&format!(
         "{}supervised = true\n{TEST}",
         script("sleep 3; mkdir ran && exit 4; sleep 999")
     ));
-    assert_ends(&lab.run_calm(), 0, &["PASS", "restarts app 1"]);
+    lab.run_calm().assert_ends(0, &["PASS", "restarts app 1"]);
     lab.describe(&format!(
         "{}supervised = true\n{TEST}",
         script("sleep 3; kill -SEGV $$")
     ));
-    assert_ends(&lab.run_calm(), 100, &["keeps-running/dies"]);
+    lab.run_calm().assert_ends(100, &["keeps-running/dies"]);
 }
 
 #[test]
@@ -63,7 +64,7 @@ fn a_server_that_hangs_after_a_restart_is_named() {
     let start = "[ ! -e started ] || exec sleep 999; touch started; sync; exec \"{here}/store\" serve sync";
     let lab = Lab::new(&format!("{CLIENT}{}", script(start).replace("ready = ''\n", "")));
     let run = lab.squall("run crashes --seed 0 --set workload.operations=3");
-    assert_ends(&run, 102, &["app on n0 has not got ready since it was last started"]);
+    run.assert_ends(102, &["app on n0 has not got ready since it was last started"]);
 }
 
 #[test]
@@ -74,7 +75,7 @@ fn no_real_file_is_changed() {
     let test =
         format!("[[test]]\nname = 'writes'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{attempts}'''");
     lab.describe(&format!("{SERVER}{test}\n"));
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.run_calm().assert_ends(0, &["PASS"]);
     assert_eq!(lab.read("real"), "as it was");
     let exists = |name| lab.0.join(name).exists();
     assert_eq!(["store", "new", "gone"].map(exists), [true, false, false]);
@@ -84,7 +85,7 @@ fn no_real_file_is_changed() {
 fn a_line_of_a_log_stays_text() {
     let lab = Lab::new(&script(r"sleep 1; printf '</script><img src=x> \033[2J\n'; exit 1"));
     let found = lab.squall("sweep calm");
-    assert_ends(&found, 100, &["<img src=x>"]);
+    found.assert_ends(100, &["<img src=x>"]);
     assert!(!found.out.contains('\x1b') && !found.err.contains('\x1b'));
     for page in [
         "out/report.html",

@@ -1,7 +1,7 @@
 //! Holds at instructions and slow sites: what they find, and that their runs repeat.
 
-use super::{Lab, assert_ends};
-use crate::Called;
+use super::Lab;
+use crate::{Called, assert_contains};
 use serde_json::Value;
 
 const LOST_UPDATE: &str = "assertion-total-rounds-failed";
@@ -28,15 +28,18 @@ fn find_digest(called: &Called) -> &str {
 #[test]
 fn a_race_without_a_call_is_found_in_a_stripped_program_and_only_by_holds() {
     let lab = lab("unlocked", "", &["-O2", "-s"]);
-    assert_ends(&lab.squall_unsaved("sweep races --seeds 0..4"), 101, &[LOST_UPDATE]);
-    assert_ends(&lab.squall("run calm --seed 0 --set system.task_delays=100%"), 0, &[]);
+    lab.squall_unsaved("sweep races --seeds 0..4")
+        .assert_ends(101, &[LOST_UPDATE]);
+    lab.squall("run calm --seed 0 --set system.task_delays=100%")
+        .assert_ends(0, &[]);
 }
 
 #[test]
 fn holds_only_slow_a_correct_server() {
     let lab = lab("locked", "", &["-O2", "-s"]);
     for seed in 0..6 {
-        assert_ends(&lab.squall(&format!("run races --seed {seed}")), 0, &["thread-held"]);
+        lab.squall(&format!("run races --seed {seed}"))
+            .assert_ends(0, &["thread-held"]);
     }
 }
 
@@ -64,7 +67,8 @@ fn events_name_their_threads_places_and_processes_in_fields() {
 #[test]
 fn any_call_is_a_place_to_switch() {
     let lab = lab("call", "", &["-O2"]);
-    assert_ends(&lab.squall_unsaved("sweep calm --seeds 0..4"), 101, &[LOST_UPDATE]);
+    lab.squall_unsaved("sweep calm --seeds 0..4")
+        .assert_ends(101, &[LOST_UPDATE]);
 }
 
 #[test]
@@ -82,19 +86,12 @@ fn a_slow_site_is_slow_every_time() {
 #[test]
 fn a_shrunk_capsule_replays_and_its_story_names_the_race() {
     let lab = lab("unlocked", "task_delays = '0%'", &["-O2", "-g"]);
-    assert_ends(
-        &lab.squall("shrink races --seed 0 --attempts 120 -j1 -o small.json"),
-        0,
-        &[],
-    );
-    assert_ends(
-        &lab.squall("replay small.json"),
-        0,
-        &["every event is the same", LOST_UPDATE],
-    );
+    lab.squall("shrink races --seed 0 --attempts 120 -j1 -o small.json")
+        .assert_ends(0, &[]);
+    lab.squall("replay small.json")
+        .assert_ends(0, &["every event is the same", LOST_UPDATE]);
     let story = lab.squall("explain small.json");
-    assert_ends(
-        &story,
+    story.assert_ends(
         0,
         &["is held for", "at add_unlocked", "(races.c:", "overtakes its thread"],
     );
@@ -124,22 +121,21 @@ fn a_run_with_holds_is_the_same_from_a_copy_and_from_nothing() {
 #[test]
 fn a_program_that_checks_its_code_is_told_how_to_turn_holds_off() {
     let lab = lab("checks-itself", "", &["-O2"]);
-    assert_ends(&lab.squall("run races --seed 0"), 100, &["set `system.holds = false`"]);
+    lab.squall("run races --seed 0")
+        .assert_ends(100, &["set `system.holds = false`"]);
     lab.squall("run races --seed 0 --capsule found.json");
     lab.describe(&describe("checks-itself", "holds = false"));
-    assert_ends(&lab.squall("run races --seed 0"), 0, &["had no thread held"]);
-    assert_ends(&lab.squall("replay found.json"), 97, &[]);
+    lab.squall("run races --seed 0").assert_ends(0, &["had no thread held"]);
+    lab.squall("replay found.json").assert_ends(97, &[]);
     let sweep = lab.squall_unsaved("sweep --seeds 0..1");
-    assert!(
-        sweep.err.contains("left out, since `system.holds` is off: races"),
-        "{sweep:?}"
-    );
+    assert_contains(&sweep.err, &["left out, since `system.holds` is off: races"]);
 }
 
 #[test]
 fn the_report_names_code_that_holds_cannot_reach() {
     let lab = lab("generates", "", &["-O2"]);
-    assert_ends(&lab.squall("run races --seed 0"), 0, &["races had code without holds"]);
+    lab.squall("run races --seed 0")
+        .assert_ends(0, &["races had code without holds"]);
     lab.describe(&describe("locked", ""));
     assert!(!lab.squall("run races --seed 0").out.contains("without holds"));
 }

@@ -1,6 +1,6 @@
 //! The requests in the stories of running servers, and the commands that a story and its page print.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::{Called, run_printed};
 
 /// A web service that takes an order, and notes it in Redis, which keeps nothing on its disk.
@@ -74,7 +74,8 @@ fn a_story_has_the_requests_to_a_web_service_and_its_commands_to_redis() {
         "kill.toml",
         &format!("schema = 'squall-scenario/1'\nname = 'kill'\n{stop}"),
     );
-    assert_ends(&lab.squall("run kill.toml --seed 0 --trace trace.jsonl"), 100, &[]);
+    lab.squall("run kill.toml --seed 0 --trace trace.jsonl")
+        .assert_ends(100, &[]);
     let parts = [
         "`POST /orders cheese-7`",
         "`201 Created count=1`",
@@ -83,11 +84,12 @@ fn a_story_has_the_requests_to_a_web_service_and_its_commands_to_redis() {
         "its connection to port 6379 of redis (n0) is refused",
         "tests (c0) the test twice has exited with code 1",
     ];
-    assert_ends(&lab.call("explain trace.jsonl"), 0, &parts);
+    lab.call("explain trace.jsonl").assert_ends(0, &parts);
     // The advice for a longer story never leads back to the same one.
-    assert_ends(&lab.call("explain trace.jsonl --lines 20"), 0, &["--lines 300"]);
+    lab.call("explain trace.jsonl --lines 20")
+        .assert_ends(0, &["--lines 300"]);
     let longest = lab.call("explain trace.jsonl --lines 10000");
-    assert_ends(&longest, 0, &["(left out: "]);
+    longest.assert_ends(0, &["(left out: "]);
     assert!(!longest.out.contains("--lines"), "{}", longest.out);
 }
 
@@ -97,24 +99,18 @@ fn each_command_of_a_story_and_of_its_page_works_when_it_is_pasted() {
     let crash = "[[fault]]\nkind = 'crash'\ntarget = 'any'\nat = '1s'\nfor = '1s'\n";
     let head = "schema = 'squall-scenario/1'\nname = 'crash'\ntime.chaos = '3s'\nworkload.operations = 4\n";
     lab.write("crash.toml", &format!("{head}{crash}"));
-    assert_ends(
-        &lab.squall("sweep crash.toml --seeds 0..1 -j1 --shrink first"),
-        100,
-        &[],
-    );
+    lab.squall("sweep crash.toml --seeds 0..1 -j1 --shrink first")
+        .assert_ends(100, &[]);
     // The files of a failure are made from its capsule.
     let story = lab.read("out/failures/g-set--lost/explained.txt");
-    assert_ends(
-        &paste(&lab, find_command(&story)),
-        0,
-        &["store (n0)", "and misses `add"],
-    );
+    paste(&lab, find_command(&story)).assert_ends(0, &["store (n0)", "and misses `add"]);
     let page = lab.read("out/failures/g-set--lost/view.html");
-    assert_ends(&paste(&lab, &find_replay(&page)), 0, &["REPRODUCED"]);
+    paste(&lab, &find_replay(&page)).assert_ends(0, &["REPRODUCED"]);
     // These are made from the trace of a seed.
-    assert_ends(&lab.squall("run crash.toml --seed 0 --trace trace.jsonl"), 100, &[]);
+    lab.squall("run crash.toml --seed 0 --trace trace.jsonl")
+        .assert_ends(100, &[]);
     let story = lab.call("explain trace.jsonl --lines 1").out;
-    assert_ends(&paste(&lab, find_command(&story)), 0, &["How it happened"]);
+    paste(&lab, find_command(&story)).assert_ends(0, &["How it happened"]);
     let page = lab.call("view trace.jsonl -o -").out;
-    assert_ends(&paste(&lab, &find_replay(&page)), 100, &["g-set/lost"]);
+    paste(&lab, &find_replay(&page)).assert_ends(100, &["g-set/lost"]);
 }

@@ -1,7 +1,7 @@
 //! What Squall writes may be shared, so it lacks the values of `env` and `files`.
 
 use super::processes::script;
-use super::{HEAD, Lab, SERVER, assert_ends};
+use super::{HEAD, Lab, SERVER};
 use crate::command;
 use serde_json::Value;
 use std::fs;
@@ -48,7 +48,7 @@ fn no_output_has_a_secret_even_if_the_server_prints_it() {
         "<env.DB_PASSWORD> postgres://app:<env.UPSTREAM>@db.internal/orders <env.SESSION>n0",
         "<files.tls.key>port 7000 requirepass <files.app.conf> -----BEGIN KEY----- <files.chain.pem> -----END",
     ];
-    assert_ends(&swept, 100, &masked);
+    swept.assert_ends(100, &masked);
     let night = lab.squall("campaign run night calm --runs 1 --format json");
     let mut with_calls = command();
     with_calls.env("SQUALL_CALLS", "all");
@@ -56,7 +56,7 @@ fn no_output_has_a_secret_even_if_the_server_prints_it() {
     let run = lab.call_with(with_calls, line);
     assert!(lab.read("calls.jsonl").contains(r#"\"<env.DB_PASSWORD>\""#));
     for called in [swept, night, run] {
-        assert_ends(&called, 100, &[]);
+        called.assert_ends(100, &[]);
         assert_no_secret("the output", &(called.out + &called.err));
     }
     assert_no_secret_below(&lab.0);
@@ -103,7 +103,7 @@ fn ordinary_values_are_shown() {
     let echo = values.map(|(name, _)| format!("${name}")).join(" ");
     let lab = Lab::new(&(script(&format!("sleep 1\necho {echo}\necho wrong password supplied\nexit 3")) + &env));
     let shown = values.map(|(_, value)| value).join(" ");
-    assert_ends(&lab.run_calm(), 100, &[&shown, "wrong password supplied"]);
+    lab.run_calm().assert_ends(100, &[&shown, "wrong password supplied"]);
 }
 
 #[test]
@@ -115,13 +115,10 @@ fn the_text_in_a_trace_of_a_release_stays_out_of_its_page_and_its_export_warns()
         "old.jsonl",
         &lab.read("new.jsonl").replace("squall-system/1 blake3:", text),
     );
-    assert_ends(&lab.call("view old.jsonl -o page.html"), 0, &[]);
+    lab.call("view old.jsonl -o page.html").assert_ends(0, &[]);
     assert_no_secret("the page", &lab.read("page.html"));
-    assert_ends(
-        &lab.call("export old.jsonl --to jsonl"),
-        0,
-        &["check it before you share it"],
-    );
+    lab.call("export old.jsonl --to jsonl")
+        .assert_ends(0, &["check it before you share it"]);
     assert!(!lab.call("export new.jsonl --to jsonl").err.contains("share"));
 }
 
@@ -154,7 +151,7 @@ fn a_changed_secret_is_noticed_also_in_a_capsule_that_has_the_text() {
     }
     lab.describe(&text.replace("made-up-key", "another-key"));
     for name in ["new", "old"] {
-        assert_ends(&replay(name), 0, &["system.toml has changed since this was recorded"]);
+        replay(name).assert_ends(0, &["system.toml has changed since this was recorded"]);
     }
 }
 
@@ -163,7 +160,7 @@ fn a_password_in_a_command_reaches_no_report_and_no_name() {
     let program = script("sleep 1; echo \"cannot log in with $2\"; exit 3");
     let lab = Lab::new(&program.replacen("'./app'", "'./app --password made-up-pw'", 1));
     let swept = lab.squall("sweep calm --seeds 0..1 --out found --junit report.xml --step-summary summary.md");
-    assert_ends(&swept, 100, &["cannot log in with <command.secret>"]);
+    swept.assert_ends(100, &["cannot log in with <command.secret>"]);
     assert_no_secret("the output", &(swept.out + &swept.err));
     assert_no_secret_below(&lab.0);
 }
@@ -172,7 +169,7 @@ fn a_password_in_a_command_reaches_no_report_and_no_name() {
 fn an_error_in_a_command_does_not_quote_its_password() {
     for command in ["no-such-program --requirepass made-up-pw", "false -token made-up-pw"] {
         let called = Lab::new(&format!("[[process]]\nname = 'db'\ncommand = '{command}'\n")).run_calm();
-        assert_ends(&called, 3, &[]);
+        called.assert_ends(3, &[]);
         assert_no_secret("the error", &(called.out + &called.err));
     }
 }
@@ -189,11 +186,7 @@ fn a_password_that_only_the_client_knows_is_masked_once_it_has_logged_in() {
         &format!("word=made-up-pw; {send}; sleep 1; echo FAIL with $word; exit 1"),
     );
     let swept = lab.squall("sweep calm --seeds 0..1 --out found --junit found/report.xml");
-    assert_ends(
-        &swept,
-        100,
-        &["FAIL with <credential>", "test/login/exit/fail-with-credential"],
-    );
+    swept.assert_ends(100, &["FAIL with <credential>", "test/login/exit/fail-with-credential"]);
     assert_no_secret("the output", &(swept.out + &swept.err));
     assert_no_secret_below(&lab.0.join("found"));
 }

@@ -1,6 +1,6 @@
 //! A failure of real servers loses its time, its faults and its noise in few attempts.
 
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use serde_json::Value;
 use simulator::Decisions;
 use simulator::internal::delays::find_hold_interval;
@@ -26,7 +26,7 @@ fn find_loss(users: &str, scenario: &str, signature: &str) -> Lab {
     let lab = Lab::new(&format!("{users}{}", SERVER.replace("sync", "nosync")));
     lab.write("everything.toml", scenario);
     let found = lab.squall("run everything.toml --seed 0 --capsule found.json");
-    assert_ends(&found, 100, &[signature]);
+    found.assert_ends(100, &[signature]);
     lab
 }
 
@@ -36,8 +36,9 @@ fn read_json(lab: &Lab, name: &str) -> Value {
 
 fn shrink(lab: &Lab, options: &str) -> Value {
     let shrunk = lab.squall(&format!("shrink found.json -j1 -o small.json --format json {options}"));
-    assert_ends(&shrunk, 0, &[]);
-    assert_ends(&lab.squall("replay small.json"), 0, &["every event is the same"]);
+    shrunk.assert_ends(0, &[]);
+    lab.squall("replay small.json")
+        .assert_ends(0, &["every event is the same"]);
     let marks = &read_json(lab, "small.json")["outcome"]["marks"];
     assert!(marks["digests"].as_str().is_some_and(|digests| !digests.is_empty()));
     serde_json::from_str(&shrunk.out).unwrap()
@@ -128,7 +129,7 @@ fn a_test_keeps_its_deadline_when_the_faults_get_shorter() {
     let lab = find_loss(&format!("system.durable = true\n{test}"), scenario, "test/work/exit");
     shrink(&lab, "--attempts 10");
     lab.describe(&format!("system.durable = true\n{test}{SERVER}"));
-    assert_ends(&lab.squall("replay small.json --expect pass"), 0, &[]);
+    lab.squall("replay small.json --expect pass").assert_ends(0, &[]);
 }
 
 /// Returns a lab with an open finding. `{mode}` tells its store whether to sync.
@@ -141,7 +142,7 @@ fn find_with_choice() -> (Lab, String) {
         EVERYTHING.replace("holds = true", "holds = false").as_str(),
     );
     let swept = lab.squall("sweep everything.toml --seeds 0..1 -j1 --shrink off");
-    assert_ends(&swept, 100, &["g-set/lost"]);
+    swept.assert_ends(100, &["g-set/lost"]);
     (lab, text)
 }
 
@@ -150,7 +151,7 @@ fn a_retry_takes_the_settings_that_the_system_file_has_now() {
     let (lab, text) = find_with_choice();
     lab.describe(&text.replace("mode=nosync", "mode=sync"));
     let retried = lab.squall("sweep --failed -j1");
-    assert_ends(&retried, 0, &["the system file has changed `system.choices`"]);
+    retried.assert_ends(0, &["the system file has changed `system.choices`"]);
 }
 
 #[test]
@@ -159,11 +160,7 @@ fn a_stored_run_gets_the_first_value_of_a_choice_that_it_lacks() {
     lab.squall("run everything.toml --seed 0 --capsule found.json");
     lab.describe(&text.replace("mode", "how").replace("how=nosync", "how=sync,nosync"));
     let replayed = lab.squall("replay found.json --expect pass");
-    assert_ends(
-        &replayed,
-        0,
-        &["system.toml has changed; that may be why the run differs"],
-    );
+    replayed.assert_ends(0, &["system.toml has changed; that may be why the run differs"]);
     lab.describe(&text.replace("mode", "how"));
-    assert_ends(&lab.squall("sweep --failed -j1"), 100, &["still fails"]);
+    lab.squall("sweep --failed -j1").assert_ends(100, &["still fails"]);
 }

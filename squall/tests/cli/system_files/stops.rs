@@ -1,8 +1,8 @@
 //! The fault `stop`, upgrades, and the scenarios `kills` and `deploys`.
 
 use super::processes::TEST;
-use super::{CLIENT, Lab, SERVER, assert_ends};
-use crate::{Called, command};
+use super::{CLIENT, Lab, SERVER};
+use crate::{Called, assert_contains, command};
 
 /// Returns a process that runs `script`, and is ready when it says `up`.
 fn process(name: &str, script: &str) -> String {
@@ -49,14 +49,14 @@ fn a_process_shuts_down_and_is_started_again_after_the_outage() {
         with_handler("sleep 3; echo drained; exit 7")
     ));
     let called = run(&lab, &stop("target = 'app'"));
-    assert_ends(&called, 0, &["PASS", "sigterm 1"]);
+    called.assert_ends(0, &["PASS", "sigterm 1"]);
     assert_eq!(
         list_lines(&called),
         ["n0 2 other: lives", "n0 4 app: drained", "n0 6 app: up"]
     );
     // A node stands for all its processes.
     let called = run(&lab, &stop("target = 'n0'\nsignal = 'KILL'"));
-    assert_ends(&called, 0, &["PASS", "sigkill 2"]);
+    called.assert_ends(0, &["PASS", "sigkill 2"]);
     let mut lines = list_lines(&called);
     lines.sort();
     assert_eq!(lines, ["n0 3 app: up", "n0 3 other: up", "n0 5 other: lives"]);
@@ -66,7 +66,7 @@ fn a_process_shuts_down_and_is_started_again_after_the_outage() {
 fn what_is_left_after_the_grace_period_is_killed() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("echo never")));
     let called = run(&lab, &stop(""));
-    assert_ends(&called, 0, &["PASS", "app did not end after SIGTERM, and was killed"]);
+    called.assert_ends(0, &["PASS", "app did not end after SIGTERM, and was killed"]);
     assert_eq!(list_lines(&called), ["n0 1 app: never", "n0 13 app: up"]);
 }
 
@@ -105,7 +105,8 @@ fn the_reader_of_a_pipeline_outlives_the_shutdown_of_its_writer() {
 fn a_crash_some_seconds_after_the_last_start_is_seen() {
     let app = process("app", "echo up; mkdir ran && exec sleep 999; sleep 4; kill -SEGV $$");
     let lab = Lab::new(&format!("{app}{TEST}"));
-    assert_ends(&lab.squall("run kills --seed 1"), 100, &["keeps-running/dies/app"]);
+    lab.squall("run kills --seed 1")
+        .assert_ends(100, &["keeps-running/dies/app"]);
 }
 
 #[test]
@@ -121,7 +122,7 @@ fn a_step_of_the_clock_shortens_neither_the_grace_period_nor_the_outage() {
 fn a_short_time_to_settle_cuts_the_last_grace_period_short() {
     let lab = Lab::new(&format!("time.settle = '8s'\n{}{TEST}", with_handler("echo never")));
     let called = run(&lab, "[[fault]]\nkind = 'stop'\nat = '29500ms'\nfor = '1s'\n");
-    assert_ends(&called, 0, &["PASS"]);
+    called.assert_ends(0, &["PASS"]);
     assert_eq!(list_lines(&called), ["n0 29 app: never", "n0 32 app: up"]);
 }
 
@@ -138,9 +139,9 @@ fn python_may_leave_a_task_by_an_exit_but_not_by_a_mistake() {
         format!("{}{TEST}", with_handler(&format!("{traceback}; exit")))
     };
     let lab = Lab::new(&describe("SystemExit: 0"));
-    assert_ends(&run(&lab, &stop("")), 0, &["PASS"]);
+    run(&lab, &stop("")).assert_ends(0, &["PASS"]);
     lab.describe(&describe("KeyError: 0"));
-    assert_ends(&run(&lab, &stop("")), 101, &["panic/a.py:3"]);
+    run(&lab, &stop("")).assert_ends(101, &["panic/a.py:3"]);
 }
 
 #[test]
@@ -154,30 +155,18 @@ fn after_the_death_of_a_child_only_an_exception_about_it_is_excused_late() {
         lab.write("app.py", &format!("{start}\n{then}\n"));
         run(&lab, &stop("target = 'child of app'"))
     };
-    assert_ends(&run_with("raise OSError('at once')"), 0, &["PASS"]);
-    assert_ends(
-        &run_with("time.sleep(3); raise BrokenProcessPool('gone')"),
-        0,
-        &["PASS"],
-    );
-    assert_ends(
-        &run_with("time.sleep(3); raise OSError('other')"),
-        101,
-        &["panic/app.py:5"],
-    );
-    assert_ends(
-        &run_with("all = {1: 1}\nfor it in all: all[2] = 2"),
-        101,
-        &["panic/app.py:6"],
-    );
+    run_with("raise OSError('at once')").assert_ends(0, &["PASS"]);
+    run_with("time.sleep(3); raise BrokenProcessPool('gone')").assert_ends(0, &["PASS"]);
+    run_with("time.sleep(3); raise OSError('other')").assert_ends(101, &["panic/app.py:5"]);
+    run_with("all = {1: 1}\nfor it in all: all[2] = 2").assert_ends(101, &["panic/app.py:6"]);
 }
 
 #[test]
 fn the_child_of_a_dependency_is_killed_only_by_name() {
     let lab = Lab::new(&format!("{}dependency = true\n{TEST}", with_handler("")));
-    assert_ends(&run(&lab, &stop("target = 'child of app'")), 0, &["child-killed 1"]);
+    run(&lab, &stop("target = 'child of app'")).assert_ends(0, &["child-killed 1"]);
     let repeated = "[[fault]]\nkind = 'stop'\ntarget = 'child of any'\nevery = '5s'\nfor = '1s'\n";
-    assert_ends(&run(&lab, repeated), 0, &["faults none", "was skipped 5 times"]);
+    run(&lab, repeated).assert_ends(0, &["faults none", "was skipped 5 times"]);
 }
 
 #[test]
@@ -192,7 +181,8 @@ fn a_sweep_goes_on_after_a_dependency_is_lost() {
     );
     let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
     let parts = ["not-exercised/dependency/db", "keeps-running/stops/app"];
-    assert_ends(&lab.squall_unsaved("sweep deploys kills --seeds 0..2 -j1"), 100, &parts);
+    lab.squall_unsaved("sweep deploys kills --seeds 0..2 -j1")
+        .assert_ends(100, &parts);
 }
 
 #[test]
@@ -202,30 +192,28 @@ fn a_rollout_waits_for_a_version_that_never_gets_ready_and_says_so() {
     let lab = Lab::new(&format!("cluster.nodes = 2\n{app}upgrade = 'sleep 999'\n{test}"));
     let called = run(&lab, "[[fault]]\nkind = 'upgrade'\nat = '20s'\nfor = '1s'\n");
     let cause = "app on n0 has not got ready since it was started with the command of its `upgrade`";
-    assert_ends(&called, 100, &[cause, "upgrade 1", "app did not get ready in time"]);
+    called.assert_ends(100, &[cause, "upgrade 1", "app did not get ready in time"]);
 }
 
 #[test]
 fn a_new_scenario_fits_its_system_file() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("exit")));
-    assert_ends(
-        &lab.squall("new scenario mine"),
-        0,
-        &["run mine.toml --system system.toml"],
-    );
-    assert_ends(&lab.squall("run mine.toml --seed 0"), 0, &["PASS", "sigterm"]);
-    assert_ends(&lab.call("run kills --seed 0"), 2, &["give `--system FILE`"]);
+    lab.squall("new scenario mine")
+        .assert_ends(0, &["run mine.toml --system system.toml"]);
+    lab.squall("run mine.toml --seed 0")
+        .assert_ends(0, &["PASS", "sigterm"]);
+    lab.call("run kills --seed 0").assert_ends(2, &["give `--system FILE`"]);
 }
 
 #[test]
 fn a_crash_in_the_shutdown_fails_the_run() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("kill -SEGV $$")));
-    assert_ends(&run(&lab, &stop("")), 100, &["keeps-running/dies/app"]);
+    run(&lab, &stop("")).assert_ends(100, &["keeps-running/dies/app"]);
     lab.describe(&format!("{}{TEST}", with_handler("kill -ABRT $$")));
-    assert_ends(&run(&lab, &stop("")), 100, &["keeps-running/dies/app"]);
+    run(&lab, &stop("")).assert_ends(100, &["keeps-running/dies/app"]);
     // That is how a handler passes the signal on.
     lab.describe(&format!("{}{TEST}", with_handler("trap - TERM; kill $$")));
-    assert_ends(&run(&lab, &stop("")), 0, &["PASS"]);
+    run(&lab, &stop("")).assert_ends(0, &["PASS"]);
 }
 
 #[test]
@@ -239,22 +227,18 @@ fn a_server_may_stop_or_go_on_without_a_killed_child_but_not_crash() {
     };
     let lab = Lab::new(&describe("exec sleep 999"));
     let called = run(&lab, &child);
-    assert_ends(&called, 0, &["PASS", "child-killed 1"]);
+    called.assert_ends(0, &["PASS", "child-killed 1"]);
     assert_eq!(list_lines(&called).last().unwrap(), "n0 1 app: got 137");
 
     lab.describe(&describe("sleep 5; exit 1"));
     let called = run(&lab, &child);
-    assert_ends(
-        &called,
-        0,
-        &["PASS", "app stopped or panicked after a fault killed its child"],
-    );
+    called.assert_ends(0, &["PASS", "app stopped or panicked after a fault killed its child"]);
     assert_eq!(list_lines(&called).last().unwrap(), "n0 8 app: up");
 
     lab.describe(&describe("kill -SEGV $$"));
-    assert_ends(&run(&lab, &child), 100, &["keeps-running/dies/app"]);
+    run(&lab, &child).assert_ends(100, &["keeps-running/dies/app"]);
     lab.describe(&describe("sleep 5; kill -ABRT $$"));
-    assert_ends(&run(&lab, &child), 100, &["keeps-running/dies/app"]);
+    run(&lab, &child).assert_ends(100, &["keeps-running/dies/app"]);
 }
 
 #[test]
@@ -317,7 +301,7 @@ fn an_upgrade_runs_the_second_command_on_the_same_data_and_the_next_rolls_back()
     let lab = Lab::new(&format!("cluster.nodes = 2\n{app}upgrade = './app new'\n{db}{TEST}"));
     let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n0'\nat = '15s'\nfor = '1s'\n";
     let called = run(&lab, &format!("{UPGRADE}{crash}"));
-    assert_ends(&called, 0, &["PASS", "upgrade 4"]);
+    called.assert_ends(0, &["PASS", "upgrade 4"]);
     let mut lines = list_lines(&called);
     // Only the crash has restarted the process that has no second command.
     assert_eq!(lines.extract_if(.., |line| line.contains("db:")).count(), 1);
@@ -335,7 +319,7 @@ fn an_upgrade_runs_the_second_command_on_the_same_data_and_the_next_rolls_back()
 fn without_a_second_command_no_upgrade_is_claimed() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("exit")));
     let called = run(&lab, UPGRADE);
-    assert_ends(&called, 0, &["does nothing", "has the key `upgrade`", "faults none"]);
+    called.assert_ends(0, &["does nothing", "has the key `upgrade`", "faults none"]);
 }
 
 #[test]
@@ -345,11 +329,8 @@ fn deploys_find_a_version_that_cannot_be_rolled_back() {
         "[ -e v2 -a -z \"$1\" ] && echo unknown format && exit 1; touch ${1:-v1}; echo up; sleep 999",
     );
     let lab = Lab::new(&format!("{app}upgrade = './app v2'\n{TEST}"));
-    assert_ends(
-        &lab.squall("run deploys --seed 0"),
-        100,
-        &["keeps-running/stops/app/unknown-format"],
-    );
+    lab.squall("run deploys --seed 0")
+        .assert_ends(100, &["keeps-running/stops/app/unknown-format"]);
 }
 
 #[test]
@@ -359,7 +340,8 @@ fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
     let found = ["deploys", "keeps-running/stops/app", "1 of 3 runs failed"];
     let mut shrinking = command();
     shrinking.env_remove("SQUALL_SHRINK");
-    assert_ends(&lab.call_with(shrinking, "sweep -j1 --system system.toml"), 100, &found);
+    lab.call_with(shrinking, "sweep -j1 --system system.toml")
+        .assert_ends(100, &found);
 
     let folder = "out/failures/keeps-running--stops--app--no-output";
     let capsule: serde_json::Value = serde_json::from_str(&lab.read(&format!("{folder}/capsule.json"))).unwrap();
@@ -368,22 +350,13 @@ fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
     };
     assert_eq!(fault["action"]["kind"], "stop");
     assert_eq!(fault["action"]["signal"], "TERM");
-    assert_ends(
-        &lab.squall(&format!("replay {folder}/capsule.json --expect pass")),
-        100,
-        &["keeps-running/stops/app"],
-    );
+    lab.squall(&format!("replay {folder}/capsule.json --expect pass"))
+        .assert_ends(100, &["keeps-running/stops/app"]);
     let story = lab.read(&format!("{folder}/explained.txt"));
-    assert!(
-        story.contains("its process app gets SIGTERM") && story.contains("restarts its process app"),
-        "{story}"
-    );
+    assert_contains(&story, &["its process app gets SIGTERM", "restarts its process app"]);
     // The page has the same bands of faults.
-    assert_ends(
-        &lab.squall(&format!("export {folder} --to perfetto")),
-        0,
-        &["n0 app stopped"],
-    );
+    lab.squall(&format!("export {folder} --to perfetto"))
+        .assert_ends(0, &["n0 app stopped"]);
 }
 
 #[test]
@@ -410,16 +383,17 @@ fn the_sweep_of_an_application_begins_with_several_seeds_of_kills_and_deploys() 
     let app = process("app", "trap 'kill -SEGV $$' TERM; echo up; sleep 999 & wait");
     let db = process("db", "echo up; exec sleep 999");
     let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
-    assert_ends(&lab.squall_unsaved("sweep -j1"), 100, &["1 of 5 runs failed"]);
+    lab.squall_unsaved("sweep -j1")
+        .assert_ends(100, &["1 of 5 runs failed"]);
 }
 
 #[test]
 fn a_server_that_promises_to_keep_nothing_may_forget_in_a_deploy() {
     let forgetful = process("app", "rm -f log; echo up; exec \"{here}/store\" serve sync");
     let lab = Lab::new(&format!("{forgetful}{CLIENT}"));
-    assert_ends(&lab.squall("run deploys --seed 1"), 100, &["g-set/lost"]);
+    lab.squall("run deploys --seed 1").assert_ends(100, &["g-set/lost"]);
     lab.describe(&format!("{forgetful}{}", CLIENT.replace("true", "false")));
-    assert_ends(&lab.squall("run deploys --seed 1"), 0, &["PASS", "sigterm"]);
+    lab.squall("run deploys --seed 1").assert_ends(0, &["PASS", "sigterm"]);
 }
 
 #[test]
@@ -429,12 +403,8 @@ fn a_crash_that_keeps_the_page_cache_kills_only_the_processes() {
         process("app", "set -C; true >/dev/shm/lock || exit 1; echo up; sleep 999")
     ));
     let crash = "[[fault]]\nkind = 'crash'\nat = '1s'\nfor = '1s'\n";
-    assert_ends(&run(&lab, crash), 0, &["PASS"]);
-    assert_ends(
-        &run(&lab, &format!("disk.kill = '100%'\n{crash}")),
-        100,
-        &["File exists"],
-    );
+    run(&lab, crash).assert_ends(0, &["PASS"]);
+    run(&lab, &format!("disk.kill = '100%'\n{crash}")).assert_ends(100, &["File exists"]);
 }
 
 #[test]
@@ -444,12 +414,8 @@ fn only_a_crash_of_the_machine_empties_the_folders_of_shared_memory() {
         "mkdir /dev/shm/a /dev/shm/a/b || exit 1; touch /dev/shm/a/b/c; sync; echo up; sleep 999",
     );
     let lab = Lab::new(&format!("{app}{TEST}"));
-    assert_ends(
-        &run(&lab, "[[fault]]\nkind = 'crash'\nevery = '5s'\nfor = '1s'\n"),
-        0,
-        &["PASS"],
-    );
-    assert_ends(&run(&lab, &stop("")), 100, &["File exists"]);
+    run(&lab, "[[fault]]\nkind = 'crash'\nevery = '5s'\nfor = '1s'\n").assert_ends(0, &["PASS"]);
+    run(&lab, &stop("")).assert_ends(100, &["File exists"]);
 }
 
 #[test]
@@ -458,16 +424,13 @@ fn a_wrong_stop_is_refused_with_its_place() {
         "cluster.nodes = 2\n{SERVER}nodes = ['n0']\n{}{TEST}",
         with_handler("")
     ));
-    let refused = |keys: &str, parts: &[&str]| assert_ends(&run(&lab, &stop(keys)), 3, parts);
+    let refused = |keys: &str, parts: &[&str]| run(&lab, &stop(keys)).assert_ends(3, parts);
     refused("target = 'stor'", &["faults.toml:8", "did you mean `store`"]);
     refused("target = 'child of stor'", &["faults.toml:8", "did you mean `store`"]);
     refused("target = 'store on n1'", &["faults.toml:8", "where store does not run"]);
     refused("signal = 'HUP'", &["faults.toml:8", "TERM", "KILL"]);
-    assert_ends(
-        &lab.call("run faults.toml --seed 0"),
-        3,
-        &["faults.toml:5", "needs the processes of a system file"],
-    );
+    lab.call("run faults.toml --seed 0")
+        .assert_ends(3, &["faults.toml:5", "needs the processes of a system file"]);
 }
 
 #[test]
@@ -476,7 +439,7 @@ fn a_lingering_port_fails_only_a_server_that_claims_to_survive_restarts() {
         "[[process]]\nname = 'app'\ncommand = '\"{{here}}/rebinds\"'\n{TEST}"
     ));
     lab.compile("rebinds", &[]);
-    assert_ends(&lab.squall("run kills --seed 0"), 0, &["sigkill"]);
+    lab.squall("run kills --seed 0").assert_ends(0, &["sigkill"]);
     let durable = lab.squall("run kills --seed 0 --set system.durable=true");
-    assert_ends(&durable, 100, &["keeps-running/stops/app", "exited with code 1"]);
+    durable.assert_ends(100, &["keeps-running/stops/app", "exited with code 1"]);
 }

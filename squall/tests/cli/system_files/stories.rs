@@ -1,7 +1,7 @@
 //! What a failure of real servers is shrunk to and told as, and what their lines do to a run.
 
 use super::processes::{TEST, script};
-use super::{CLIENT, Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER};
 use crate::running::Running;
 use rustix::process::Signal;
 
@@ -16,11 +16,7 @@ fn a_few_attempts_leave_the_lost_write_alone_and_its_story_leads_with_it() {
     let capsule: serde_json::Value = serde_json::from_str(&lab.read("small.json")).unwrap();
     assert!(capsule.to_string().matches("\"element\"").count() <= 3, "{capsule}");
     let story = lab.squall("explain small.json");
-    assert_ends(
-        &story,
-        0,
-        &["loses what it wrote to log during", "restarts from its files"],
-    );
+    story.assert_ends(0, &["loses what it wrote to log during", "restarts from its files"]);
 }
 
 #[test]
@@ -29,14 +25,15 @@ fn a_story_has_the_rare_warning_and_the_last_lines_and_not_those_of_the_start() 
                  [ $n != 100 ] || echo 12:00:01 WARN lease 0123456789abcdef0123 is held twice; done; echo over; sleep 999";
     let text = script(lines).replace("ready = ''", "ready = 'up'");
     let lab = Lab::new(&format!("time.chaos = '5s'\n{text}{}", TEST.replace("true", "false")));
-    assert_ends(&lab.squall("run calm --seed 0 --trace trace.jsonl"), 100, &[]);
+    lab.squall("run calm --seed 0 --trace trace.jsonl")
+        .assert_ends(100, &[]);
     let story = lab.call("explain trace.jsonl");
     let parts = [
         "app (n0) app: WARN lease 012345… is held twice",
         "The last lines of each node",
         "app (n0) app: over",
     ];
-    assert_ends(&story, 0, &parts);
+    story.assert_ends(0, &parts);
     assert!(
         !story.out.contains("no configuration") && story.out.matches("tick").count() <= 2,
         "{story:?}"
@@ -58,7 +55,7 @@ fn a_story_has_what_a_node_did_at_its_crash_and_no_stack() {
         &format!("schema = 'squall-scenario/1'\nname = 'crash'\n{fault}"),
     );
     let run = lab.squall("run crash.toml --seed 0 --trace trace.jsonl");
-    assert_ends(&run, 101, &["panic/app/load.go:7"]);
+    run.assert_ends(101, &["panic/app/load.go:7"]);
     let story = lab.call("explain trace.jsonl --lines 12").out;
     let (steps, _) = story.split_once("The last lines").unwrap();
     assert!(steps.contains("compacts") && !story.contains("main.load"), "{story}");
@@ -88,13 +85,10 @@ fn a_mended_failure_whose_capsule_has_no_operation_is_closed() {
         format!("{CLIENT}{}{short}", start.replace("ready = ''\n", ""))
     };
     let lab = Lab::new(&describe("[ ! -e started ] || exit 1;"));
-    assert_ends(
-        &lab.squall("sweep crashes -j1 --shrink first"),
-        100,
-        &["→ 0 operations"],
-    );
+    lab.squall("sweep crashes -j1 --shrink first")
+        .assert_ends(100, &["→ 0 operations"]);
     lab.describe(&describe(""));
-    assert_ends(&lab.squall("sweep --failed"), 0, &["the original seed"]);
+    lab.squall("sweep --failed").assert_ends(0, &["the original seed"]);
 }
 
 #[test]
@@ -103,7 +97,8 @@ fn the_mend_of_a_script_is_not_taken_for_chance() {
         "[[process]]\nname = 'server'\ncommand = '/bin/sh {{here}}/serve'\nready = ''\n{TEST}"
     ));
     lab.write("serve", "sleep 1; exit 1");
-    assert_ends(&lab.squall("sweep calm --seeds 0..1"), 100, &["keeps-running"]);
+    lab.squall("sweep calm --seeds 0..1")
+        .assert_ends(100, &["keeps-running"]);
     lab.write("serve", "exec sleep 1000");
     let retried = lab.squall("sweep --failed");
     assert!(retried.code == Some(0) && !(retried.out + &retried.err).contains("as they were"));

@@ -1,6 +1,6 @@
 //! What a stop and a pause leave of a machine, compared with the real Linux. `survivor.c` looks at it.
 
-use super::{Lab, assert_ends};
+use super::Lab;
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Child, ChildStdout, Command, Stdio};
@@ -29,7 +29,7 @@ fn create_lab(test: &str, fault: &str) -> Lab {
 /// Returns the findings of a simulated run.
 fn simulate(lab: &Lab, seed: u64) -> Vec<String> {
     let called = lab.call_printing(&format!("run fault.toml --seed {seed} --system system.toml"));
-    assert_ends(&called, 0, &["PASS"]);
+    called.assert_ends(0, &["PASS"]);
     let findings = called.err.lines().filter_map(|line| line.split_once(": sees "));
     findings.map(|(_, finding)| finding.to_owned()).collect()
 }

@@ -1,6 +1,6 @@
 //! The exit codes of test programs are the verdict.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{Lab, SERVER};
 
 fn test(name: &str, phase: &str, command: &str) -> String {
     format!("[[test]]\nname = '{name}'\nphase = '{phase}'\ncommand = \"{command}\"\n")
@@ -10,7 +10,7 @@ fn test(name: &str, phase: &str, command: &str) -> String {
 fn a_run_ends_half_a_second_after_its_last_test_even_if_that_ends_at_an_answer() {
     let test = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = '{here}/store add 1'\n";
     let lab = Lab::new(&format!("time.chaos = '2s'\n{SERVER}supervised = true\n{test}"));
-    assert_ends(&lab.run_calm(), 0, &["3.7 s simulated"]);
+    lab.run_calm().assert_ends(0, &["3.7 s simulated"]);
 }
 
 #[test]
@@ -19,9 +19,10 @@ fn an_audit_finds_what_a_test_under_faults_has_lost() {
         + &test("fill", "faults", "sh -c '\\\"$0\\\" add 77; sleep 20' {here}/store");
     let lab = Lab::new(&format!("{SERVER}{tests}"));
     let sweep = "sweep crashes -j1 --seeds 0..5";
-    assert_ends(&lab.squall(sweep), 0, &["test audit 5 of 5", "test fill 5 of 5"]);
+    lab.squall(sweep)
+        .assert_ends(0, &["test audit 5 of 5", "test fill 5 of 5"]);
     lab.describe(&format!("{}{tests}", SERVER.replace("sync", "nosync")));
-    assert_ends(&lab.squall(sweep), 100, &["test/audit", "n0 has []"]);
+    lab.squall(sweep).assert_ends(100, &["test/audit", "n0 has []"]);
 }
 
 #[test]
@@ -36,21 +37,18 @@ fn phases_follow_each_other_and_share_their_files() {
         ),
         test("first", "setup", "sh -c 'sleep 5; echo setup >>/tmp/notes'"),
     ));
-    assert_ends(
-        &lab.run_calm(),
-        100,
-        &["test/last", "saw setup copy1 copy2", "passed test both 2 of 2"],
-    );
+    lab.run_calm()
+        .assert_ends(100, &["test/last", "saw setup copy1 copy2", "passed test both 2 of 2"]);
 }
 
 #[test]
 fn a_test_that_never_ends_fails() {
     let lab = Lab::new(&format!("{SERVER}{}", test("audit", "end", "sleep 1000")));
-    assert_ends(&lab.run_calm(), 102, &["the test audit has not ended"]);
+    lab.run_calm().assert_ends(102, &["the test audit has not ended"]);
 }
 
 #[test]
 fn a_setup_alone_earns_no_pass() {
     let lab = Lab::new(&format!("{SERVER}{}", test("fill", "setup", "true")));
-    assert_ends(&lab.run_calm(), 98, &["nothing was checked"]);
+    lab.run_calm().assert_ends(98, &["nothing was checked"]);
 }

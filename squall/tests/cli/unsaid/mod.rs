@@ -2,7 +2,6 @@
 
 mod layouts;
 
-use super::imports::assert_ends;
 use super::stated::{check, check_and_paste, list_offers};
 use super::{Called, folder, squall};
 use std::fs;
@@ -27,7 +26,7 @@ fn printed_options(called: &Called) -> &str {
 fn the_codes_of_operations_are_stated_in_the_printed_command() {
     let calm = porcupine(&[("'Op':1,'Value':'a'", ""), ("'Op':0", "'Value':'a'")]);
     let called = check(&calm, "");
-    assert_ends(&called, 0, "codes: 0 is read, 1 is write");
+    called.assert_ends(0, &["codes: 0 is read, 1 is write"]);
     let options = printed_options(&called);
     assert!(options.ends_with("--op read=0 --op write=1"), "{options}");
     let stated = check(&calm, options);
@@ -41,12 +40,8 @@ fn the_codes_of_operations_are_stated_in_the_printed_command() {
         ("'Op':2,'Value':'b'", ""),
         ("'Op':0", "'Value':'ab'"),
     ]);
-    assert_ends(
-        &check(&longer, &options.replace("register", "kv")),
-        3,
-        "give `--op append=2`",
-    );
-    assert_ends(&check(&longer, "--no-guess --model kv"), 3, "guessing is off");
+    check(&longer, &options.replace("register", "kv")).assert_ends(3, &["give `--op append=2`"]);
+    check(&longer, "--no-guess --model kv").assert_ends(3, &["guessing is off"]);
 }
 
 #[test]
@@ -68,9 +63,9 @@ fn codes_that_the_file_contradicts_give_no_verdict() {
     ] {
         for (value, verdict) in [(right, "passes"), ("a", "fails")] {
             let text = porcupine(calls).replace('?', value);
-            assert_ends(&check(&text, "--no-guess --model kv"), 3, "say what each code means");
+            check(&text, "--no-guess --model kv").assert_ends(3, &["say what each code means"]);
             let refused = check(&text, "");
-            assert_ends(&refused, 3, meaning);
+            refused.assert_ends(3, &[meaning]);
             let (label, command) = list_offers(&refused)[0];
             assert!(label.starts_with(verdict) && command.contains(meaning), "{refused:?}");
         }
@@ -80,7 +75,7 @@ fn codes_that_the_file_contradicts_give_no_verdict() {
         ("'Op':1,'Value':'a'", "'Value':'a'"),
         ("'Op':0,'Value':'z'", "'Value':'a'"),
     ]);
-    assert_ends(&check(&sloppy, ""), 0, "2 operations");
+    check(&sloppy, "").assert_ends(0, &["2 operations"]);
 }
 
 #[test]
@@ -99,10 +94,10 @@ fn each_meaning_that_the_values_allow_is_offered_for_other_codes() {
             "fails with --op read=1 --op append=2"
         ]
     );
-    assert_ends(&check(&text, "--op write=1 --op append=2"), 98, "no read was left");
+    check(&text, "--op write=1 --op append=2").assert_ends(98, &["no read was left"]);
     let options = "--no-guess --model kv --op read=1 --op write=2";
     let newer = text.clone() + &porcupine(&[("'Op':3", "")]);
-    assert_ends(&check(&newer, options), 3, "at line 4");
+    check(&newer, options).assert_ends(3, &["at line 4"]);
 }
 
 #[test]
@@ -117,11 +112,7 @@ fn the_errors_of_porcupines_operations_are_read_as_a_drivers_are() {
         ([put("'Err':0"), ("'Op':0", "'Value':'a','Err':200")], 0),
         ([put("'Err':'ErrWrongLeader'"), ("'Op':0", "'Value':'a'")], 0),
     ] {
-        assert_ends(
-            &check(&porcupine(&calls), ""),
-            code,
-            "errors: the outcome is unknown, unless",
-        );
+        check(&porcupine(&calls), "").assert_ends(code, &["errors: the outcome is unknown, unless"]);
     }
 }
 
@@ -132,7 +123,7 @@ fn the_command_of_a_calm_run_takes_a_get_before_the_first_put() {
     let miss = ("'Op':0", "'Value':''");
     for (calls, code) in [([miss, put, get], 0), ([put, get, miss], 100)] {
         let later = check(&porcupine(&calls), printed_options(&calm));
-        assert_ends(&later, code, "as in Porcupine's own tests");
+        later.assert_ends(code, &["as in Porcupine's own tests"]);
     }
 }
 
@@ -146,7 +137,7 @@ fn only_an_error_about_the_key_says_that_it_was_absent() {
         ("not found", 100),
         ("not found on replica", 100),
     ] {
-        assert_ends(&check(&text.replace('?', error), ""), code, "linearizable");
+        check(&text.replace('?', error), "").assert_ends(code, &["linearizable"]);
     }
 }
 
@@ -169,9 +160,9 @@ fn a_pass_needs_the_versions_of_puts_to_have_an_order_too() {
             format!("'Err':'{error}'"),
         );
         let text = porcupine(&[first, (&input, &output), ("'Op':0", &format!("'Value':{read}"))]);
-        assert_ends(&check(&text, ""), code, "a put must find its `Version`");
+        check(&text, "").assert_ends(code, &["a put must find its `Version`"]);
         let of_values = if code == 98 { 0 } else { code };
-        assert_ends(&check(&text, "--ignore-field Version"), of_values, "operations");
+        check(&text, "--ignore-field Version").assert_ends(of_values, &["operations"]);
     }
 }
 
@@ -185,39 +176,34 @@ fn the_command_of_a_calm_run_stops_where_an_unread_field_decides() {
     };
     let calm = check(&write("true,", "b"), "");
     let options = printed_options(&calm);
-    assert_ends(&check(&write("true,", "a"), options), 100, "was never written again");
+    check(&write("true,", "a"), options).assert_ends(100, &["was never written again"]);
     for (outcome, read, verdict) in [
         ("false,timeout", "a", "passes"),
         ("false,connection refused", "b", "fails"),
     ] {
         let refused = check(&write(outcome, read), options);
-        assert_ends(
-            &refused,
+        refused.assert_ends(
             3,
-            &format!("but {verdict} if errors are read from `success`, `error`"),
+            &[&format!("but {verdict} if errors are read from `success`, `error`")],
         );
-        assert_ends(&refused, 3, &format!("# {verdict} squall check"));
+        refused.assert_ends(3, &[&format!("# {verdict} squall check")]);
     }
     // What holds either way is a verdict.
-    assert_ends(&check(&write("false,timeout", "b"), options), 0, "not read");
+    check(&write("false,timeout", "b"), options).assert_ends(0, &["not read"]);
 }
 
 #[test]
 fn a_failure_stands_without_guessing_if_no_reading_of_the_errors_excuses_it() {
     let text = "client,op,value,call,return,error\n1,put,a,1,2,\n1,put,b,3,4,\n2,get,a,5,6,\n\
                 1,put,c,7,8,connection refused\n1,put,d,9,10,connection refused";
-    assert_ends(
-        &check(text, "--no-guess --model register"),
-        100,
-        "was never written again",
-    );
+    check(text, "--no-guess --model register").assert_ends(100, &["was never written again"]);
 }
 
 #[test]
 fn without_guessing_a_return_under_another_name_is_no_unknown_outcome() {
     let text = "{'client':1,'op':'write','value':1,'call':1,'done_at':2}
         {'client':2,'op':'read','output':null,'call':3,'return':4}";
-    assert_ends(&check(text, "--no-guess --model register"), 3, "# fails");
+    check(text, "--no-guess --model register").assert_ends(3, &["# fails"]);
 }
 
 #[test]
@@ -260,10 +246,10 @@ fn a_directory_is_checked_whole() {
             .unwrap();
         }
         let path = store.to_str().unwrap();
-        assert_ends(&check_and_paste(&["check", path]), code, words);
+        check_and_paste(&["check", path]).assert_ends(code, &[words]);
         if words.starts_with("2 of") {
             fs::write(store.join("one/history.edn"), "{:process").unwrap();
-            assert_ends(&squall(&["check", path]), 3, "one/history.edn");
+            squall(&["check", path]).assert_ends(3, &["one/history.edn"]);
         }
     }
 }
@@ -280,16 +266,12 @@ fn an_option_hits_only_the_spelling_that_it_names() {
         ("--field key=Key", 0),
         ("--field key=Key --ignore-field key", 0),
     ] {
-        assert_ends(&check(text, options), code, "2 keys");
+        check(text, options).assert_ends(code, &["2 keys"]);
     }
-    assert_ends(
-        &check(text, "--ignore-field key --skip-if Key=t1"),
-        0,
-        "holds for 1 record",
-    );
+    check(text, "--ignore-field key --skip-if Key=t1").assert_ends(0, &["holds for 1 record"]);
     // With one spelling in the file, any letter case names it.
     let one = text.replace("'Key'", "'Trace'");
-    assert_ends(&check(&one, "--field key=trace"), 0, "2 keys");
+    check(&one, "--field key=trace").assert_ends(0, &["2 keys"]);
 }
 
 #[test]
@@ -299,12 +281,12 @@ fn a_history_without_values_is_no_pass() {
         "{'client':1,'op':'write','value':'','call':1,'return':2}\n{'client':1,'op':'read','output':'','call':3,'return':4}",
         "{'client':1,'op':'txn','value':[['w',1,null],['r',1,null]],'call':1,'return':2}",
     ] {
-        assert_ends(&check(text, ""), 98, "no read could be wrong");
+        check(text, "").assert_ends(98, &["no read could be wrong"]);
     }
     let one = "client,op,key,value,call,return\n1,put,a,7,1,2\n1,put,a,,3,4\n2,get,a,,5,6";
-    assert_ends(&check(one, ""), 0, "3 operations");
+    check(one, "").assert_ends(0, &["3 operations"]);
     let same = "client,op,value,call,return\n1,put,x,1,2\n1,put,x,3,4\n2,get,x,5,6";
-    assert_ends(&check(same, ""), 0, "not checked: stale reads");
+    check(same, "").assert_ends(0, &["not checked: stale reads"]);
 }
 
 #[test]
@@ -312,7 +294,7 @@ fn an_offer_that_drops_the_times_says_so() {
     let text = "client,op,value,start,end\n1,put,a,31/01/2025 10:00:01,31/01/2025 10:00:02\n\
                 1,put,b,31/01/2025 10:00:03,31/01/2025 10:00:04\n2,get,a,31/01/2025 10:00:05,31/01/2025 10:00:06";
     let refused = check(text, "");
-    assert_ends(&refused, 3, "`start` is `31/01/2025 10:00:01`: this is not a time");
+    refused.assert_ends(3, &["`start` is `31/01/2025 10:00:01`: this is not a time"]);
     assert_eq!(list_offers(&refused), []);
     let events =
         "process,type,f,value,time\n1,invoke,write,1,noon\n1,ok,write,1,noon\n1,invoke,read,,noon\n1,ok,read,1,noon";
@@ -337,7 +319,7 @@ fn a_refusal_never_offers_the_command_that_was_typed() {
         ),
     ] {
         let refused = check(text, "");
-        assert_ends(&refused, 3, cause);
+        refused.assert_ends(3, &[cause]);
         let mut commands = refused.err.lines().filter(|line| line.starts_with("  squall check"));
         assert!(commands.all(|command| command.contains(" --")), "{refused:?}");
     }
@@ -357,6 +339,6 @@ fn a_report_on_transactions_begins_with_the_anomaly_and_shows_only_its_keys() {
 fn the_name_of_a_key_decides_nothing() {
     let text = "client,op,key,value,call,return\n1,put,?,a,1,2\n1,put,?,b,3,4\n2,get,?,a,5,6";
     for key in ["x", "jobs", "queue"] {
-        assert_ends(&check(&text.replace('?', key), ""), 100, "was never written again");
+        check(&text.replace('?', key), "").assert_ends(100, &["was never written again"]);
     }
 }

@@ -3,7 +3,7 @@
 //! It knows only the keys, actions and expressions that our workflows use, and panics at any other. Programs that
 //! install or compile something are replaced by scripts.
 
-use crate::{BINARY, Called, environment, folder, write_program};
+use crate::{BINARY, CallExt, environment, folder, write_program};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
@@ -122,7 +122,7 @@ impl Run {
 
     fn run_commands(&self, step: &Value, workspace: &Path) -> Result<String, String> {
         let variables = step["env"].as_object().into_iter().flatten();
-        let called: Called = environment::command("bash")
+        let called = environment::command("bash")
             .args(["-e", "-c", &self.expand(&step["run"]).unwrap()])
             .current_dir(workspace)
             .env("PATH", format!("{}/programs:/usr/bin:/bin", self.folder.display()))
@@ -130,9 +130,7 @@ impl Run {
             .env("BINARY", BINARY)
             .env("SCENARIO", root().join("fleet/drills/tiny.toml"))
             .envs(variables.map(|(name, value)| (name, self.expand(value).unwrap())))
-            .output()
-            .unwrap()
-            .into();
+            .call();
         match called.code {
             Some(0) => Ok(called.out + &called.err),
             _ => Err(format!("{called:?}")),

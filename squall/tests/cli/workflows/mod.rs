@@ -2,6 +2,7 @@
 
 mod github;
 
+use crate::assert_contains;
 use github::Run;
 use serde_json::Value;
 use std::fs;
@@ -40,10 +41,7 @@ fn a_night_passes_resumes_a_shard_and_fails_if_shards_are_lost() {
     }
     let count_runs = |run: &Run| {
         let merged = run.run_job("report").unwrap();
-        assert!(
-            merged.contains("::PASS ") && merged.contains("--time was up"),
-            "{merged}"
-        );
+        assert_contains(&merged, &["::PASS ", "--time was up"]);
         let results = fs::read(run.artifacts.join("report/results.json")).unwrap();
         let results: Value = serde_json::from_slice(&results).unwrap();
         let runs = results["total"]["runs"].as_u64().unwrap();
@@ -61,10 +59,7 @@ fn a_night_passes_resumes_a_shard_and_fails_if_shards_are_lost() {
         fs::remove_dir_all(run.artifacts.join(format!("shard-{shard}"))).unwrap();
     }
     let lost = run.run_job("report").unwrap_err();
-    assert!(
-        lost.contains("Some(98)") && lost.contains("missing: no directory has the seeds"),
-        "{lost}"
-    );
+    assert_contains(&lost, &["Some(98)", "missing: no directory has the seeds"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod systems;
 mod turnover;
 mod turns;
 
+use crate::to_overrides;
 use squall::check::Check;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, find_warnings, parse};
@@ -26,10 +27,7 @@ fn register(kind: Kind) -> &'static Info {
 
 fn load(kind: Kind, name: &str, set: &[(&str, &str)]) -> Scenario {
     let info = register(kind);
-    let set: Vec<_> = set
-        .iter()
-        .map(|(key, value)| (key.to_string(), value.to_string()))
-        .collect();
+    let set = to_overrides(set);
     parse(name, info.scenario(name).unwrap().text, &set, &info.known).unwrap()
 }
 

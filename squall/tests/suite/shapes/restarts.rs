@@ -2,7 +2,8 @@
 
 use super::systems::Kind;
 use super::{load, register};
-use squall::run::{RunOptions, guarded};
+use crate::with_trace;
+use squall::run::guarded;
 use std::collections::BTreeSet;
 
 #[test]
@@ -11,11 +12,7 @@ fn one_node_restarts_in_a_system_that_recovers_from_its_peers() {
     for builtin in &register(Kind::Recovers).scenarios {
         let scenario = load(Kind::Recovers, builtin.name, &[]);
         for seed in 0..if scenario.swarm.is_some() { 20 } else { 1 } {
-            let options = RunOptions {
-                trace: true,
-                ..RunOptions::default()
-            };
-            let report = guarded(&scenario, seed, options);
+            let report = guarded(&scenario, seed, with_trace());
             assert_eq!(report.failure, None);
             assert!(report.draw.nodes >= 3);
             let crashes = report.trace.iter().filter(|event| event.kind == "crash");

@@ -1,6 +1,7 @@
 //! Faults find a system's leader, and follow its pace.
 
 use super::systems::Kind;
+use super::turns::find_plan;
 use super::{HEAD, load, register, signatures, sweep};
 use squall::run::{RunOptions, guarded};
 use squall::scenario::parse;
@@ -11,11 +12,7 @@ fn faults_find_a_leader_that_reports_no_role() {
     let fault = "[[fault]]\nkind = \"isolate\"\ntarget = \"leader\"\nevery = \"4s\"\nfor = \"3500ms\"";
     let text = format!("{HEAD}[cluster]\nnodes = 5\n[network]\ninfer_leader = true\n{fault}");
     let scenario = parse("mine", &text, &[], &register(Kind::Elects).known).unwrap();
-    let options = RunOptions {
-        run_plan: true,
-        ..RunOptions::default()
-    };
-    let mut faults = guarded(&scenario, 0, options).run_plan.unwrap().faults;
+    let mut faults = find_plan(&scenario, 0).faults;
     faults.retain(|fault| matches!(fault.action, FaultAction::Isolate { .. }));
     let hit: Vec<_> = faults.iter().filter_map(|fault| fault.action.target()).collect();
     // Of the nodes that are not cut off, the lowest has the shortest timeout.
@@ -40,11 +37,7 @@ fn a_partition_can_leave_the_leader_with_a_minority() {
     let scenario = parse("mine", &text, &[], &register(Kind::Elects).known).unwrap();
     assert!(scenario.to_toml().contains("around_observed = true"));
     for seed in 0..10 {
-        let options = RunOptions {
-            run_plan: true,
-            ..RunOptions::default()
-        };
-        let faults = guarded(&scenario, seed, options).run_plan.unwrap().faults;
+        let faults = find_plan(&scenario, seed).faults;
         let FaultAction::Cut { from, to, .. } = &faults[0].action else {
             panic!("{faults:?}");
         };

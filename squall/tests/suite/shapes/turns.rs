@@ -12,7 +12,7 @@ fn write(kind: Kind, text: &str) -> Scenario {
     parse("mine", &format!("{HEAD}{text}"), &[], &register(kind).known).unwrap()
 }
 
-fn find_plan(scenario: &Scenario, seed: u64) -> RunPlan {
+pub(super) fn find_plan(scenario: &Scenario, seed: u64) -> RunPlan {
     let options = RunOptions {
         run_plan: true,
         ..RunOptions::default()
