@@ -2,9 +2,8 @@
 
 use std::io::{BufReader, Read};
 
+use crate::support::checks::checked;
 use checker::history::{Clock, EventOrder, History, HistoryError, Keys, ReadOptions, TimeUnit};
-use checker::internal::linearizability::check_history;
-use checker::linearizability::Options;
 
 fn read(text: &str, set: impl FnOnce(&mut ReadOptions)) -> Result<History, String> {
     let mut options = ReadOptions::default();
@@ -20,8 +19,7 @@ fn assert_refused(text: &str, words: &str) {
 }
 
 fn is_linearizable(history: &History) -> bool {
-    let report = check_history(history, "cas-register", &Options::default());
-    report.expect("it fits").is_linearizable()
+    checked(history, "cas-register").is_linearizable()
 }
 
 /// Events of a register, each written as `process type f value` and then any further fields.

@@ -2,13 +2,14 @@
 //!
 //! The suite checks a slice; `make fuzz-checker` checks 200,000 histories of each model.
 
+use crate::support::checks::starting_at;
 use crate::support::text::written;
 use crate::support::{oracle, small};
 use checker::history::History;
 use checker::internal::brute;
 use checker::internal::linearizability::check_history;
 use checker::internal::models::{MODELS, Visitor, visit};
-use checker::linearizability::{Options, Report, Verdict};
+use checker::linearizability::{Report, Verdict};
 use checker::models::Model;
 
 /// Histories of each model in the test suite.
@@ -35,10 +36,7 @@ impl Visitor for Hold<'_> {
     fn visit<M: Model>(self, model: &M) -> Report {
         let Hold { history, seed } = self;
         let place = || format!("model {}, seed {seed}:\n{}", model.name(), written(history));
-        let options = Options {
-            initial: oracle::initial(model.name()),
-            ..Options::default()
-        };
+        let options = starting_at(oracle::initial(model.name()));
         let report =
             check_history(history, model.name(), &options).unwrap_or_else(|mismatch| panic!("{mismatch}; {}", place()));
         let expected = brute::is_linearizable(history, model);

@@ -1,5 +1,6 @@
 //! Tests sequential consistency and bounded staleness against a search of all orders.
 
+use crate::support::checks::within_steps;
 use crate::support::draws::Draws;
 use crate::support::lagging::{self, Flaw, Lagging};
 use crate::support::{oracle, small};
@@ -216,10 +217,7 @@ fn a_search_for_sequential_consistency_stops_when_told_to_or_when_memory_is_full
         };
         spent
     };
-    let options = Options {
-        steps_max: 200_000,
-        ..Options::default()
-    };
+    let options = within_steps(200_000);
     assert_eq!(spent(&options, None), Spent::Steps);
     assert_eq!(spent(&options, Some(&|| true)), Spent::Stopped);
     let few = Options {

@@ -8,9 +8,10 @@ use std::fs;
 use std::io::BufReader;
 use std::path::PathBuf;
 
+use crate::support::checks::starting_at;
 use checker::history::History;
 use checker::internal::linearizability::check_history;
-use checker::linearizability::{Options, Verdict};
+use checker::linearizability::Verdict;
 
 #[test]
 #[ignore = "it needs recorded histories that are not ours to copy: set SQUALL_PUBLIC to their folder"]
@@ -27,15 +28,8 @@ fn public_histories_get_their_known_verdicts() {
         let history = History::read(reader).unwrap_or_else(|error| panic!("{file}: {error}"));
         let model = if model.starts_with("kv") { "kv" } else { model };
         let initial = (model != "kv").then(|| initial.parse().expect("any text is an initial value"));
-        let report = check_history(
-            &history,
-            model,
-            &Options {
-                initial,
-                ..Options::default()
-            },
-        )
-        .unwrap_or_else(|error| panic!("{file}: {error}"));
+        let options = starting_at(initial);
+        let report = check_history(&history, model, &options).unwrap_or_else(|error| panic!("{file}: {error}"));
         let found = match &report.verdict {
             Verdict::Linearizable(_) => "linearizable",
             Verdict::NotLinearizable(refusal) => {

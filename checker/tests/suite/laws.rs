@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::support::checks::{starting_at, within_steps};
 use crate::support::claims::KINDS;
 use crate::support::draws::Draws;
 use crate::support::laws::{LawReport, Laws};
@@ -242,10 +243,7 @@ fn a_refutation_stands_when_its_first_impossible_return_cannot_be_found() {
         operations: 10_000,
         is_broken: true,
     };
-    let options = Options {
-        steps_max: 50_000,
-        ..Options::default()
-    };
+    let options = within_steps(50_000);
     let report = check_history(&long::history(shape, 3).history, "stack", &options).unwrap();
     let Verdict::NotLinearizable(refusal) = &report.verdict else {
         panic!("{report}")
@@ -395,10 +393,7 @@ fn what_is_said_of_a_read_that_shows_no_balances_is_held() {
         let history = History::read(line.as_bytes()).expect("valid");
         let mut seen = Tally::default();
         hold("bank", &history, 1_000, expected.to_owned(), &mut seen);
-        let options = Options {
-            initial: oracle::initial("bank"),
-            ..Options::default()
-        };
+        let options = starting_at(oracle::initial("bank"));
         let report = check_history(&history, "bank", &options).expect("a bank");
         let refusal = report.refusal().expect("no bank shows that");
         assert!(refusal.sentence.contains(expected), "{}", refusal.sentence);

@@ -1,5 +1,6 @@
 //! Tests what a check does when it cannot search to the end: it refutes by counting, and it keeps to a limit of memory.
 
+use crate::support::checks::{starting_at, within_steps};
 use checker::history::{History, Op, Output, OwnedValue, Value};
 use checker::internal::linearizability::{Guide, check_history, check_history_guided};
 use checker::internal::models::{Visitor, visit};
@@ -98,10 +99,7 @@ fn limit(memory_max: u64) -> Guide<'static> {
 }
 
 fn within(history: &History, model: &str, memory_max: u64) -> Report {
-    let options = Options {
-        steps_max: 100_000_000,
-        ..Options::default()
-    };
+    let options = within_steps(100_000_000);
     check_history_guided(history, model, &options, limit(memory_max)).expect("the operations fit the model")
 }
 
@@ -148,10 +146,7 @@ fn a_string_that_appends_cannot_form_is_refuted_by_counting() {
             value: OwnedValue::Text(format!("x{value};")),
         };
         let history = crowd(300, append, &[(Op::Read { key: KEY }, Value::Text(text).into())]);
-        let options = Options {
-            steps_max: 1000,
-            ..Options::default()
-        };
+        let options = within_steps(1000);
         check_history(&history, "kv", &options).expect("the operations fit the model")
     };
     assert!(
@@ -182,10 +177,7 @@ fn a_search_ends_when_the_memory_does_and_says_so() {
 #[test]
 fn a_limit_that_is_not_reached_changes_nothing() {
     for model in oracle::MODELS {
-        let options = Options {
-            initial: oracle::initial(model),
-            ..Options::default()
-        };
+        let options = starting_at(oracle::initial(model));
         for seed in 0..40 {
             let history = small::history(model, seed, 7);
             let metered = check_history_guided(&history, model, &options, limit(1 << 24));

@@ -1,6 +1,7 @@
 //! Tests the fast methods against the general search, through the public API, on histories that are too long for brute
 //! force.
 
+use crate::support::checks::{checked, within_steps};
 use crate::support::long::{self, Shape};
 use crate::support::oracle::{self, Values};
 use crate::support::same::Opaque;
@@ -139,7 +140,7 @@ fn queues_with_many_empty_answers_are_decided_by_their_own_method() {
             is_broken,
         };
         let history = long::history(shape, seed).history;
-        let report = check_history(&history, "queue", &Options::default()).expect("the operations fit the model");
+        let report = checked(&history, "queue");
         assert_eq!(report.is_linearizable(), !is_broken, "{shape:?}: {report}");
         assert_eq!(report.methods, [(Method::Queue, 1)], "{shape:?}");
     }
@@ -166,10 +167,7 @@ fn a_register_of_few_values_with_lost_operations_takes_few_steps_for_each() {
         operations: 20_000,
         is_broken: false,
     };
-    let options = Options {
-        steps_max: 100_000,
-        ..Options::default()
-    };
+    let options = within_steps(100_000);
     for seed in 0..3 {
         let report = check_history(&long::history(shape, seed).history, shape.model, &options);
         assert!(report.unwrap().is_linearizable(), "seed {seed}");

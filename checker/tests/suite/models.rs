@@ -1,5 +1,6 @@
 //! Single-client tests of each model: which responses are valid after a few operations, and which are not.
 
+use crate::support::checks::{checked, starting_at};
 use checker::history::{History, OwnedValue};
 use checker::internal::linearizability::{CheckError, check_history, has_answers};
 use checker::internal::models::{MODELS, guess, guess_with_initial};
@@ -17,10 +18,7 @@ fn history(lines: &[&str]) -> History {
 
 /// Asserts that, after `before`, each operation in `right` is accepted and each in `wrong` is refused.
 fn hold(model: &str, initial: Option<&str>, before: &[&str], right: &[&str], wrong: &[&str]) {
-    let options = Options {
-        initial: initial.map(|text| text.parse().expect("any text is a value")),
-        ..Options::default()
-    };
+    let options = starting_at(initial.map(|text| text.parse().expect("any text is a value")));
     let verdict = |last: &&str| {
         let lines: Vec<&str> = before.iter().chain([last]).copied().collect();
         let report = check_history(&history(&lines), model, &options).unwrap_or_else(|error| panic!("{last}: {error}"));
@@ -287,10 +285,7 @@ fn a_transaction_happens_at_one_moment_or_not_at_all() {
 #[test]
 fn what_does_not_fit_a_model_is_said() {
     let say = |model: &str, line: &str| {
-        let options = Options {
-            initial: (model == "bank").then(|| OwnedValue::List(Vec::new())),
-            ..Options::default()
-        };
+        let options = starting_at((model == "bank").then(|| OwnedValue::List(Vec::new())));
         match check_history(&history(&[line]), model, &options) {
             Err(CheckError::Mismatch(mismatch)) => mismatch.what,
             other => panic!("{model} takes {line}: {other:?}"),
@@ -347,10 +342,7 @@ fn a_bank_needs_its_balances() {
         Some("7"),
         Some(r#"[["a"]]"#),
     ] {
-        let options = Options {
-            initial: initial.map(|text| text.parse().expect("any text is a value")),
-            ..Options::default()
-        };
+        let options = starting_at(initial.map(|text| text.parse().expect("any text is a value")));
         let error = check_history(&history, "bank", &options).expect_err("no accounts");
         assert!(
             error
@@ -380,7 +372,7 @@ fn a_compare_and_set_that_was_refused_is_an_answer() {
     let aborted = history(&[r#""op":"txn","value":[["w","a",5]],"ok":false"#]);
     assert!(has_answers(&refused) && !has_answers(&aborted));
     for (history, model) in [(refused, "cas-register"), (aborted, "transactions")] {
-        let report = check_history(&history, model, &Options::default()).expect("it fits");
+        let report = checked(&history, model);
         assert!(report.is_linearizable(), "{report}");
     }
 }

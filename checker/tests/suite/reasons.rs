@@ -1,8 +1,8 @@
 //! Tests that a refusal tells a stale response from a loss, and what its page holds.
 
+use crate::support::checks::checked;
 use checker::history::{History, Op, Output};
-use checker::internal::linearizability::{PAGE_OPERATIONS_MAX, check_history, count_keys, page};
-use checker::linearizability::Options;
+use checker::internal::linearizability::{PAGE_OPERATIONS_MAX, count_keys, page};
 
 /// Reads operations that ran one after the other, each given by the middle of its JSON line.
 fn in_turn(operations: &[&str]) -> History {
@@ -16,7 +16,7 @@ fn in_turn(operations: &[&str]) -> History {
 
 #[track_caller]
 fn ends(model: &str, operations: &[&str], expected: &str) {
-    let report = check_history(&in_turn(operations), model, &Options::default()).expect("the operations fit");
+    let report = checked(&in_turn(operations), model);
     let sentence = &report.refusal().expect("not linearizable").sentence;
     assert!(sentence.ends_with(expected), "{sentence}");
 }
@@ -110,7 +110,7 @@ fn a_page_of_a_long_history_holds_a_core_that_began_long_before() {
     run(Op::write("early", 1), Output::Ok);
     (0..PAGE_OPERATIONS_MAX).for_each(|_| run(Op::write("other", 1), Output::Ok));
     run(Op::read("early"), Output::Value(checker::history::Value::Null));
-    let report = check_history(&history, "register", &Options::default()).expect("the operations fit");
+    let report = checked(&history, "register");
     let drawn = page(&history, &report, "long");
     assert!(
         drawn.contains(r#",1,"write \"early\" 1",1]"#),

@@ -1,8 +1,9 @@
 //! Tests the contents of a refusal: the sentence for each kind of core, the nearest orders, the time, and the picture.
 
+use crate::support::checks::{checked, starting_at};
 use checker::history::{History, Op, Output, OwnedValue};
 use checker::internal::linearizability::{PICTURE_OPERATIONS_MAX, check_history, page, picture, verify_history};
-use checker::linearizability::{Options, Refusal, Verdict, Witness, WitnessError};
+use checker::linearizability::{Refusal, Verdict, Witness, WitnessError};
 
 fn read(lines: &[&str]) -> History {
     History::read(lines.join("\n").as_bytes()).unwrap_or_else(|error| panic!("{error}"))
@@ -10,7 +11,7 @@ fn read(lines: &[&str]) -> History {
 
 fn refusal(model: &str, lines: &[&str]) -> (History, Refusal) {
     let history = read(lines);
-    let report = check_history(&history, model, &Options::default()).expect("the lines fit the model");
+    let report = checked(&history, model);
     match report.verdict {
         Verdict::NotLinearizable(refusal) => (history, *refusal),
         other => panic!("{other:?}"),
@@ -107,10 +108,7 @@ fn a_value_of_the_start_is_not_from_an_operation_that_failed() {
         r#"{"client":1,"op":"write","key":null,"value":6,"call":3,"return":4}"#,
         r#"{"client":2,"op":"read","key":null,"output":5,"call":5,"return":6}"#,
     ];
-    let options = Options {
-        initial: Some(OwnedValue::Integer(5)),
-        ..Options::default()
-    };
+    let options = starting_at(Some(OwnedValue::Integer(5)));
     let report = check_history(&read(&lines), "cas-register", &options).expect("the lines fit the model");
     let refusal = report.refusal().expect("5 was overwritten");
     assert!(!refusal.sentence.contains("failed"), "{refusal}");
@@ -326,7 +324,7 @@ fn what_was_done_to_the_system_stands_beside_the_core_and_as_bands_in_the_pictur
 {:process :nemesis :type :info :f :late :value nil}
 ";
     let history = History::read(text.as_bytes()).expect("valid");
-    let report = check_history(&history, "register", &Options::default()).expect("it fits");
+    let report = checked(&history, "register");
     let refusal = report.refusal().expect("nobody wrote 2");
     let said = refusal.text(100);
     assert!(said.contains("\nmeanwhile: start-<cut> [4, 7]\n"), "{said}");
@@ -422,7 +420,7 @@ fn sets_tell_what_is_lost_and_what_is_back() {
             );
         }
         let history = History::read(text.as_bytes()).expect("valid");
-        let report = check_history(&history, "set", &Options::default()).expect("the operations fit");
+        let report = checked(&history, "set");
         let refusal = report.refusal().expect("not linearizable").sentence.clone();
         let drawn = page(&history, &report, "a <set>");
         assert!(
@@ -471,6 +469,6 @@ fn an_addition_that_returns_first_makes_good_a_removal() {
 {"client":3,"op":"read","key":null,"output":[1],"call":9,"return":10}
 "#;
     let history = History::read(text.as_bytes()).expect("valid");
-    let report = check_history(&history, "set", &Options::default()).expect("the operations fit");
+    let report = checked(&history, "set");
     assert!(report.is_linearizable(), "{report}");
 }

@@ -1,5 +1,6 @@
 //! Tests histories written by other tools: which are accepted, how they are interpreted, and the errors for the rest.
 
+use crate::support::checks::{checked, starting_at};
 use crate::support::text::{described, refused};
 use checker::history::{Clock, Format, History, Op, OwnedValue, ReadOptions, Value};
 use checker::internal::consistency::with_stale_reads;
@@ -260,8 +261,7 @@ fn reads_are_stale_by_the_times_of_the_events() {
     let (history, _) = read(&text);
     let holds = |bound: u64| {
         let stale = with_stale_reads(&history, bound);
-        let report = check_history(&stale, "register", &Options::default()).expect("it fits");
-        report.is_linearizable()
+        checked(&stale, "register").is_linearizable()
     };
     assert!(!holds(1_000) && holds(5_000_000_000));
 }
@@ -524,8 +524,7 @@ fn versions_are_kept_for_the_model_that_has_them() {
         + &call(1, "read", "[nil nil]", "[1 5]");
     let is_linearizable = |text: &str, model: &str| {
         let history = read(text).0.with_versions();
-        let report = check_history(&history, model, &Options::default()).expect("the operations fit");
-        report.is_linearizable()
+        checked(&history, model).is_linearizable()
     };
     let versioned = read(&text).0.with_versions();
     assert_eq!(
@@ -662,10 +661,7 @@ fn accounts_have_the_names_that_json_can_write() {
     let (history, _) = read(text);
     let account =
         |name: &str, balance| OwnedValue::List(vec![OwnedValue::Text(name.to_owned()), OwnedValue::Integer(balance)]);
-    let options = Options {
-        initial: Some(OwnedValue::List(vec![account("0", 100), account("1", 0)])),
-        ..Options::default()
-    };
+    let options = starting_at(Some(OwnedValue::List(vec![account("0", 100), account("1", 0)])));
     let report = check_history(&history, "bank", &options).expect("a bank");
     assert!(report.is_linearizable(), "{report}");
 }
@@ -741,7 +737,7 @@ fn a_map_is_the_value_of_a_register_where_reads_name_none() {
     assert_eq!(guess(&read(&text).0).map(|model| model.name), Some("register"));
     assert!(is_linearizable(&text, "register"));
     let stale = text.replace("f :read, :value {:a 2}", "f :read, :value {:a 1}");
-    let report = check_history(&read(&stale).0, "register", &Options::default()).expect("a register");
+    let report = checked(&read(&stale).0, "register");
     let sentence = &report.refusal().expect("a stale read").sentence;
     assert!(
         sentence.ends_with("[[\"a\", 1]] was never written again."),

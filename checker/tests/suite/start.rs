@@ -1,5 +1,6 @@
 //! A history passes from an unknown start exactly if brute force finds a start and an order.
 
+use crate::support::checks::{starting_at, within_steps};
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use checker::internal::consistency::SequentialOutcome;
 use checker::internal::linearizability::{self, Guide};
@@ -400,10 +401,7 @@ fn a_stale_read_gets_the_refusal_of_the_right_start() {
     push(&mut history, Op::write("x", 3), Output::Ok);
     push(&mut history, Op::write("x", 4), Output::Ok);
     let stale = push(&mut history, Op::read("x"), Output::value(3));
-    let options = Options {
-        initial: Some(OwnedValue::Integer(0)),
-        ..Options::default()
-    };
+    let options = starting_at(Some(OwnedValue::Integer(0)));
     let report = solve(&history, "register").answer;
     assert_eq!(report.refusal().unwrap().stuck.id, stale);
     assert_eq!(
@@ -431,10 +429,7 @@ fn a_long_key_gets_its_second_candidate_unless_a_limit_is_reached() {
         (1 << 30, 1000, Spent::Configurations),
         (1 << 30, u64::MAX, Spent::Stopped),
     ] {
-        let options = Options {
-            steps_max,
-            ..Options::default()
-        };
+        let options = within_steps(steps_max);
         let guide = Guide {
             should_stop: Some(&|| spent == Spent::Stopped),
             memory_max: Some(memory_max),

@@ -5,9 +5,10 @@
 //! linearizable by construction or has one stale response, and `appends` a history of list-append transactions. `same`
 //! wraps a model so that only the general search can check it. `laws` checks a refusal against every order (`orders`)
 //! and its sentence word for word (`claims`). `lagging` generates sequentially consistent histories of registers.
-//! `text` reads and writes histories.
+//! `text` reads and writes histories, and `checks` has the usual ways to check them.
 
 pub mod appends;
+pub mod checks;
 pub mod claims;
 pub mod draws;
 pub mod lagging;

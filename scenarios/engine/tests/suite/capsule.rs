@@ -1,6 +1,6 @@
 //! A capsule must reproduce its seed's run, survive a round trip through its file, and report how a replay differs.
 
-use crate::load_builtin;
+use crate::{load_builtin, with_bug};
 use simulator::{DecisionSource, TraceEvent};
 use squall_engine::internal::capsule::*;
 use squall_engine::run::{RunOptions, RunReport, guarded};
@@ -191,12 +191,8 @@ fn a_failure_of_any_scenario_makes_a_capsule_that_fails_in_the_same_way() {
         let short = parsed(&[("time.chaos".to_owned(), "3s".to_owned())]);
         let scenario = short.or_else(|_| parsed(&[])).unwrap();
         let fails = |bug: &&'static PlantedBug| {
-            let options = RunOptions {
-                bug: Some(*bug),
-                ..RunOptions::default()
-            };
             let resolved = swarm::resolve(&scenario, 0).ok()?;
-            guarded(&resolved, 0, options).failure
+            guarded(&resolved, 0, with_bug(bug.id)).failure
         };
         let Some(bug) = bugs.iter().copied().find(|bug| fails(bug).is_some()) else {
             without.push(builtin.name);

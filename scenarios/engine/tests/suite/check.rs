@@ -1,8 +1,9 @@
 //! Tests that share a folder of capsules keep out of each other's way.
 
+use crate::load_builtin;
 use squall_engine::check::Check;
 use squall_engine::internal::capsule::Capsule;
-use squall_engine::scenario::{self, Scenario};
+use squall_engine::scenario::Scenario;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 const BUG: &str = "E4";
 
 fn calm() -> Scenario {
-    scenario::parse("calm", raft_kv::find("calm").unwrap().text, &[], &raft_kv::known()).unwrap()
+    load_builtin("calm", &[])
 }
 
 fn empty_folder(name: &str) -> PathBuf {

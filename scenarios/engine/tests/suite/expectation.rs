@@ -1,9 +1,9 @@
 //! How `[expect]` judges a run and the coverage of a sweep.
 
-use crate::load_builtin;
+use crate::{load_body, load_builtin};
 use squall_engine::internal::expectation::*;
 use squall_engine::internal::tally::Tally;
-use squall_engine::scenario::{Scenario, parse};
+use squall_engine::scenario::Scenario;
 use squall_engine::situations::Situation;
 use squall_engine::verdict::{Failure, FailureKind};
 
@@ -38,6 +38,14 @@ fn tally(runs: u64) -> Tally {
     Tally {
         runs,
         ..Tally::default()
+    }
+}
+
+/// A tally that also says in how many of its runs each fault had an effect.
+fn with_effects(runs: u64, runs_with_effect: Vec<u64>) -> Tally {
+    Tally {
+        runs_with_effect,
+        ..tally(runs)
     }
 }
 
@@ -92,35 +100,24 @@ fn what_is_switched_on_is_due_without_being_named() {
 
 #[test]
 fn each_fault_is_due_for_itself() {
-    let text = "schema = \"squall-scenario/1\"\nname = \"two\"\n[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\n\
+    let text = "[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\n\
                     [[fault]]\nkind = \"crash\"\nwhen = \"leader-elected\"\nfor = \"1s\"\nfires = \"1/2\"\n";
-    let two = parse("two", text, &[], &raft_kv::known()).unwrap();
-    let one_strikes = Tally {
-        runs_with_effect: vec![20, 0],
-        ..tally(20)
-    };
+    let two = load_body("two", text);
+    let one_strikes = with_effects(20, vec![20, 0]);
     assert_eq!(
         signatures(&coverage(&two, &one_strikes)),
         ["fault-never-fired/fault-1-crash"]
     );
-    let both = Tally {
-        runs_with_effect: vec![20, 1],
-        ..tally(20)
-    };
+    let both = with_effects(20, vec![20, 1]);
     assert_eq!(signatures(&coverage(&two, &both)), [""; 0]);
 }
 
 #[test]
 fn a_link_that_hardly_loses_anything_may_lose_nothing() {
     let impaired = |loss: &str| {
-        let text = format!(
-            "schema = \"squall-scenario/1\"\nname = \"one\"\n[[fault]]\nkind = \"impair\"\nevery = \"1s\"\nfor = \"1s\"\nloss = \"{loss}\"\n"
-        );
-        let silent = Tally {
-            runs_with_effect: vec![0],
-            ..tally(50)
-        };
-        let found = coverage(&parse("one", &text, &[], &raft_kv::known()).unwrap(), &silent);
+        let text = format!("[[fault]]\nkind = \"impair\"\nevery = \"1s\"\nfor = \"1s\"\nloss = \"{loss}\"\n");
+        let silent = with_effects(50, vec![0]);
+        let found = coverage(&load_body("one", &text), &silent);
         signatures(&found).into_iter().map(str::to_owned).collect::<Vec<_>>()
     };
     assert_eq!(impaired("50%"), ["fault-never-fired/fault-0-impair"]);

@@ -1,8 +1,9 @@
 //! Every kind of evidence under every policy. A cell differs from the sweep's only where its policy says so.
 
+use crate::load_body;
 use squall_engine::internal::judge::{CutOff, Doubt, Evidence, Judgement, Policy, judge};
 use squall_engine::internal::tally::Tally;
-use squall_engine::scenario::{self, Scenario};
+use squall_engine::scenario::Scenario;
 use squall_engine::simulator::{Exposure, FaultClass};
 use squall_engine::verdict::FailureKind;
 use squall_run::run::activity::Counter;
@@ -17,11 +18,6 @@ struct Row {
     rest: Evidence<'static>,
 }
 
-fn parse(more: &str) -> Scenario {
-    let text = format!("schema = 'squall-scenario/1'\nname = 'row'\n{more}");
-    scenario::parse("row", &text, &[], &raft_kv::known()).unwrap()
-}
-
 fn judge_row(change: fn(&mut Row), policy: Policy) -> Judgement {
     let mut tally = Tally {
         runs: 1,
@@ -29,7 +25,7 @@ fn judge_row(change: fn(&mut Row), policy: Policy) -> Judgement {
     };
     tally.exposure = Exposure::of([(FaultClass::Crash, 1)], 0, 0);
     let mut row = Row {
-        scenarios: vec![parse(""); 2],
+        scenarios: vec![load_body("row", ""); 2],
         tallies: vec![tally; 2],
         rest: Evidence::default(),
     };
@@ -115,13 +111,13 @@ fn each_kind_of_evidence_has_one_verdict_but_for_the_policies() {
         ),
         (
             "a goal that every run should meet",
-            |row| row.scenarios[0] = parse("[expect]\nreach = [{ name = 'two-leaders', rate = '100%' }]"),
+            |row| row.scenarios[0] = load_body("row", "[expect]\nreach = [{ name = 'two-leaders', rate = '100%' }]"),
             omitted,
             &[Particular],
         ),
         (
             "a goal that chance may have missed",
-            |row| row.scenarios[0] = parse("[expect]\nreach = [{ name = 'two-leaders', rate = '1/10' }]"),
+            |row| row.scenarios[0] = load_body("row", "[expect]\nreach = [{ name = 'two-leaders', rate = '1/10' }]"),
             Passed,
             &[],
         ),

@@ -1,27 +1,21 @@
 //! Clusters of up to 64 nodes run, replay and shrink.
 
+use crate::{load_body, load_builtin, shrink_within};
 use squall_engine::internal::capsule::Capsule;
-use squall_engine::internal::shrink::{Options, shrink};
 use squall_engine::operation::Operation;
 use squall_engine::run::{RunOptions, run};
-use squall_engine::scenario::{Scenario, parse};
+use squall_engine::scenario::Scenario;
 use squall_run::recovery::keeps_majority;
-use std::sync::atomic::AtomicBool;
-
-fn read(body: &str) -> Scenario {
-    let text = format!("schema = 'squall-scenario/1'\nname = 'large'\n{body}");
-    parse("large", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
-}
 
 fn resized(name: &str, nodes: u16, clients: u16) -> Scenario {
-    let sizes = [("cluster.nodes", nodes), ("workload.clients", clients)];
-    let overrides = sizes.map(|(path, size)| (path.to_owned(), size.to_string()));
-    parse(name, raft_kv::find(name).unwrap().text, &overrides, &raft_kv::known()).unwrap()
+    let (nodes, clients) = (nodes.to_string(), clients.to_string());
+    load_builtin(name, &[("cluster.nodes", &nodes), ("workload.clients", &clients)])
 }
 
 #[test]
 fn faults_name_the_last_of_64_nodes_and_the_capsule_replays() {
-    let scenario = read(
+    let scenario = load_body(
+        "large",
         "cluster.nodes = 64
         time.chaos = '1s'
         workload = { clients = 256, keys = 64, operations = 1 }
@@ -49,9 +43,8 @@ fn faults_name_the_last_of_64_nodes_and_the_capsule_replays() {
 #[test]
 fn a_swarm_keeps_a_large_size() {
     for pairwise in [false, true] {
-        let scenario = read(&format!(
-            "cluster.nodes = 12\ntime.chaos = '1s'\nswarm.pairwise = {pairwise}"
-        ));
+        let body = format!("cluster.nodes = 12\ntime.chaos = '1s'\nswarm.pairwise = {pairwise}");
+        let scenario = load_body("large", &body);
         for seed in 0..3 {
             let capsule = Capsule::of_seed("large", &scenario, seed, None).unwrap();
             assert_eq!(capsule.scenario.cluster.nodes.options(), [12]);
@@ -67,7 +60,10 @@ fn a_swarm_changes_the_members_of_a_cluster_without_room_for_spares() {
 
 #[test]
 fn one_sticky_client_finds_the_leader_among_25() {
-    let scenario = read("cluster.nodes = 25\ntime.chaos = '2s'\nworkload = { clients = 1, sticky = true }");
+    let scenario = load_body(
+        "large",
+        "cluster.nodes = 25\ntime.chaos = '2s'\nworkload = { clients = 1, sticky = true }",
+    );
     for seed in 0..3 {
         let size = Capsule::of_seed("large", &scenario, seed, None).unwrap().size();
         assert!(size.operations > 10, "seed {seed}: {size:?}");
@@ -78,12 +74,7 @@ fn one_sticky_client_finds_the_leader_among_25() {
 fn a_failure_at_25_nodes_shrinks_to_few_within_few_attempts() {
     let bug = raft_kv::bug("E3").unwrap();
     let capsule = Capsule::of_seed("calm", &resized("calm", 25, 50), 0, Some(bug)).unwrap();
-    let options = Options {
-        jobs: 1,
-        time: None,
-        attempts: 10,
-    };
-    let shrunk = shrink(&capsule, &options, &AtomicBool::new(false), &mut ()).unwrap();
+    let shrunk = shrink_within(&capsule, 1, 10).unwrap();
     assert_eq!(shrunk.capsule.signature(), capsule.signature());
     assert!(
         shrunk.after.nodes <= 3 && shrunk.after.clients <= 4,

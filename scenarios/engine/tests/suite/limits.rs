@@ -3,17 +3,17 @@
 //! The oracle shares nothing with the rule. It reads the scenario's text, the faults that a run has counted, and the
 //! actions that it has applied.
 
+use crate::shrink_within;
 use proptest::prelude::*;
 use proptest::sample::{Index, select, subsequence};
 use simulator::{DecisionScope, DecisionSource, Endpoint, FaultAction, FaultClass, Topic};
 use squall_engine::internal::capsule::{Capsule, RunPlan};
 use squall_engine::internal::shrink::edits::{Limits, sample_candidates};
-use squall_engine::internal::shrink::{Options, list_nearby, shrink};
+use squall_engine::internal::shrink::list_nearby;
 use squall_engine::run::{RunOptions, RunReport};
 use squall_engine::scenario::{Scenario, parse};
 use squall_scenario::scenario::{self, Form};
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicBool;
 
 const MS: u64 = 1_000_000;
 const WHOLE: u32 = 1_000_000;
@@ -286,12 +286,7 @@ fn a_shrunk_capsule_keeps_the_settings_that_its_failure_does_not_need() {
     ];
     let scenario = build_overridden(&["partition"], &set);
     let given = Capsule::of_seed("limits", &scenario, 0, Some(raft_kv::bug("E4").unwrap())).unwrap();
-    let options = Options {
-        jobs: 1,
-        time: None,
-        attempts: 300,
-    };
-    let shrunk = shrink(&given, &options, &AtomicBool::new(false), &mut ()).unwrap();
+    let shrunk = shrink_within(&given, 1, 300).unwrap();
     assert!(shrunk.after.events < shrunk.before.events);
     check_settings(&given.scenario, &shrunk.capsule.scenario);
 }

@@ -1,10 +1,10 @@
 //! Tests that the runs near a shrunk capsule find its bug again after the timeouts have changed, and only then.
 
+use crate::{load_builtin, shrink_within};
 use squall_engine::internal::capsule::{Capsule, Outcome, compare};
-use squall_engine::internal::shrink::{Options, list_nearby, shrink};
+use squall_engine::internal::shrink::list_nearby;
 use squall_engine::run::RunOptions;
-use squall_engine::scenario::{Scenario, parse};
-use std::sync::atomic::AtomicBool;
+use squall_engine::scenario::Scenario;
 
 /// Makes the election timeout longer by a half.
 fn slow_down(scenario: &mut Scenario) {
@@ -15,19 +15,12 @@ fn slow_down(scenario: &mut Scenario) {
 
 #[test]
 fn a_bug_that_a_longer_timeout_hides_is_found_nearby_and_the_mended_code_passes() {
-    let text = raft_kv::find("old-messages").unwrap().text;
-    let mut original = parse("old-messages", text, &[], &raft_kv::known()).unwrap();
+    let mut original = load_builtin("old-messages", &[]);
     original.expect.properties.retain(|name| name != "contract");
     let bug = Some(raft_kv::bug("R9").unwrap());
     let mut runs = (0..).map(|seed| Capsule::of_seed("old-messages", &original, seed, bug).unwrap());
     let whole = runs.find(|capsule| capsule.signature().is_some()).unwrap();
-    let options = Options {
-        jobs: 1,
-        time: None,
-        attempts: 400,
-    };
-    let shrunk = shrink(&whole, &options, &AtomicBool::new(false), &mut ());
-    let mut capsule = shrunk.unwrap().capsule;
+    let mut capsule = shrink_within(&whole, 1, 400).unwrap().capsule;
     slow_down(&mut capsule.scenario);
     slow_down(&mut original);
     assert_eq!(
@@ -53,8 +46,7 @@ fn a_bug_that_a_longer_timeout_hides_is_found_nearby_and_the_mended_code_passes(
 
 #[test]
 fn the_runs_are_the_same_each_time_and_fewer_near_a_long_capsule() {
-    let set = [("time.chaos".to_owned(), "500ms".to_owned())];
-    let original = parse("calm", raft_kv::find("calm").unwrap().text, &set, &raft_kv::known()).unwrap();
+    let original = load_builtin("calm", &[("time.chaos", "500ms")]);
     let mut capsule = Capsule::of_seed("calm", &original, 0, None).unwrap();
     let list = |capsule: &Capsule| Vec::from_iter(list_nearby(capsule, None).map(|run| (run.capsule, run.seed)));
     assert_eq!(list(&capsule).len(), 64);

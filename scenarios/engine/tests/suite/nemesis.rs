@@ -1,13 +1,12 @@
 //! Tests that plans are complete and determined by the seed.
 
+use crate::load_body;
 use simulator::{Duration, FaultAction, PlannedFault, Time};
-use squall_engine::scenario;
 use squall_run::nemesis::*;
 use squall_run::setup::Parameters;
 
 fn plan_of(faults: &str, seed: u64) -> Vec<PlannedFault> {
-    let text = format!("schema = \"squall-scenario/1\"\nname = \"test\"\n[cluster]\nnodes = 5\n{faults}");
-    let scenario = scenario::parse("test", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load_body("test", &format!("[cluster]\nnodes = 5\n{faults}"));
     plan(&scenario, &Parameters::new(&scenario, seed), seed)
 }
 

@@ -1,9 +1,7 @@
 //! Each milestone is missed for its own reason, and the failure says which.
 
-use crate::load_builtin;
-use raft_kv::find;
+use crate::{load_builtin, with_bug};
 use squall_engine::run::{RunOptions, run};
-use squall_engine::scenario::parse;
 
 /// Returns the signature and message of the first failure in a few runs with these settings.
 fn failure(name: &str, settings: &[(&str, &str)]) -> Option<(String, String)> {
@@ -21,19 +19,14 @@ fn within_the_usual_bounds_nothing_is_missed() {
 
 #[test]
 fn a_milestone_that_is_not_come_to_is_missed_by_its_name() {
-    let gusts = find("gusts").unwrap();
-    let gusts = parse(gusts.name, gusts.text, &[], &raft_kv::known()).unwrap();
+    let gusts = load_builtin("gusts", &[]);
     for (bug, seed, milestone, why) in [
         ("E16", 6, "elect", "no node leads"),
         ("E18", 16, "elect", "no node leads"),
         ("R2", 0, "converge", "has committed"),
         ("S13", 1, "converge", "entries"),
     ] {
-        let options = RunOptions {
-            bug: Some(raft_kv::bug(bug).unwrap()),
-            ..RunOptions::default()
-        };
-        let failure = run(&gusts, seed, options).failure.expect("nothing moves");
+        let failure = run(&gusts, seed, with_bug(bug)).failure.expect("nothing moves");
         let (signature, message) = (failure.signature, failure.message);
         assert!(
             signature.starts_with(&format!("recovers/{milestone}-")),

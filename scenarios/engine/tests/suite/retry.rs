@@ -1,8 +1,8 @@
 //! What a retry tries, and what it concludes. The runner stands in for changed code, by choosing which runs fail.
 
+use crate::load;
 use squall_engine::internal::capsule::Capsule;
 use squall_engine::internal::retry::{Attempt, EndedAttempt, Finding, Outcome, Retry, retry};
-use squall_engine::scenario;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_run::watchdog::{Cut, Position};
 
@@ -10,8 +10,7 @@ const SCENARIO: &str = "schema = 'squall-scenario/1'\nname = 'short'\ntime.chaos
 
 /// Returns a capsule that has failed, and whose bug is gone.
 fn capture_mended() -> Capsule {
-    let set = [("cluster.nodes".to_owned(), "3".to_owned())];
-    let scenario = scenario::parse("short", SCENARIO, &set, &raft_kv::known()).unwrap();
+    let scenario = load("short", SCENARIO, &[("cluster.nodes", "3")]);
     let capsule = Capsule::of_seed("short.toml", &scenario, 0, raft_kv::bug("E4").ok()).unwrap();
     assert!(capsule.signature().is_some());
     // Through its file, which must have all that a retry needs.

@@ -1,18 +1,11 @@
 //! A screened run ends as the full run of its seed does, unless only a skipped conformance check would fail.
 
-use crate::load_builtin;
+use crate::{load_builtin, with_bug};
 use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario::Scenario;
 use squall_run::run::{Conformance, screen};
 use squall_scenario::parameters::Parameters;
 use std::borrow::Cow;
-
-fn with_bug(id: &str) -> RunOptions {
-    RunOptions {
-        bug: Some(raft_kv::bug(id).unwrap()),
-        ..RunOptions::default()
-    }
-}
 
 fn name_property(report: &RunReport) -> Option<&str> {
     report.failure.as_ref().map(|failure| &*failure.property)

@@ -1,10 +1,10 @@
 //! Tests that a shrunk capsule fails as before, is smaller, and is the same on every machine.
 
-use crate::load_builtin;
-use raft_kv::find;
-use squall_engine::internal::capsule::Capsule;
+use crate::{load, load_builtin, shrink_within};
+use simulator::{DecisionSource, FaultAction, NodeId, Target, Time};
+use squall_engine::internal::capsule::{Capsule, Outcome, ScheduledFault, compare};
 use squall_engine::internal::shrink::*;
-use squall_engine::scenario::parse;
+use squall_engine::run::RunOptions;
 use std::sync::atomic::AtomicBool;
 
 fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
@@ -21,12 +21,7 @@ fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
 }
 
 fn shrunk(capsule: &Capsule, jobs: usize, attempts: u64) -> Shrunk {
-    let options = Options {
-        jobs,
-        time: None,
-        attempts,
-    };
-    shrink(capsule, &options, &AtomicBool::new(false), &mut ()).unwrap_or_else(|error| panic!("{error}"))
+    shrink_within(capsule, jobs, attempts).unwrap_or_else(|error| panic!("{error}"))
 }
 
 #[test]
@@ -130,14 +125,7 @@ fn the_result_does_not_depend_on_the_number_of_threads() {
 #[test]
 fn what_passes_or_has_become_stale_is_not_shrunk() {
     let mut capsule = failing("slow-links", 0, "Q1");
-    let try_it = |capsule: &Capsule| {
-        let options = Options {
-            jobs: 1,
-            time: None,
-            attempts: 5,
-        };
-        shrink(capsule, &options, &AtomicBool::new(false), &mut ()).map(|shrunk| shrunk.after)
-    };
+    let try_it = |capsule: &Capsule| shrink_within(capsule, 1, 5).map(|shrunk| shrunk.after);
     capsule.outcome.signature = Some("linearizable/kv".to_owned());
     assert!(matches!(try_it(&capsule), Err(ShrinkError::Stale { .. })));
     capsule.outcome.signature = None;
@@ -146,7 +134,6 @@ fn what_passes_or_has_become_stale_is_not_shrunk() {
 
 #[test]
 fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
-    use squall_engine::internal::capsule::{Outcome, compare};
     let now = failing("gusts", 21, "S5");
     let edited = |from: &str, to: &str| {
         let mut old = now.clone();
@@ -158,7 +145,7 @@ fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
         }
         old
     };
-    let outcome = |old: &Capsule| compare(old, squall_engine::run::RunOptions::default()).0.outcome;
+    let outcome = |old: &Capsule| compare(old, RunOptions::default()).0.outcome;
     let moved = edited("", "");
     assert_ne!(moved.signature(), now.signature());
     assert_eq!(outcome(&moved), Outcome::Reproduced);
@@ -169,10 +156,9 @@ fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
 
 #[test]
 fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
-    use simulator::{FaultAction, NodeId, Target};
     let mut capsule = failing("slow-links", 0, "Q1");
-    let strike = |target: u16| squall_engine::internal::capsule::ScheduledFault {
-        at: simulator::Time(5),
+    let strike = |target: u16| ScheduledFault {
+        at: Time(5),
         after: 0,
         action: FaultAction::Crash {
             target: Target::Node(NodeId(target)),
@@ -195,8 +181,6 @@ fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
 
 #[test]
 fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
-    use simulator::{FaultAction, NodeId, Time};
-    use squall_engine::internal::capsule::ScheduledFault;
     const MS: u64 = 1_000_000;
     let fault = |(ms, node)| ScheduledFault {
         at: Time(ms * MS),
@@ -213,12 +197,11 @@ fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
 
 #[test]
 fn the_end_of_a_fault_that_was_removed_does_not_stay() {
-    use simulator::{FaultAction, NodeId, Time};
     let mut capsule = failing("lossy-network", 0, "A1");
     let node = NodeId(0);
     let ends = [FaultAction::Restart { node }, FaultAction::Resume { node }];
     for action in ends.clone() {
-        let end = squall_engine::internal::capsule::ScheduledFault {
+        let end = ScheduledFault {
             at: Time(1),
             after: 0,
             action,
@@ -231,7 +214,6 @@ fn the_end_of_a_fault_that_was_removed_does_not_stay() {
 
 #[test]
 fn losses_that_would_leave_no_quorum_do_not_happen() {
-    use simulator::{FaultAction, NodeId, Target};
     let crash = |node| FaultAction::Crash {
         target: Target::Node(NodeId(node)),
         restart_after: None,
@@ -241,7 +223,7 @@ fn losses_that_would_leave_no_quorum_do_not_happen() {
     capsule.bug = None;
     capsule.scenario.end_faults_at(1_000_000_000);
     capsule.run_plan.losses = [2, 0, 1].map(crash).into();
-    let report = capsule.run(squall_engine::run::RunOptions {
+    let report = capsule.run(RunOptions {
         run_plan: true,
         ..Default::default()
     });
@@ -259,9 +241,7 @@ fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_i
         after.events * 20 < before.events && after.faults <= 3,
         "{before:?} {after:?}"
     );
-    let is_at_disk = |strike: &squall_engine::internal::capsule::ScheduledFault| {
-        matches!(strike.action, simulator::FaultAction::CrashAtDisk { .. })
-    };
+    let is_at_disk = |strike: &ScheduledFault| matches!(strike.action, FaultAction::CrashAtDisk { .. });
     assert!(shrunk.capsule.run_plan.faults.iter().any(is_at_disk));
 }
 
@@ -271,15 +251,13 @@ fn settings_that_are_tried_are_ones_that_a_file_may_have() {
     let tried = [edits::sooner_snapshots, edits::quieter, edits::plainer].map(|of| of(&capsule));
     assert!(tried.iter().all(|some| !some.is_empty()));
     for candidate in tried.iter().flatten() {
-        let text = candidate.scenario.to_toml();
-        let read = parse("candidate", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+        let read = load("candidate", &candidate.scenario.to_toml(), &[]);
         assert_eq!(read, candidate.scenario);
     }
 }
 
 #[test]
 fn a_remix_is_a_shorter_legal_run_that_destroys_no_more_than_its_capsule() {
-    use simulator::{DecisionSource, FaultAction};
     let damage = |capsule: &Capsule| -> Vec<_> {
         let actions = capsule.run_plan.faults.iter().map(|fault| &fault.action);
         let destroys = |action: &&FaultAction| matches!(action, FaultAction::Wipe { .. } | FaultAction::Disk { .. });
@@ -288,8 +266,7 @@ fn a_remix_is_a_shorter_legal_run_that_destroys_no_more_than_its_capsule() {
     let (mut damaged, mut fewer_nodes) = (0, 0);
     for name in ["wiped-disks", "lying-disks", "membership-churn", "partial-partition"] {
         let set = [("time.chaos", "6s"), ("workload.clients", "2"), ("cluster.nodes", "5")];
-        let set = set.map(|(key, value)| (key.to_owned(), value.to_owned()));
-        let scenario = parse(name, find(name).unwrap().text, &set, &raft_kv::known()).unwrap();
+        let scenario = load_builtin(name, &set);
         let capsule = Capsule::of_seed(name, &scenario, 1, None).unwrap();
         let limits = edits::Limits::new(&capsule, Some(&scenario));
         let mixer = edits::Mixer::new(&capsule, &limits);

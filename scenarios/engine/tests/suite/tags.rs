@@ -1,13 +1,11 @@
 //! The tags that select scenarios.
 
+use crate::load_builtin;
 use squall_engine::internal::expectation::*;
 
 #[test]
 fn a_scenario_is_tagged_with_what_it_does() {
-    let of = |name: &str| {
-        let builtin = raft_kv::find(name).unwrap();
-        tags(&squall_engine::scenario::parse(name, builtin.text, &[], &raft_kv::known()).unwrap())
-    };
+    let of = |name: &str| tags(&load_builtin(name, &[]));
     let churn = of("membership-churn");
     assert!(churn.contains("membership") && churn.contains("crash"), "{churn:?}");
     let calm = of("calm");

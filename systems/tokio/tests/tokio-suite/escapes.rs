@@ -136,9 +136,8 @@ fn a_task_that_blocks_for_ever_is_named_and_not_shrunk() {
         squall_tokio::spawn(async move { sender.send(()) });
         Ok(receiver.recv()?)
     });
-    let failure = try_sim(sim).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        sim,
         &[
             "unsupported/blocked-thread",
             "called by tokio_suite::escapes::",

@@ -181,6 +181,12 @@ pub(crate) fn assert_has(text: &str, parts: &[&str]) {
     }
 }
 
+/// Asserts that a test fails, and that its report has these parts.
+#[track_caller]
+pub(crate) fn assert_fails(sim: Sim, parts: &[&str]) {
+    assert_has(&try_sim(sim).unwrap_err(), parts);
+}
+
 /// Runs one ignored test of this program, which must pass, and returns what a user would see on standard error.
 pub(crate) fn read_errors_of(test: &str, variables: &[(&str, &str)]) -> String {
     let mut command = std::process::Command::new(std::env::current_exe().unwrap());

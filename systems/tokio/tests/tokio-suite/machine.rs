@@ -148,8 +148,10 @@ fn only_a_host_is_advised_to_take_a_process_of_its_own() {
     async fn start_thread() -> Result<(), Error> {
         Ok(std::thread::Builder::new().spawn(|| ()).map(drop)?)
     }
-    let of_host = try_sim(Sim::new().host("a", start_thread).client("c", forever)).unwrap_err();
-    assert_has(&of_host, &["a real thread", "`Sim::own_processes(true)`"]);
+    assert_fails(
+        Sim::new().host("a", start_thread).client("c", forever),
+        &["a real thread", "`Sim::own_processes(true)`"],
+    );
     let of_client = try_sim(Sim::new().client("c", start_thread)).unwrap_err();
     assert_has(&of_client, &["a real thread"]);
     assert!(!of_client.contains("own_processes"), "{of_client}");

@@ -76,9 +76,8 @@ fn counter(between: Between) -> Sim {
 
 #[test]
 fn a_task_is_interrupted_at_a_free_lock_and_the_story_says_so() {
-    let failure = try_sim(counter(Between::Nothing)).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        counter(Between::Nothing),
         &[
             "lost update",
             "shrunk:",
@@ -92,16 +91,13 @@ fn a_task_is_interrupted_at_a_free_lock_and_the_story_says_so() {
 
 #[test]
 fn requests_pile_up_at_a_busy_process() {
-    assert_has(
-        &try_sim(counter(Between::Yields)).unwrap_err(),
-        &["lost update", "is busy"],
-    );
+    assert_fails(counter(Between::Yields), &["lost update", "is busy"]);
     try_sim(counter(Between::Yields).set("system.task_delays", "0%")).unwrap();
 }
 
 #[test]
 fn blocking_work_takes_time() {
-    assert_has(&try_sim(counter(Between::Blocks)).unwrap_err(), &["lost update"]);
+    assert_fails(counter(Between::Blocks), &["lost update"]);
 }
 
 #[test]
@@ -123,7 +119,7 @@ fn tasks_that_use_no_socket_race_too() {
             Ok(())
         };
         let sim = || Sim::new().client("alice", client);
-        assert_has(&try_sim(sim()).unwrap_err(), &["lost update"]);
+        assert_fails(sim(), &["lost update"]);
         try_sim(sim().set("system.task_delays", "0%")).unwrap();
     }
 }
@@ -140,7 +136,7 @@ fn a_new_task_can_start_late() {
         Ok(())
     };
     let sim = || Sim::new().client("alice", client);
-    assert_has(&try_sim(sim()).unwrap_err(), &["not yet", "is woken"]);
+    assert_fails(sim(), &["not yet", "is woken"]);
     try_sim(sim().set("system.task_delays", "0%")).unwrap();
 }
 

@@ -46,6 +46,6 @@ fn runs_that_prove_too_little_are_inconclusive_as_in_a_sweep() {
             "fault-never-fired/crash",
         ),
     ] {
-        assert_has(&try_sim(sim).unwrap_err(), &[&format!("inconclusive: {signature}")]);
+        assert_fails(sim, &[&format!("inconclusive: {signature}")]);
     }
 }

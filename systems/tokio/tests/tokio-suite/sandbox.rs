@@ -138,10 +138,7 @@ fn a_node_that_ends_its_process_fails_only_its_run() {
             std::process::exit(3)
         })
         .client("alice", forever);
-    assert_has(
-        &try_sim(sim).unwrap_err(),
-        &["process/exited", "exit status: 3", "no configuration"],
-    );
+    assert_fails(sim, &["process/exited", "exit status: 3", "no configuration"]);
 }
 
 #[test]
@@ -150,7 +147,7 @@ fn what_a_node_prints_is_in_the_story() {
         println!("\x1b[32mabout\x1b[0m to fail");
         panic!("failed")
     });
-    assert_has(&try_sim(sim).unwrap_err(), &["printed: about to fail"]);
+    assert_fails(sim, &["printed: about to fail"]);
 }
 
 #[test]
@@ -166,10 +163,7 @@ fn a_panic_hook_of_the_program_hides_no_panic() {
             _ = task.await;
             Ok(())
         };
-        assert_has(
-            &try_sim(Sim::new().client("alice", client)).unwrap_err(),
-            &["unheard", "sandbox.rs:"],
-        );
+        assert_fails(Sim::new().client("alice", client), &["unheard", "sandbox.rs:"]);
     }
 }
 

@@ -61,9 +61,8 @@ fn a_crashed_host_refuses_until_it_restarts_with_what_it_has_synced() {
         Ok(())
     };
     try_sim(tickets(true).client("alice", script)).unwrap();
-    let failure = try_sim(tickets(false).client("alice", script)).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        tickets(false).client("alice", script),
         &["a ticket twice", "crashes tickets.example", "loses what it wrote"],
     );
 }
@@ -83,8 +82,10 @@ fn random_faults_find_what_a_calm_run_does_not() {
     let all = [Fault::Crashes, Fault::Partitions, Fault::Pauses, Fault::Loss];
     try_sim(tickets(true).client("alice", script).faults(all)).unwrap();
     try_sim(tickets(false).client("alice", script)).unwrap();
-    let failure = try_sim(tickets(false).client("alice", script).faults(all)).unwrap_err();
-    assert_has(&failure, &["a ticket twice", "tickets.example crashes"]);
+    assert_fails(
+        tickets(false).client("alice", script).faults(all),
+        &["a ticket twice", "tickets.example crashes"],
+    );
 }
 
 #[test]
@@ -119,12 +120,12 @@ fn a_client_that_hangs_or_fails_fails_the_test_and_so_does_a_host() {
         &["test/bob-hangs", "bob did not finish within 60s"],
     );
     let failing = || async { Err("no luck".into()) };
-    assert_has(
-        &try_sim(tickets(true).client("bob", failing)).unwrap_err(),
+    assert_fails(
+        tickets(true).client("bob", failing),
         &["bob returns the error \"no luck\""],
     );
-    assert_has(
-        &try_sim(Sim::new().host("db", failing).client("bob", forever)).unwrap_err(),
+    assert_fails(
+        Sim::new().host("db", failing).client("bob", forever),
         &["test/db-fails"],
     );
 }
@@ -145,16 +146,13 @@ fn a_test_that_could_check_nothing_is_refused() {
             "latency",
         ),
     ] {
-        assert_has(&try_sim(sim).unwrap_err(), &[words]);
+        assert_fails(sim, &[words]);
     }
     let misspelt = tickets(true).client("bob", || async {
         sim::crash("tickets");
         Ok(())
     });
-    assert_has(
-        &try_sim(misspelt).unwrap_err(),
-        &["scripts.rs", "the test has tickets.example, bob"],
-    );
+    assert_fails(misspelt, &["scripts.rs", "the test has tickets.example, bob"]);
 }
 
 #[test]
@@ -190,16 +188,13 @@ fn random_faults_reach_the_end_of_a_long_test() {
         Ok(())
     };
     let sim = Sim::new().host("server", server).client("alice", client);
-    assert_has(&try_sim(sim.faults([Fault::Crashes])).unwrap_err(), &["restarted late"]);
+    assert_fails(sim.faults([Fault::Crashes]), &["restarted late"]);
 }
 
 #[test]
 fn an_error_is_known_by_the_first_words_of_its_cause() {
     let sim = Sim::new().client("alice", || async { Err("Wrong total: 17".into()) });
-    assert_has(
-        &try_sim(sim).unwrap_err(),
-        &["test/alice-fails-wrong-total alice returns"],
-    );
+    assert_fails(sim, &["test/alice-fails-wrong-total alice returns"]);
 }
 
 #[test]
@@ -215,8 +210,10 @@ fn a_story_tells_of_a_client_that_hangs_up() {
         drop(stream);
         forever().await
     };
-    let failure = try_sim(Sim::new().host("server", server).client("alice", client)).unwrap_err();
-    assert_has(&failure, &["sees alice hang up before its answer"]);
+    assert_fails(
+        Sim::new().host("server", server).client("alice", client),
+        &["sees alice hang up before its answer"],
+    );
 }
 
 #[test]
@@ -245,8 +242,10 @@ fn a_capsule_brings_no_fault_that_the_test_has_given_up() {
 #[test]
 fn a_real_file_is_missing_with_a_reason() {
     let server = || async { Ok(File::open("Cargo.toml").await.map(drop)?) };
-    let failure = try_sim(Sim::new().host("server", server).client("alice", forever)).unwrap_err();
-    assert_has(&failure, &["disk starts empty"]);
+    assert_fails(
+        Sim::new().host("server", server).client("alice", forever),
+        &["disk starts empty"],
+    );
 }
 
 #[test]
@@ -278,7 +277,7 @@ fn a_test_has_up_to_64_hosts() {
         })
     };
     try_sim(with_hosts(64)).unwrap();
-    assert_has(&try_sim(with_hosts(65)).unwrap_err(), &["1 to 64 hosts", "has 65"]);
+    assert_fails(with_hosts(65), &["1 to 64 hosts", "has 65"]);
 }
 
 #[test]
@@ -302,8 +301,7 @@ fn shrinking_keeps_a_fault_switched_off() {
         Ok(())
     };
     let sim = Sim::new().set("system.partial_io", "0%").host("a", host);
-    let failure = try_sim(sim.client("c", client)).unwrap_err();
-    assert_has(&failure, &["shrunk:", "text oops), and panics"]);
+    assert_fails(sim.client("c", client), &["shrunk:", "text oops), and panics"]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Programs that have none of Squall's code in them. This test program stands in for a server.
 
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::{assert_fails, assert_has, try_sim};
 use squall_tokio::sim::Binary;
 use std::io::Write;
 
@@ -85,22 +85,18 @@ fn a_host_can_prepare_its_disk_and_then_become_a_binary() {
 fn a_program_in_c_sees_the_simulated_date_and_its_exit_is_a_finding() {
     let date = Binary::at("/bin/date").arg("+in %Y");
     let sim = Sim::new().set("system.date", "1999-06-01").binary("a", date);
-    let failure = try_sim(sim.client("c", wait_a_second)).unwrap_err();
-    assert_has(&failure, &["exited with code 0", "in 1999"]);
+    assert_fails(sim.client("c", wait_a_second), &["exited with code 0", "in 1999"]);
 }
 
 #[test]
 fn a_binary_that_cannot_start_says_why() {
     let missing = Sim::new().binary("a", Binary::at("/no/such/server"));
-    assert_has(
-        &try_sim(missing.client("c", wait_a_second)).unwrap_err(),
+    assert_fails(
+        missing.client("c", wait_a_second),
         &["unsupported/exec", "cannot start /no/such/server"],
     );
     let shared = Sim::new().host("a", || async { Binary::at("/bin/date").exec() });
-    assert_has(
-        &try_sim(shared.client("c", wait_a_second)).unwrap_err(),
-        &["unsupported/exec", "Sim::binary"],
-    );
+    assert_fails(shared.client("c", wait_a_second), &["unsupported/exec", "Sim::binary"]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! What survives a crash, and when a sync is over.
 
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::{assert_fails, try_sim};
 use squall_tokio::sim::Binary;
 use std::fs::{self, File};
 use std::io::Write;
@@ -33,7 +33,7 @@ fn a_file_of_std_survives_a_crash_only_if_it_was_synced() {
             .client("c", count_across_a_crash)
     };
     try_sim(tickets(true)).unwrap();
-    assert_has(&try_sim(tickets(false)).unwrap_err(), &["a ticket was given twice"]);
+    assert_fails(tickets(false), &["a ticket was given twice"]);
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_reply_that_is_written_before_a_sync_leaves_before_it() {
         .set("disk.sync", "100ms")
         .host("a", host)
         .client("c", count_across_a_crash);
-    assert_has(&try_sim(sim).unwrap_err(), &["a ticket was given twice"]);
+    assert_fails(sim, &["a ticket was given twice"]);
 }
 
 #[test]
@@ -94,8 +94,10 @@ fn a_crash_runs_no_destructor() {
         })
         .await
     };
-    let failure = try_sim(own().host("a", host).client("c", count_across_a_crash)).unwrap_err();
-    assert_has(&failure, &["a ticket was given twice"]);
+    assert_fails(
+        own().host("a", host).client("c", count_across_a_crash),
+        &["a ticket was given twice"],
+    );
 }
 
 #[test]
@@ -118,11 +120,7 @@ fn std_and_tokio_see_one_disk_without_the_real_working_directory() {
         squall_tokio::fs::write("src/deep/id", "1").await?;
         answer_with(async || Ok(fs::read_to_string(fs::canonicalize("src/../src/deep/id")?)?)).await
     };
-    let client = || async {
-        assert_eq!(ask("a").await?, "1");
-        Ok(())
-    };
-    try_sim(own().host("a", host).client("c", client)).unwrap();
+    try_sim(own().host("a", host).client("c", || expect_answer("1"))).unwrap();
 }
 
 #[test]
@@ -156,7 +154,6 @@ while True:
             .binary("a", python)
             .client("c", count_across_a_crash)
     };
-    let failure = try_sim(tickets()).unwrap_err();
-    assert_has(&failure, &["a ticket was given twice", "`disk.range_sync=true`"]);
+    assert_fails(tickets(), &["a ticket was given twice", "`disk.range_sync=true`"]);
     try_sim(tickets().set("disk.range_sync", "true")).unwrap();
 }

@@ -1,7 +1,7 @@
 //! The ways in which a process ends by itself.
 
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::assert_fails;
 
 #[test]
 fn an_exit_is_a_finding_with_a_capsule_and_the_last_words() {
@@ -9,9 +9,8 @@ fn an_exit_is_a_finding_with_a_capsule_and_the_last_words() {
         eprintln!("cannot go on");
         std::process::exit(3)
     });
-    let failure = try_sim(sim).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        sim,
         &[
             "keeps-running/stops",
             "a has stopped",
@@ -24,9 +23,8 @@ fn an_exit_is_a_finding_with_a_capsule_and_the_last_words() {
 
 #[test]
 fn an_abort_is_a_finding() {
-    let failure = try_sim(expect::<u8>("", || std::process::abort())).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        expect::<u8>("", || std::process::abort()),
         &["keeps-running/dies", "its process aborted", ".capsule.json"],
     );
 }
@@ -40,8 +38,10 @@ fn an_overflow_of_a_stack_is_a_finding() {
             std::hint::black_box(descend(depth + 1)) + 1
         }
     }
-    let failure = try_sim(expect("", || Ok(std::thread::spawn(|| descend(0)).join().unwrap()))).unwrap_err();
-    assert_has(&failure, &["keeps-running/dies", "has overflowed its stack"]);
+    assert_fails(
+        expect("", || Ok(std::thread::spawn(|| descend(0)).join().unwrap())),
+        &["keeps-running/dies", "has overflowed its stack"],
+    );
 }
 
 #[test]
@@ -49,8 +49,8 @@ fn a_panic_of_any_thread_is_a_finding_with_its_line() {
     let sim = expect("false", || {
         Ok(std::thread::spawn(|| panic!("in a thread")).join().is_ok())
     });
-    assert_has(
-        &try_sim(sim).unwrap_err(),
+    assert_fails(
+        sim,
         &[
             "panicked at systems/tokio/tests/tokio-suite/processes/endings.rs:",
             "in a thread",
@@ -65,10 +65,7 @@ fn a_panic_of_a_task_is_found_although_the_program_has_replaced_the_hook() {
         _ = squall_tokio::spawn(async { panic!("unheard") }).await;
         Ok(())
     };
-    assert_has(
-        &try_sim(own().host("a", host).client("c", wait_a_second)).unwrap_err(),
-        &["unheard"],
-    );
+    assert_fails(own().host("a", host).client("c", wait_a_second), &["unheard"]);
 }
 
 #[test]
@@ -79,8 +76,5 @@ fn a_host_can_return_an_error_and_command_the_test() {
         Ok(TcpStream::connect("b:7").await.map(drop)?)
     };
     let sim = own().host("a", host).host("b", || answer_with(async || Ok(1)));
-    assert_has(
-        &try_sim(sim.client("c", wait_a_second)).unwrap_err(),
-        &["test/a-fails-connection-refused"],
-    );
+    assert_fails(sim.client("c", wait_a_second), &["test/a-fails-connection-refused"]);
 }

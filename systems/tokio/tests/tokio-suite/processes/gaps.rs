@@ -2,15 +2,17 @@
 
 use super::children::fail_with_script;
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::{assert_fails, assert_has, try_sim};
 use rustix::fs::{XattrFlags, setxattr};
 use squall_tokio::sim::Binary;
 
 #[test]
 fn an_error_right_after_a_call_that_we_lack_is_inconclusive() {
     let host = || async { Ok(setxattr("/tmp", "user.name", b"", XattrFlags::empty())?) };
-    let failure = try_sim(own().host("a", host).client("c", wait_a_second)).unwrap_err();
-    assert_has(&failure, &["unsupported/setxattr", "no extended attributes"]);
+    assert_fails(
+        own().host("a", host).client("c", wait_a_second),
+        &["unsupported/setxattr", "no extended attributes"],
+    );
 }
 
 #[test]
@@ -22,8 +24,10 @@ fn a_later_end_is_a_finding_whose_report_names_the_call() {
         }
         std::process::exit(1)
     };
-    let failure = try_sim(own().host("a", host).client("c", wait_a_second)).unwrap_err();
-    assert_has(&failure, &["keeps-running/stops", "failed its call of `setxattr`"]);
+    assert_fails(
+        own().host("a", host).client("c", wait_a_second),
+        &["keeps-running/stops", "failed its call of `setxattr`"],
+    );
 }
 
 #[test]
@@ -35,8 +39,10 @@ fn a_real_folder_is_named_if_it_is_hidden_and_listed_if_it_is_declared() {
     assert_has(&hidden, &[&format!("hid real folders from it: {path}")]);
 
     let list = Binary::at("/bin/ls").arg(path).reading(path);
-    let listed = try_sim(Sim::new().binary("a", list).client("c", wait_a_second)).unwrap_err();
-    assert_has(&listed, &["exited with code 0", "library"]);
+    assert_fails(
+        Sim::new().binary("a", list).client("c", wait_a_second),
+        &["exited with code 0", "library"],
+    );
 }
 
 #[test]

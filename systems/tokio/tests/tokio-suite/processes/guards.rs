@@ -1,7 +1,7 @@
 //! Nothing that a process does reaches the real machine.
 
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::{assert_fails, try_sim};
 use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -53,16 +53,18 @@ fn a_real_listener_is_out_of_reach() {
     listener.set_nonblocking(true).unwrap();
     let address = listener.local_addr().unwrap();
     let host = move || async move { Ok(std::net::TcpStream::connect(address).map(drop)?) };
-    let failure = try_sim(own().host("a", host).client("c", wait_a_second)).unwrap_err();
-    assert_has(&failure, &["Connection refused"]);
+    assert_fails(
+        own().host("a", host).client("c", wait_a_second),
+        &["Connection refused"],
+    );
     assert!(listener.accept().is_err());
 }
 
 #[test]
 fn what_cannot_be_simulated_is_refused_by_name() {
     let sandbox = expect("", || Ok(std::os::unix::fs::chroot(".").map(|()| "")?));
-    assert_has(
-        &try_sim(sandbox).unwrap_err(),
+    assert_fails(
+        sandbox,
         &[
             "unsupported/chroot",
             "a's call of `chroot` was refused",

@@ -1,7 +1,7 @@
 //! What a process has for itself, and what it learns of its machine.
 
 use super::*;
-use crate::lab::{assert_has, own_nodes, pass, said, say, try_sim};
+use crate::lab::{assert_fails, assert_has, own_nodes, pass, said, say, try_sim};
 use squall_tokio::sim::Host;
 use std::collections::HashSet;
 use std::io::Read;
@@ -13,10 +13,7 @@ use std::time::{Instant, SystemTime};
 fn a_crash_clears_a_static() {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let sim = own().host("a", || answer_with(async || Ok(COUNT.fetch_add(1, Relaxed) + 1)));
-    assert_has(
-        &try_sim(sim.client("c", count_across_a_crash)).unwrap_err(),
-        &["a ticket was given twice"],
-    );
+    assert_fails(sim.client("c", count_across_a_crash), &["a ticket was given twice"]);
 }
 
 #[test]

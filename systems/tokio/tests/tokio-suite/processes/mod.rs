@@ -41,15 +41,17 @@ async fn ask(host: &str) -> Result<String, Error> {
     Ok(text)
 }
 
+/// A client that asks the host `a` once.
+async fn expect_answer(wanted: &'static str) -> Result<(), Error> {
+    assert_eq!(ask("a").await?, wanted);
+    Ok(())
+}
+
 /// A test that passes if `work`, in the host `a`, returns `wanted`.
 fn expect<T: ToString + 'static>(wanted: &'static str, work: fn() -> Result<T, Error>) -> Sim {
-    let client = move || async move {
-        assert_eq!(ask("a").await?, wanted);
-        Ok(())
-    };
     own()
         .host("a", move || answer_with(async move || work()))
-        .client("c", client)
+        .client("c", move || expect_answer(wanted))
 }
 
 async fn count_across_a_crash() -> Result<(), Error> {

@@ -1,7 +1,7 @@
 //! Threads, runtimes and tasks run one at a time, in an order that the seed varies.
 
 use super::*;
-use crate::lab::{assert_has, own_nodes, pass, said, say, try_sim};
+use crate::lab::{assert_fails, own_nodes, pass, said, say, try_sim};
 use squall_tokio::sync::Mutex;
 use std::sync::{Arc, mpsc};
 
@@ -15,11 +15,7 @@ fn a_second_runtime_on_another_thread_serves_clients() {
         server.join().unwrap();
         Ok(())
     };
-    let client = || async {
-        assert_eq!(ask("a").await?, "second");
-        Ok(())
-    };
-    try_sim(own().host("a", host).client("c", client)).unwrap();
+    try_sim(own().host("a", host).client("c", || expect_answer("second"))).unwrap();
 }
 
 #[test]
@@ -32,11 +28,7 @@ fn a_task_can_block_in_place_on_another_and_main_can_spawn_a_local_one() {
             Ok(of_main + of_task + squall_tokio::task::spawn_local(async { 1 }).await?)
         })
     };
-    let client = || async {
-        assert_eq!(ask("a").await?, "3");
-        Ok(())
-    };
-    try_sim(own().host("a", host).client("c", client)).unwrap();
+    try_sim(own().host("a", host).client("c", || expect_answer("3"))).unwrap();
 }
 
 fn race_two_threads() -> Result<String, Error> {
@@ -51,10 +43,7 @@ fn race_two_threads() -> Result<String, Error> {
 #[test]
 fn threads_run_in_order_unless_the_seed_decides_otherwise() {
     try_sim(expect("xy", race_two_threads).set("system.task_delays", "0%")).unwrap();
-    assert_has(
-        &try_sim(expect("xy", race_two_threads).seeds(100)).unwrap_err(),
-        &["\"yx\""],
-    );
+    assert_fails(expect("xy", race_two_threads).seeds(100), &["\"yx\""]);
 }
 
 #[test]
@@ -80,8 +69,10 @@ fn a_task_is_held_up_between_two_awaits_that_need_not_wait() {
         }
         Ok(())
     };
-    let failure = try_sim(own().seeds(100).host("a", host).client("c", client)).unwrap_err();
-    assert_has(&failure, &["an update was lost", "is held up at an await"]);
+    assert_fails(
+        own().seeds(100).host("a", host).client("c", client),
+        &["an update was lost", "is held up at an await"],
+    );
 }
 
 #[test]
@@ -131,7 +122,7 @@ fn a_thread_can_come_between_the_calls_of_another_on_a_file() {
         });
         Ok(std::fs::read("count")?.len())
     });
-    assert_has(&try_sim(sim.seeds(100)).unwrap_err(), &["left: \"1\""]);
+    assert_fails(sim.seeds(100), &["left: \"1\""]);
 }
 
 #[test]

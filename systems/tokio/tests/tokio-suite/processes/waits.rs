@@ -1,7 +1,7 @@
 //! A run that gets stuck says what waits for what.
 
 use super::*;
-use crate::lab::{assert_has, try_sim};
+use crate::lab::assert_fails;
 
 async fn ask_a() -> Result<(), Error> {
     ask("a").await.map(drop)
@@ -21,9 +21,8 @@ fn a_deadlock_of_two_hosts_names_the_lock_and_the_socket() {
         Ok(())
     }
     let sim = own().host("a", || host("b")).host("b", || host("a")).client("c", ask_a);
-    let failure = try_sim(sim).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        sim,
         &[
             "At the end, on a: its main task waits for",
             "bytes from b:7",
@@ -48,9 +47,8 @@ fn a_deadlock_of_threads_names_them() {
         });
         Ok("")
     });
-    let failure = try_sim(sim).unwrap_err();
-    assert_has(
-        &failure,
+    assert_fails(
+        sim,
         &[
             "its main thread waits for the end of its thread",
             "(\"writer\") waits for a mutex",
