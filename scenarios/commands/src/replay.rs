@@ -125,6 +125,10 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts(global);
     let (report, mut result) = one_run::run_and_record(&subject, seed, &args.prepare_outputs(), global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
+    // The seed of a swarm may draw another scenario today than the one that the trace has.
+    if !same && path.is_file() {
+        result.replay = subject::format_command("replay", &args.what);
+    }
     if footer.verdict == "run/unfinished" {
         notice(
             global,

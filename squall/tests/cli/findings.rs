@@ -238,3 +238,23 @@ fn a_lone_number_is_pointed_out_to_be_one_seed() {
     assert!(call(&at, "sweep short.toml --seeds 100", 0).err.contains("0..100"));
     assert!(!call(&at, "sweep short.toml --seeds 100+1", 0).err.contains("0..100"));
 }
+
+#[test]
+fn a_seed_that_has_come_to_draw_another_scenario_is_retried_from_its_trace() {
+    let at = folder("findings-redrawn");
+    fs::write(at.join("short.toml"), format!("{SHORT}[swarm]\n")).unwrap();
+    call(&at, "sweep short.toml --bug E4 --seeds 0..20 --shrink off", 100);
+    let [record] = &list_files(&at)[..] else {
+        panic!("the finding has a record, and no capsule");
+    };
+    let retry = "sweep --failed --shrink off";
+    call(&at, retry, 100);
+    assert_eq!(list_files(&at).len(), 1, "the seed still gives its run");
+
+    // To the retry, this is like a release whose swarm draws in another way.
+    let text = fs::read_to_string(record).unwrap();
+    fs::write(record, text.replace(r#"chaos = \"600ms"#, r#"chaos = \"700ms"#)).unwrap();
+    call(&at, retry, 100);
+    let capsule = fs::read_to_string(record.with_extension("capsule.json")).unwrap();
+    assert_contains(&capsule, &[r#"chaos = \"600ms"#]);
+}

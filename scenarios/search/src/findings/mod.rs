@@ -11,6 +11,7 @@ mod earlier;
 pub mod program;
 pub mod record;
 pub mod retry;
+mod traced;
 
 use crate::campaign::{FailureStatus, KnownFailure, Ledger};
 use crate::error::LoadError;

@@ -277,11 +277,15 @@ impl Record {
         hash(identity.to_string().as_bytes())
     }
 
+    /// Returns whether the run has killed or hung its process.
+    pub(super) fn is_of_process(&self) -> bool {
+        self.signature.starts_with(&format!("{PROCESS}/"))
+    }
+
     /// Gives `subject` the limits that the failure was found with, except those that the command line replaces.
     pub fn restore_limits(&self, subject: &mut Subject, given: GivenLimits) {
         // A run that killed or hung its process needs one of its own, even if its record is too old to have limits.
-        let is_of_process = self.signature.starts_with(&format!("{PROCESS}/"));
-        subject.isolated = given.apply(self.limits.or(is_of_process.then_some(Limits::DEFAULT)));
+        subject.isolated = given.apply(self.limits.or(self.is_of_process().then_some(Limits::DEFAULT)));
         if let Some(millis) = self.stuck_after_ms
             && subject.stuck_after == watchdog::LIMIT_DEFAULT
         {

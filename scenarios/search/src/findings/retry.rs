@@ -2,7 +2,7 @@
 //! campaign's night both do that here. The search itself is `squall_engine::internal::retry`.
 
 use super::record::Record;
-use super::{Findings, StoredFinding, capsule_beside};
+use super::{Findings, StoredFinding, capsule_beside, traced};
 use crate::campaign::FailureStatus;
 use crate::error::LoadError;
 use crate::store::header::identify_code;
@@ -152,6 +152,7 @@ impl Loaded {
 impl Findings<'_> {
     /// Retries a finding, and closes it or opens it again. A new failure that turns up becomes a finding too.
     pub fn retry(self, stored: &StoredFinding, request: RetryRequest<'_>) -> RetryResult {
+        let stored = &self.keep_traced_run(stored, request.system);
         let mut loaded = match load(stored, request, self.notices) {
             Ok(loaded) => loaded,
             Err(error) => return RetryResult::untried(stored, error.to_string()),
@@ -214,6 +215,18 @@ impl Findings<'_> {
             self.set_open(stored, !is_fixed);
         }
         result
+    }
+
+    /// Gives a finding without a capsule that of its trace, if its seed has come to draw another run.
+    fn keep_traced_run(self, stored: &StoredFinding, system: &'static Info) -> StoredFinding {
+        let mut stored = stored.clone();
+        if stored.capsule.is_none()
+            && let Some(capsule) = traced::capture(self.out, &stored.record, system)
+        {
+            let path = capsule_beside(&stored.path);
+            stored.capsule = attempt(self.notices, || self.write(&path, &capsule.to_json())).map(|()| path);
+        }
+        stored
     }
 
     /// Records the run that a capsule gives on the fixed code. While it stays the same, a later night only replays it.
