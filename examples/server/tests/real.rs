@@ -229,7 +229,7 @@ fn garbage_on_the_port_ends_only_its_connection() {
     cluster.send(&[b'{'; 2 << 20]);
     cluster.assert_logged("a line is longer than 1 MiB");
     cluster.send(&[1; 64]);
-    cluster.assert_logged("checksum");
+    cluster.assert_logged("without a greeting");
     assert_eq!(cluster.send(b"{\"get\":\"a\"}\n"), "{\"value\":\"1\"}\n");
 }
 

@@ -143,7 +143,7 @@ fn a_peer_of_release_5_or_earlier_is_refused_with_a_remedy() {
     cluster.assert_logged("without a greeting, as servers before release 5 do: upgrade it");
     let roster = format!(
         r#"{{"id":9,"nodes":{{"9":{{"address":"127.0.0.1:{}","disk":7}}}}}}"#,
-        cluster.ports[1]
+        cluster.ports[0]
     );
     cluster.send(&[b"\xFE", roster.as_bytes(), b"\n"].concat());
     cluster.assert_logged("n9 is ignored: it runs release 5 of the server: upgrade it");

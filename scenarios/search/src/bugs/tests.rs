@@ -126,10 +126,10 @@ fn gated_bugs_that_share_their_runs_are_found_by_the_same_run_as_alone() {
     let open = regated(rung, &["leader-elected", "two-leaders", "entries-truncated"]);
     let shut = regated(rung, &["leader-elected", "members-refused"]);
     let told = |report: &BugReport| (report.trials[0].runs, report.trials[0].found.clone());
-    let shared = measured_in("pairwise", &[open, shut], 90, 1);
+    let shared = measured_in("pairwise", &[open, shut], 300, 1);
     assert!(matches!(told(&shared[0]), (2.., Some(_))), "{shared:?}");
-    assert_eq!(told(&shared[0]), told(&measured_in("pairwise", &[open], 90, 1)[0]));
-    assert_eq!(told(&shared[1]), (90, None));
+    assert_eq!(told(&shared[0]), told(&measured_in("pairwise", &[open], 300, 1)[0]));
+    assert_eq!(told(&shared[1]), (300, None));
 }
 
 #[test]

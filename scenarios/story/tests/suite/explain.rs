@@ -36,7 +36,7 @@ fn list_failures(scenario: &str, name: &str, property: &str, most: usize) -> Vec
         let failure = run_of(scenario, *seed, bug(name), false).failure;
         failure.is_some_and(|failure| failure.property == property)
     };
-    let seeds = (0..60).filter(breaks).take(most);
+    let seeds = (0..100).filter(breaks).take(most);
     let traces: Vec<Trace> = seeds.map(|seed| traced(scenario, seed, bug(name)).0).collect();
     assert!(!traces.is_empty(), "{name} breaks {property} in none of the seeds");
     traces

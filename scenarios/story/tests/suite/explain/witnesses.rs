@@ -97,7 +97,7 @@ fn an_election_and_a_fault_are_not_buried_by_heartbeats_and_more_lines_show_more
     script.beat(100);
     script.exchange(1, "elect", &json!({ "log": 0 }));
     script.beat(200);
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     let told = script.tell(LINES).0;
     let text = story(&told);
     assert!(
@@ -115,7 +115,7 @@ fn a_written_value_is_followed_to_where_it_is_lost() {
     let request = script.step(json!({ "node": 0, "kind": "request", "from": "c0", "message": { "element": 104 } }));
     script.send(request, "copy", &json!({ "all": [104] }), "drop");
     script.exchange(0, "copy", &json!({ "all": [1104] }));
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     script.events.last_mut().unwrap()["operations"] = json!([call]);
     let (told, reported) = script.tell(LINES);
     let trail = "value 104: n0 gets it from c0 (#2); until the failure, the trace does not show it at n1";
@@ -138,7 +138,7 @@ fn a_stale_reply_of_a_service_is_told_as_such_and_echoes_do_not_hide_a_log_line(
     let timer = script.step(json!({ "node": 1, "kind": "timer", "squall:log": log }));
     let body = json!({ "type": "read_ok", "value": 718 });
     script.add(json!({ "node": 1, "kind": "reply", "cause": timer, "from": "seq-kv", "with": body, "holds": 727 }));
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     assert_eq!(
         script.tell(LINES).0.story[0].to_string(),
         "seq-kv answers 718 from an old state (it holds 727); log: THE CAUSE"
@@ -150,7 +150,7 @@ fn an_envelope_is_told_by_what_it_holds() {
     let mut script = Script::default();
     let vote = json!({ "from": 0, "to": 1, "term": 2, "msg_id": 9, "message": { "Vote": { "granted": true } } });
     script.exchange(0, "Envelope", &vote);
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     let text = story(&script.tell(LINES).0);
     assert!(
         text.contains("n1 receives Vote (granted true, term 2) from n0"),
@@ -172,7 +172,7 @@ fn a_refused_write_is_a_witness_if_nobody_else_wrote_the_value_that_was_read() {
             call = script.step(json!({ "client": 0, "kind": "invoke", "operation": operation }));
             script.step(json!({ "client": 0, "kind": "return", "reply": reply }));
         }
-        script.fail(&Value::Null);
+        script.fail(&json!([]));
         script.events.last_mut().unwrap()["operations"] = json!([call]);
         let leads = script.tell(LINES).1.leads;
         let refusal = leads.iter().map(String::as_str).find(|lead| lead.contains("refused"));
@@ -208,7 +208,7 @@ fn a_short_story_is_not_padded_with_the_start_or_with_plain_acknowledgements() {
     let boot = script.add(json!({ "node": 0, "kind": "boot" }));
     script.send(boot, "hello", &json!({}), "deliver");
     script.exchange(0, "store", &json!({}));
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     let text = story(&script.tell(LINES).0);
     assert!(
         text.contains("receives store") && !text.contains("hello") && !text.contains("receives ack"),
@@ -220,7 +220,7 @@ fn a_short_story_is_not_padded_with_the_start_or_with_plain_acknowledgements() {
 #[test]
 fn a_violation_that_is_noticed_in_the_step_of_another_node_names_its_own() {
     let mut script = Script::default();
-    script.fail(&Value::Null);
+    script.fail(&json!([]));
     script.events[0]["node"] = 0.into();
     let (told, reported) = script.tell(LINES);
     assert_eq!(story(&told), "n0 its timer expires: meanwhile n1 violates agree\n");
