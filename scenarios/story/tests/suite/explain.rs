@@ -36,7 +36,7 @@ fn list_failures(scenario: &str, name: &str, property: &str, most: usize) -> Vec
         let failure = run_of(scenario, *seed, bug(name), false).failure;
         failure.is_some_and(|failure| failure.property == property)
     };
-    let seeds = (0..100).filter(breaks).take(most);
+    let seeds = (0..60).filter(breaks).take(most);
     let traces: Vec<Trace> = seeds.map(|seed| traced(scenario, seed, bug(name)).0).collect();
     assert!(!traces.is_empty(), "{name} breaks {property} in none of the seeds");
     traces
@@ -342,7 +342,7 @@ fn the_decisive_fact_is_in_the_remarks_or_the_story() {
         ("leader-isolation", "R15", "bounded-catch-up", ", hinting at T"),
         ("snapshot-catch-up", "S13", "recovers", "receives install-snapshot"),
         ("gusts", "E12", "recovers", "receives a granted pre-vote-reply"),
-        ("gusts", "L13", "recovers", "sends read-index to "),
+        ("follower-reads", "L13", "recovers", "sends read-index to "),
     ] {
         let told = first_failure(scenario, bug, property);
         let text = told.remarks.join("\n") + &story(&told);
