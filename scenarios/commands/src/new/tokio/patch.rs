@@ -21,7 +21,7 @@ const TESTED_TOKIO: &str = "1.55.1";
 
 /// Packages, versions and features that the command line adds below the patch or below common libraries. If the tests
 /// lacked them, `--features cli` would compile all that depends on Tokio a second time.
-const SHARED_FEATURES: [(&str, &str, &[&str]); 6] = [
+const SHARED_FEATURES: [(&str, &str, &[&str]); 7] = [
     ("chrono", "0.4", &["clock"]),
     ("memchr", "2", &["default"]),
     ("num-traits", "0.2", &["std"]),
@@ -29,6 +29,7 @@ const SHARED_FEATURES: [(&str, &str, &[&str]); 6] = [
     ("rustix", "1", &["process", "system", "termios", "use-libc"]),
     ("serde_json", "1", &["alloc"]),
     ("twox-hash", "2", &["xxhash64"]),
+    ("unicode-width", "0.2", &["default"]),
 ];
 
 /// Writes the packages that every simulation has into the folder `local`. Its runs begin at `date` by default.
