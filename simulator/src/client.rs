@@ -3,6 +3,7 @@
 //! A client never crashes and reads true time, so its records form a history. When a client times out, the outcome of
 //! its operation is *unknown*. The client must record this itself, because the world has no notion of operations.
 
+use crate::call::CallFaults;
 use crate::decision::Topic;
 use crate::exposure::Exposure;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
@@ -54,6 +55,7 @@ pub(crate) trait ClientHost<Request> {
     fn now(&self) -> Time;
     fn nodes(&self) -> NodeIds;
     fn exposure(&self) -> &Exposure;
+    fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure);
     fn send(&mut self, from: ClientId, to: NodeId, request: Request, stall: Duration);
     fn set_timer(&mut self, client: ClientId, at: Option<Time>);
     fn stream(&mut self, client: ClientId) -> &mut Stream;
@@ -74,6 +76,10 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
 
     fn exposure(&self) -> &Exposure {
         &self.exposure
+    }
+
+    fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure) {
+        (&mut self.call_faults, &mut self.exposure)
     }
 
     fn send(&mut self, from: ClientId, to: NodeId, request: Q, stall: Duration) {
@@ -135,6 +141,12 @@ impl<'a, C: Client> ClientContext<'a, C> {
     #[doc(hidden)]
     pub fn exposure(&self) -> &Exposure {
         self.host.exposure()
+    }
+
+    /// Returns the faults that wait for calls, and the counts to which a host adds their effects.
+    #[doc(hidden)]
+    pub fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure) {
+        self.host.call_faults()
     }
 
     /// Sends a request to a node.

@@ -98,6 +98,7 @@ classes! {
     Process SlowApply "slow-apply" "delayed tasks of a process, such as applying committed entries";
     Network ImpairedLink "impaired-link"
         "messages lost, delayed or dropped because their link was impaired for a while";
+    Process Call "call" "calls of real programs that have got an error, a kill, a hold or a lost or late message";
 }
 
 impl FaultClass {
@@ -193,7 +194,8 @@ impl Exposure {
     }
 
     #[inline]
-    pub(crate) fn add(&mut self, class: FaultClass) {
+    #[doc(hidden)]
+    pub fn add(&mut self, class: FaultClass) {
         self.counts[class as usize] += 1;
     }
 

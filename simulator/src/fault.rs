@@ -14,6 +14,7 @@ pub use check::FaultError;
 pub use description::{Description, Hazard};
 pub use target::{HoldFilter, OneWay, Target};
 
+use crate::call::{CallOrder, Strike};
 use crate::digest::Stamp;
 use crate::disk::{DiskFault, FaultAim};
 use crate::exposure::Domain::{Clock, Disk, Network, Process};
@@ -251,6 +252,10 @@ pub enum FaultAction {
     Stop(Stop),
     /// Has a node's supervisor hold the thread that has last reached a situation. No action ends the hold.
     HoldThread(ThreadHold),
+    /// Has the host of real programs strike one call. This is no event of the world.
+    Call(Box<Strike>),
+    /// Has that host wait for calls that match a pattern. A run plan has the strikes that this has led to in its place.
+    AwaitCall(Box<CallOrder>),
     /// Restarts a crashed process from its disk. Skipped if the node is up or retired.
     Restart {
         /// The node to restart.
@@ -388,6 +393,15 @@ describe_actions! {
         ..Description::new(Process, "stop")
     },
     Self::HoldThread(_) => Description::new(Process, "hold-thread"),
+    Self::Call(_) => Description {
+        evidence: &[FaultClass::Call],
+        ..Description::new(Process, "call")
+    },
+    Self::AwaitCall(_) => Description {
+        sort: "call",
+        evidence: &[FaultClass::Call],
+        ..Description::new(Process, "await-call")
+    },
     Self::Restart { .. } => Description::end(Process, "restart"),
     Self::Pause { .. } => Description::lasting(Process, "pause", &[FaultClass::Pause]),
     Self::Resume { .. } => Description::end(Process, "resume"),
@@ -727,7 +741,8 @@ impl FaultAction {
             }
             Self::Network { config } => stamp_network(config, stamp),
             Self::Disk { fault, .. } => fault.stamp(stamp),
-            Self::Heal => {}
+            // The host folds in each strike as it hits.
+            Self::Heal | Self::Call(_) | Self::AwaitCall(_) => {}
         }
     }
 }

@@ -16,6 +16,7 @@ mod streams;
 mod volume;
 mod work;
 
+use crate::call::CallFaults;
 use crate::clock::Clock;
 use crate::config::WorldConfig;
 use crate::decision::{DecisionScope, DecisionSource, Decisions, Topic};
@@ -217,6 +218,7 @@ pub(crate) struct Kernel<M, Q, R> {
     clock_decisions: Decisions,
     /// The faults applied so far, if decisions are recorded.
     pub applied: Option<Vec<Applied>>,
+    pub call_faults: Box<CallFaults>,
     pub exposure: Exposure,
     pub digester: Digester,
     pub trace: Recorder,
@@ -311,6 +313,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             fault_stream: stream(StreamName::Faults),
             clock_decisions,
             applied: (config.chance != DecisionSource::Drawn).then(Vec::new),
+            call_faults: Box::default(),
             exposure: Exposure::default(),
             digester: Digester::new(),
             trace,

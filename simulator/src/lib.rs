@@ -27,6 +27,7 @@
 //! | draw, record and replay random decisions | [`Stream`], [`Decisions`] |
 //! | tell two runs apart, or see each event and its cause | [`Digest`], [`trace`] |
 
+mod call;
 mod client;
 mod clock;
 mod condition;
@@ -85,7 +86,7 @@ pub mod internal {
     macro_rules! share {
         ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
     }
-    share! { condition decision delays disk exposure fault process pulse supervisor volume }
+    share! { call condition decision delays disk exposure fault process pulse supervisor volume }
 
     pub use crate::step::Traffic;
     pub use simulator_trace as trace;

@@ -3,10 +3,13 @@
 //! A process is a plain state machine. It never blocks and reads only its arguments. Each context method takes effect
 //! on the world's queue immediately; `kernel` implements the effects.
 
+use crate::call::CallFaults;
 use crate::digest::Stamp;
 use crate::disk::{DiskError, DiskImage, FileId, SyncToken};
+use crate::exposure::Exposure;
 use crate::file::File;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
+use crate::kernel::FiredCrash;
 use crate::kernel::Kernel;
 use crate::latency::Latency;
 use crate::random::Stream;
@@ -209,6 +212,21 @@ impl<'a, P: Process> Context<'a, P> {
     #[doc(hidden)]
     pub fn has_lost_power(&self) -> bool {
         self.kernel.fired_crash.is_some() || matches!(self.kernel.halt, Some(Halt::DiskFull { .. }))
+    }
+
+    /// Returns the faults that wait for calls, and the counts to which a host adds their effects.
+    #[doc(hidden)]
+    pub fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure) {
+        (&mut self.kernel.call_faults, &mut self.kernel.exposure)
+    }
+
+    /// Cuts this node's power for a host's strike. Nothing that the node does in the rest of the event has an effect.
+    #[doc(hidden)]
+    pub fn cut_power(&mut self, restart_after: Duration) {
+        self.kernel.fired_crash.get_or_insert(FiredCrash {
+            node: self.node,
+            restart_after: Some(restart_after),
+        });
     }
 
     /// Puts a file system on this node's disk, unless it has one, and returns the drive below it.

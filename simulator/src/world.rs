@@ -112,15 +112,20 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let recorder = sink.map_or_else(|| Recorder::new(config.trace, config.max_trace), Recorder::to);
         let mut kernel = Kernel::new(&config, nodes.len() as u16, clients.len() as u16, recorder);
         kernel.set_disk_model(model);
+        let mut fired = vec![None; config.plan.len()];
         for (index, fault) in config.plan.iter().enumerate() {
-            kernel.schedule(fault.at, Event::Planned { index: index as u32 });
+            if kernel.call_faults.adopt(fault.at, &fault.action) {
+                fired[index] = Some(Ok(()));
+            } else {
+                kernel.schedule(fault.at, Event::Planned { index: index as u32 });
+            }
         }
         let hosts = nodes.into_iter().map(|config| Host { config, process: None }).collect();
         let mut world = Self {
             kernel,
             hosts,
             clients,
-            fired: vec![None; config.plan.len()],
+            fired,
             plan: config.plan,
             aims: LiteMap::new(),
             plan_active: true,

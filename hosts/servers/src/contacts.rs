@@ -1,5 +1,7 @@
 //! Which servers have had to do with other programs. The outage of one that has not excuses nobody.
 
+use crate::file::{File, Process};
+use simulator::NodeId;
 use squall_linux::{Contact, JobId};
 use std::collections::BTreeSet;
 
@@ -24,6 +26,14 @@ impl Contacts {
             }
             Contact::Other => self.involved.extend(server),
         }
+    }
+
+    /// Returns the process of a node that has bound a TCP port.
+    pub(crate) fn find_listener<'f>(&self, file: &'f File, node: NodeId, port: u16) -> Option<&'f Process> {
+        let mut processes = (0..).zip(&file.processes);
+        let found =
+            processes.find(|(job, process)| process.nodes.contains(&node) && self.bound.contains(&(*job, port)));
+        found.map(|(_, process)| process)
     }
 
     /// Returns whether another program can miss a server that is down. None can if the server has only listened, and

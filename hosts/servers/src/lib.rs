@@ -8,6 +8,7 @@
 //! | `file` | what a system file says, and its mistakes |
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
+//! | `identifiers` | a path or a key without its numbers |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
 //! | `basis`, `endings`, `contacts` | what a pass rests on, the failures of programs, and who calls whom |
@@ -15,6 +16,7 @@
 //! | `loops`, `races` | starting a run again for an endless loop, and what holds have covered |
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
+//! | `calls` | the calls that programs make, and the faults that strike them |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
@@ -35,6 +37,7 @@ cfg_select! {
         mod basis;
         mod binding;
         mod boot;
+        mod calls;
         mod client_machine;
         mod compose;
         mod contacts;
@@ -45,6 +48,7 @@ cfg_select! {
         mod endings;
         mod file;
         mod functions;
+        mod identifiers;
         mod loose_json;
         mod loops;
         mod machine;

@@ -3,7 +3,7 @@
 //! Machines cannot wake each other, so one that waits looks here again [after a while](LOOK_EVERY). That works alike in
 //! the world of a boot and in a run that starts under faults.
 
-use crate::file::{File, Step, Test};
+use crate::file::{File, Process, Step, Test};
 use simulator::{Duration, NodeId};
 use squall_linux::JobId;
 use std::collections::BTreeSet;
@@ -44,6 +44,16 @@ impl Order {
             }
             Step::Test(place) => self.ended.contains(&place),
         }
+    }
+
+    /// Returns each process that is not ready now, with its node and its job.
+    pub(crate) fn list_unready<'f>(&self, file: &'f File) -> Vec<(NodeId, JobId, &'f Process)> {
+        let mut unready = Vec::new();
+        for (job, process) in (0..).zip(&file.processes) {
+            let nodes = process.nodes.iter().filter(|node| !self.ready.contains(&(**node, job)));
+            unready.extend(nodes.map(|node| (*node, job, process)));
+        }
+        unready
     }
 
     /// Returns a number that grows with the first start of each process, and with the end of each test.

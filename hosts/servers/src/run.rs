@@ -389,6 +389,7 @@ impl HostedCluster for Run {
         let record = self.setup.record();
         record.watches.count(self.setup.file, &self.setup.scenario, counts);
         record.count(counts);
+        self.setup.calls().count(counts);
         if record.is_at_rest {
             mix::count(&self.setup.scenario, counts);
         }

@@ -1,5 +1,6 @@
 //! What the machines of one run share.
 
+use crate::calls::Calls;
 use crate::file::{File, Names};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
@@ -32,6 +33,7 @@ pub(crate) struct Setup {
     /// Whether the user wants all lines on standard error.
     pub prints: bool,
     record: RefCell<Record>,
+    calls: RefCell<Calls>,
     /// The ends of single processes since the boot.
     pub restarts: RefCell<Vec<Restart>>,
 }
@@ -57,6 +59,7 @@ impl Setup {
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
             record: RefCell::default(),
+            calls: RefCell::default(),
             restarts: RefCell::default(),
         }
     }
@@ -140,5 +143,9 @@ impl Setup {
 
     pub(crate) fn record(&self) -> RefMut<'_, Record> {
         self.record.borrow_mut()
+    }
+
+    pub(crate) fn calls(&self) -> RefMut<'_, Calls> {
+        self.calls.borrow_mut()
     }
 }

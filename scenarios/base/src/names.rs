@@ -48,6 +48,9 @@ pub const UNSUPPORTED: &str = "unsupported";
 /// A field `nanoseconds` may say for how long.
 pub const DISTURBANCE: &str = "disturbance";
 
+/// The kind of event with which a host tells of a strike at a call. It has the fields `call`, `do` and `name`.
+pub const CALL_STRUCK: &str = "call-struck";
+
 /// The event in which a real server enters the function of a situation. Its fields are `process` and `function`.
 pub const FUNCTION_ENTERED: &str = "function-entered";
 

@@ -74,6 +74,13 @@ pub enum Counter {
     Awaited,
     /// Those of them in which it has.
     Happened,
+    /// How often real programs have made a call during the faults. [`CallRow`](crate::call_table::CallRow) reads this
+    /// counter and the next two.
+    CallMade,
+    /// How often a call has got a kind of answer.
+    CallAnswered,
+    /// How often a call has been given an effect. The count is 0 for a pair that was only met.
+    CallStruck,
 }
 
 /// Something that a pass of real servers rests on.

@@ -43,6 +43,7 @@ pub mod verdict;
 // - `binding` and `shorthands` bring the command line's options for a system into its scenarios.
 #[doc(hidden)]
 pub mod binding;
+pub mod call_table;
 pub mod nemesis;
 pub mod optimisation;
 pub mod panics;

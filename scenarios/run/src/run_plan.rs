@@ -80,6 +80,7 @@ impl RunPlan {
                 plan.losses.push(action);
             }
         }
+        plan.add_strikes(&world.call_faults().struck);
         // Scripted commands are already in the scenario.
         for id in world.clients() {
             let actor = world.client(id);
@@ -91,6 +92,14 @@ impl RunPlan {
         }
         plan.set_decisions(world.decisions());
         plan
+    }
+
+    /// Adds the strikes at calls, each before the other faults of its instant.
+    fn add_strikes(&mut self, strikes: &[PlannedFault]) {
+        for PlannedFault { at, action } in strikes.iter().rev().cloned() {
+            let place = self.faults.partition_point(|fault| fault.at < at);
+            self.faults.insert(place, ScheduledFault { at, after: 0, action });
+        }
     }
 
     /// Keeps the decisions that a replay needs. Apart from [`of`](Self::of), which every system's crate compiles.

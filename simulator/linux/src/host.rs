@@ -2,6 +2,7 @@
 
 use crate::crash::{Death, ProcessInfo};
 use crate::fs::observation::Observation;
+use crate::intercept::{Access, Interference};
 use crate::job::{Channel, JobId};
 use crate::loops::Loop;
 use serde_json::{Value, json};
@@ -71,6 +72,14 @@ pub trait Host {
 
     /// Learns that something [drawn](crate::Kernel::draw_races) has struck.
     fn note_injection(&mut self, _injection: Injection) {}
+
+    /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
+    fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
+        None
+    }
+
+    /// Learns of an access that a job does not get to make, because it is [about to be killed](Interference::Kill).
+    fn note_prevented(&mut self, _job: JobId, _access: Access<'_>) {}
 
     /// Learns that a thread still computes, and that the kernel's own limit is watching it.
     fn note_computing(&mut self) {}

@@ -69,6 +69,8 @@ pub(crate) struct Job {
     input: Option<PipeEnd>,
     is_spared: bool,
     shutdown: Option<Shutdown>,
+    /// Whether it has made the call after which its host wants to kill it.
+    is_struck: bool,
 }
 
 /// The jobs of a node. Other modules can look at a job, but only this one can change it.
@@ -111,6 +113,7 @@ impl Job {
             input: self.input.as_ref().map(|input| input.copy(copier)),
             is_spared: self.is_spared,
             shutdown: self.shutdown.clone(),
+            is_struck: self.is_struck,
         }
     }
 }
@@ -194,6 +197,7 @@ impl Kernel {
             command: Some(command),
             input,
             shutdown: None,
+            is_struck: false,
         };
         self.jobs.running.insert(id, job);
         Ok(())
@@ -247,6 +251,17 @@ impl Kernel {
         let job = self.processes.find(pid).and_then(|process| process.job);
         job.and_then(|id| self.jobs.running.get(&id))
             .is_some_and(|job| job.is_spared)
+    }
+
+    pub(crate) fn note_strike(&mut self, pid: Pid) {
+        if let Some(job) = self.processes[pid].job.and_then(|id| self.jobs.running.get_mut(&id)) {
+            job.is_struck = true;
+        }
+    }
+
+    /// Returns whether a job has made the call after which it is to be [killed](crate::Interference::Kill).
+    pub fn is_struck(&self, id: JobId) -> bool {
+        self.jobs.running.get(&id).is_some_and(|job| job.is_struck)
     }
 
     /// Returns whether a job runs.

@@ -25,6 +25,7 @@
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
 //! | `copy` | copying a kernel with its processes |
 //! | `host`, `crash` | what a host is told, and which signals mean a crash |
+//! | `intercept` | the calls at which a host may inject a fault |
 //! | `gaps`, `report` | what a node has found missing, and what it waits for |
 //! | `core_file` | a process as a file for a debugger |
 //!
@@ -45,6 +46,7 @@ mod fs;
 mod futex;
 mod gaps;
 mod host;
+mod intercept;
 mod job;
 mod kernel;
 mod launcher;
@@ -70,6 +72,7 @@ pub use fs::observation::{Fact, Observation};
 pub use fs::real::is_in_system_folder;
 pub use gaps::{Gap, Suspicion};
 pub use host::{Contact, Destination, End, Host, HypercallReply, Injection, Limit, Reached};
+pub use intercept::{Access, CallError, FileOperation, Interference, StreamEnd};
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};

@@ -7,6 +7,7 @@ use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::locks::Lock;
 use crate::futex::FutexKey;
+use crate::intercept::Interference;
 use crate::loops::Looping;
 use crate::outcome::Answer;
 use crate::process::Pid;
@@ -85,6 +86,8 @@ pub(crate) struct Progress {
     pub moved: usize,
     /// The file on which it waits. As on Linux, closing the descriptor does not take that away from it.
     pub file: Option<(Fd, Rc<OpenFile>)>,
+    /// What its host has done to it, if that matters when it returns.
+    pub interference: Option<Interference>,
 }
 
 /// What a thread has asked of the scheduler. It only reads back.

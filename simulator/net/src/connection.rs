@@ -339,7 +339,8 @@ impl Connection {
         len > 0 && is_awaited.load(Relaxed) && is_awaited.swap(false, Relaxed)
     }
 
-    fn measure_written(&self) -> u64 {
+    /// Returns how many bytes the program has written.
+    pub fn measure_written(&self) -> u64 {
         self.kept + self.outgoing.len() as u64
     }
 
@@ -549,7 +550,7 @@ impl Connection {
             self.append(&next);
         }
         let added = self.incoming.len() - before;
-        if self.held > 0 {
+        if self.held_until.is_some() {
             // Bytes stay in order, so new ones wait behind those that are held.
             self.held += added;
         } else if let Some(cut) = cut

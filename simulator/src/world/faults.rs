@@ -52,6 +52,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Panics if [`FaultAction::check`] rejects the action for this world.
     pub fn apply(&mut self, fault: impl Into<AimedAction>) -> Step {
         let AimedAction { action, aim } = fault.into();
+        if self.kernel.call_faults.adopt(self.kernel.now, &action) {
+            let step = self.record(None, "squall:await-call", StepKind::Reconfigured, || describe(&action));
+            self.kernel.current = 0;
+            return step;
+        }
         let Shift { skipped, planned, .. } = *self.shift();
         let events = self.in_this_instant - skipped;
         let step = self.apply_action(&action, aim, if events == 0 { 0 } else { events + planned });

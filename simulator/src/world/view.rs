@@ -1,6 +1,7 @@
 //! Methods for inspecting a world between steps.
 
 use super::World;
+use crate::call::CallFaults;
 use crate::client::ClientOf;
 use crate::clock::Clock;
 use crate::decision::Decisions;
@@ -218,6 +219,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// [`DecisionSource::Drawn`](crate::DecisionSource::Drawn).
     pub fn decisions(&self) -> Decisions {
         self.kernel.decisions()
+    }
+
+    /// Returns the faults that wait for calls of real programs, and those that have hit one.
+    #[doc(hidden)]
+    pub fn call_faults(&self) -> &CallFaults {
+        &self.kernel.call_faults
     }
 
     /// Returns the faults applied so far, in order, excluding skipped ones. Empty with

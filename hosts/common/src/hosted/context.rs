@@ -4,8 +4,9 @@ use crate::linux;
 use crate::network::{self, Wired};
 use crate::stalls::Stalls;
 use serde_json::{Value, json};
+use simulator::internal::call::CallFaults;
 use simulator::trace::LogLevel;
-use simulator::{Client, ClientContext, Context, Endpoint, Exposure, LocalTime, Stream, Time};
+use simulator::{Client, ClientContext, Context, Duration, Endpoint, Exposure, LocalTime, Stream, Time};
 use squall_base::names::DISTURBANCE;
 use squall_fs::{Controller, Device};
 use squall_linux::Reading;
@@ -54,6 +55,14 @@ pub trait MachineContext {
     /// Returns the effects that the run's faults have had so far. Only a client may know them.
     fn exposure(&self) -> Option<&Exposure> {
         None
+    }
+
+    /// Returns the faults that wait for calls, and the counts to which their effects are added.
+    fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure);
+
+    /// Cuts the power of a node. Nothing that it does in the rest of the event has an effect.
+    fn cut_power(&mut self, _restart_after: Duration) {
+        unreachable!("only a node has a power supply");
     }
 
     /// Adds a line to the story.
@@ -128,6 +137,14 @@ impl<P: Wired> MachineContext for NodeMachineContext<'_, '_, P> {
     fn has_lost_power(&self) -> bool {
         self.ctx.has_lost_power()
     }
+
+    fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure) {
+        self.ctx.call_faults()
+    }
+
+    fn cut_power(&mut self, restart_after: Duration) {
+        self.ctx.cut_power(restart_after);
+    }
 }
 
 /// The context of a client, whose clock shows the true time.
@@ -187,6 +204,10 @@ impl<C: Client<Request = Packet>> MachineContext for ClientMachineContext<'_, '_
 
     fn exposure(&self) -> Option<&Exposure> {
         Some(self.ctx.exposure())
+    }
+
+    fn call_faults(&mut self) -> (&mut CallFaults, &mut Exposure) {
+        self.ctx.call_faults()
     }
 }
 

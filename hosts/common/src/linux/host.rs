@@ -8,8 +8,8 @@ use simulator::{Endpoint, Stream};
 use squall_engine::internal::real_files;
 use squall_fs::{Controller, Device};
 use squall_linux::{
-    Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, JobId, Observation, ProcessInfo,
-    Reached,
+    Access, Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, Interference, JobId,
+    Observation, ProcessInfo, Reached,
 };
 use squall_net::packet::Packet;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -75,6 +75,14 @@ pub trait Owner {
 
     /// Learns that a fault which the kernel has drawn has struck.
     fn note_injection(&mut self, _injection: Injection) {}
+
+    /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
+    fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
+        None
+    }
+
+    /// Learns of an access that a job does not get to make, because it is about to be killed.
+    fn note_prevented(&mut self, _job: JobId, _access: Access<'_>) {}
 
     /// Answers a message from the owner's own code in a process that belongs to no job.
     fn answer_hypercall(&mut self, _message: &[u8]) -> HypercallReply {
@@ -173,6 +181,14 @@ impl Host for EventHost<'_> {
 
     fn note_injection(&mut self, injection: Injection) {
         self.owner.note_injection(injection);
+    }
+
+    fn intercept(&mut self, job: JobId, access: Access<'_>) -> Option<Interference> {
+        self.owner.intercept(job, access)
+    }
+
+    fn note_prevented(&mut self, job: JobId, access: Access<'_>) {
+        self.owner.note_prevented(job, access);
     }
 
     fn note_computing(&mut self) {

@@ -31,6 +31,7 @@ pub(crate) use situations::Function;
 use regex_lite::Regex;
 use simulator::NodeId;
 use squall_base::plain;
+use squall_hosting::workload::Durability;
 use squall_linux::Mounts;
 use squall_run::situations::Sometimes;
 use squall_scenario::scenario::{Place, ScenarioError};
@@ -119,6 +120,12 @@ pub(crate) enum Phase {
 }
 
 impl File {
+    /// Returns whether the built-in scenarios kill its processes. Any server must come back after a kill, and the check
+    /// of the history knows what it may have lost. A test that relies on a gentle stop does not.
+    pub(crate) fn may_be_killed(&self, durability: Durability) -> bool {
+        durability != Durability::Stop || self.tests.is_empty()
+    }
+
     /// Returns the processes of a node, each with its place in the file.
     pub(crate) fn list_processes(&self, node: NodeId) -> impl Iterator<Item = (usize, &Process)> {
         let all = self.processes.iter().enumerate();

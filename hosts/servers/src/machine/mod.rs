@@ -237,6 +237,12 @@ impl Machine {
         self.jobs.get(&id).is_some_and(|job| job.is_ready)
     }
 
+    /// Sends `SIGTERM` to a running job.
+    pub(crate) fn terminate(&mut self, id: JobId) {
+        self.kernel.terminate_job(id);
+        self.jobs.get_mut(&id).expect("the job runs").is_stopping = true;
+    }
+
     pub(crate) fn kill(&mut self, id: JobId, context: &mut dyn MachineContext) {
         let (kernel, mut owner) = self.split(context);
         kernel.kill_job(id, &mut owner);

@@ -3,6 +3,7 @@
 use super::forbidden::{Evidence, Sighting, is_forbidden};
 use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
+use crate::calls::{Party, Stage};
 use crate::disk::IdealDisk;
 use crate::file::{Process, Readiness};
 use crate::setup::Setup;
@@ -17,7 +18,7 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Channel, Contact, Injection, JobId, Observation, Reached};
+use squall_linux::{Access, Channel, Contact, Injection, Interference, JobId, Observation, Reached};
 use squall_net::packet::{Body, Packet};
 use squall_run::binding;
 use squall_run::verdict::{Failure, FailureKind};
@@ -42,6 +43,8 @@ pub(super) struct Job {
     process: Option<&'static Process>,
     writes_replies: bool,
     pub is_ready: bool,
+    /// Whether it has had `SIGTERM`.
+    pub is_stopping: bool,
     /// For each channel, what it has written after its last line feed.
     unfinished: [Vec<u8>; 3],
 }
@@ -58,6 +61,7 @@ impl Job {
             process,
             writes_replies,
             is_ready,
+            is_stopping: false,
             unfinished: Default::default(),
         }
     }
@@ -273,6 +277,27 @@ impl Owner for EventOwner<'_> {
         let mut record = self.setup.record();
         record.incidents.inject(races::name(injection));
         record.reach_of_holds.note(injection);
+    }
+
+    fn intercept(&mut self, id: JobId, access: Access<'_>) -> Option<Interference> {
+        let at = self.me;
+        let job = self.job(id);
+        let party = Party {
+            at,
+            job: id,
+            name: job.name,
+            process: job.process,
+            stage: match (job.is_stopping, job.is_ready) {
+                (true, _) => Stage::Stopping,
+                (false, true) => Stage::Serving,
+                (false, false) => Stage::Starting,
+            },
+        };
+        self.setup.calls().intercept(party, access, self.setup, self.context)
+    }
+
+    fn note_prevented(&mut self, id: JobId, access: Access<'_>) {
+        self.setup.calls().note_prevented(self.me, id, access);
     }
 
     fn note_function(&mut self, id: JobId, function: usize) -> Reached {

@@ -6,6 +6,7 @@
 mod http;
 mod postgres;
 mod redis;
+pub(crate) mod requests;
 #[cfg(test)]
 mod tests;
 
@@ -42,7 +43,7 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
 }
 
 /// Returns the text of a packet, which is empty if nothing in it can be read.
-fn read(bytes: &[u8]) -> String {
+pub(crate) fn read(bytes: &[u8]) -> String {
     let bytes = &bytes[..bytes.len().min(READ_BYTES_MAX)];
     let messages = http::read(bytes)
         .or_else(|| http::read_chunks(bytes))

@@ -282,6 +282,23 @@ impl Episodes<'_> {
         }
     }
 
+    /// Stops processes gently in the second half of the fault phase, so that the calls of a shutdown and of an outage
+    /// come by. The first outage is long enough for the others to miss the process, which each `turn` is another.
+    pub(super) fn stop_in_background(&mut self, turn: u64) {
+        let chaos = self.scenario.time.chaos_ns;
+        let outage = exactly(self.count_elections(150).min(round(chaos / 8)));
+        let processes = self.file.processes.iter().cycle();
+        let victims = processes.skip((turn % self.file.processes.len() as u64) as usize);
+        for ((tenths, lasts), process) in [(5, outage), (7, OUTAGE_SHORT), (8, OUTAGE_SHORT)]
+            .into_iter()
+            .zip(victims)
+        {
+            let mut target = Signalling::new(Target::Any, StopSignal::Term);
+            target.process = Some(&process.name);
+            self.add(Group::Plain, round(chaos / 10 * tenths), stop(target, lasts, Some(1)));
+        }
+    }
+
     /// Stops processes, which leaves the page cache. So a system that syncs late loses nothing by it.
     fn add_stop(&mut self, group: Group, at: u64, target: Target, lasts: DurationRange) {
         // A limit of all nodes would count for the scenario's crashes too.

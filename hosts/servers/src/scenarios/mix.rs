@@ -4,7 +4,8 @@
 //! server, and most have `episodes` beside the scenario's own faults. A key that the user has set is left alone.
 
 use super::episodes::Episodes;
-use super::{CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, round, stretch};
+use super::{CALLS, CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, round, stretch};
+use crate::calls::{SHAPES, Shape};
 use crate::file::File;
 use crate::settings::{HOLDS, PARTIAL_IO};
 use simulator::{Ratio, Stream};
@@ -83,6 +84,13 @@ impl Mixer {
 impl Mix<'_> {
     fn apply(mut self) {
         let name = self.given.name.as_str();
+        if name == CALLS.0 {
+            if Shape::of(self.seed) == Shape::Patient && self.has_own_faults() {
+                let turn = self.seed / SHAPES;
+                self.open_episodes().stop_in_background(turn);
+            }
+            return;
+        }
         let is_cluster = self.file.nodes > 1;
         let has_dependency = self.file.processes.iter().any(|it| it.is_dependency);
         if has_dependency && [KILLS.0, DEPLOYS.0].contains(&name) {

@@ -41,6 +41,7 @@ const RACES_HASTE: u64 = 4;
 /// Real servers are busy even when they are idle.
 const EVENTS_MAX: i64 = 5_000_000;
 
+const CALLS: (&str, &str) = ("calls", include_str!("../../scenarios/calls.toml"));
 const KILLS: (&str, &str) = ("kills", include_str!("../../scenarios/kills.toml"));
 const DEPLOYS: (&str, &str) = ("deploys", include_str!("../../scenarios/deploys.toml"));
 const RACES: (&str, &str) = ("races", include_str!("../../scenarios/races.toml"));
@@ -126,11 +127,15 @@ pub(crate) fn fit(file: &File) -> Catalogue {
     let mut catalogue = Catalogue::default();
     for (name, text) in list_builtins(file) {
         let mut fitting = Fitting::read(name, text, &KNOWN).expect("a built-in scenario is valid");
+        if name == CALLS.0 {
+            // A call is struck only if it comes by, so clients work as fast as in the shorter runs.
+            fitting.scenario.workload.think = find_think(pace.chaos.unwrap_or(STOPS_CHAOS).min(STOPS_CHAOS));
+            catalogue.fitted.push((name, fitting.write(&overrides).leak()));
+            continue;
+        }
         if [KILLS.0, DEPLOYS.0].contains(&name) {
             fit_stops(&mut fitting, file, &pace);
-            // Any server must come back after a kill, and the check of the history knows what it may have lost. A
-            // test that relies on a gentle stop does not.
-            if name == KILLS.0 && durability == Durability::Stop && !file.tests.is_empty() {
+            if name == KILLS.0 && !file.may_be_killed(durability) {
                 catalogue.unclaimed.push(name);
             }
             catalogue.fitted.push((name, fitting.write(&overrides).leak()));
@@ -171,7 +176,7 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
     };
     builtins.retain(|(name, _)| !UNFIT.contains(name));
     // They come right after `calm`.
-    builtins.splice(1..1, [KILLS, DEPLOYS, RACES]);
+    builtins.splice(1..1, [CALLS, KILLS, DEPLOYS, RACES]);
     if !file.list_situations().is_empty() {
         builtins.push(SITUATIONS);
     }

@@ -7,12 +7,14 @@
 //! | `reports` | the failures and excuses that those verdicts give the run |
 //! | `restarts` | when a process runs again |
 //! | `stops` | the faults of single processes |
+//! | `strikes` | the faults that have struck their calls |
 
 mod judge;
 mod reports;
 mod restarts;
 mod state;
 mod stops;
+mod strikes;
 
 pub(crate) use judge::{Ending, find_excuse_of_client, find_excuse_of_test};
 
@@ -204,7 +206,10 @@ impl Servers {
     }
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
-        let own = self.slots.iter().filter_map(Slot::find_deadline).min();
+        let mut own = self.slots.iter().filter_map(Slot::find_deadline).min();
+        if self.slots.iter().any(|slot| slot.state.has_order()) {
+            own = Some(self.moment.now);
+        }
         let with_steps = own.map(|at| LocalTime(at.0.saturating_add_signed(self.moment.reading.stepped)));
         self.machine.find_deadline(with_steps)
     }
@@ -235,6 +240,7 @@ impl Servers {
             slot.life.has_io_error |=
                 kernel.take_io_error(slot.job) || has_failed_sync && kernel.has_met_disk_error(slot.job, GRACE.0);
         }
+        self.note_failed_calls();
         for notice in notices {
             match notice {
                 Notice::Crashed(job, crash) => {
@@ -250,6 +256,7 @@ impl Servers {
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }
+        self.kill_struck_processes(context);
         for slot in &mut self.slots {
             slot.follow_readiness(&self.machine, moment, context);
         }
@@ -276,6 +283,7 @@ impl Slot {
             self.state.find_next_action(),
             self.state.awaited_until(),
             self.history.find_deadline(),
+            self.life.reset_at,
         ];
         times.into_iter().flatten().min()
     }

@@ -76,7 +76,8 @@ impl Slot {
 
     fn follows_disk_error(&self, machine: &Machine, moment: Moment) -> bool {
         let kernel = &machine.kernel;
-        is_recent(kernel.disk_failed_at(), moment.reading.local) && kernel.has_met_disk_error(self.job, GRACE.0)
+        is_recent(self.life.call_failed_at, moment.now)
+            || is_recent(kernel.disk_failed_at(), moment.reading.local) && kernel.has_met_disk_error(self.job, GRACE.0)
     }
 
     pub(super) fn take_crash(&mut self, crash: &Crash, machine: &Machine, moment: Moment) {

@@ -65,6 +65,17 @@ impl State {
         matches!(self, Self::Stopping { .. } | Self::Stopped { .. })
     }
 
+    /// Returns whether the node's next event is to send the process a signal.
+    pub(super) fn has_order(self) -> bool {
+        matches!(
+            self,
+            Self::Stopping {
+                step: Step::Ordered(_),
+                ..
+            }
+        )
+    }
+
     /// Returns whether the process runs, and has been ready since its start.
     pub(super) fn was_ready(self) -> bool {
         matches!(self, Self::Ready | Self::Stopping { was_ready: true, .. })
@@ -138,6 +149,12 @@ pub(super) struct Life {
     pub earlier_tail: String,
     /// Whether it has got `EIO` or seen a sync fail.
     pub has_io_error: bool,
+    /// When a strike has last given it an error at a call on a file. Such an error damages nothing.
+    pub call_failed_at: Option<LocalTime>,
+    /// Whether one of those was an `EIO` at a change.
+    pub has_failed_change: bool,
+    /// When it is restarted for that, unless the run is over by then.
+    pub reset_at: Option<LocalTime>,
 }
 
 /// What has become of a crash.

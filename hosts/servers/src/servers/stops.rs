@@ -6,9 +6,10 @@
 use super::judge::Ending;
 use super::state::{State, Step};
 use super::{Servers, Slot};
+use crate::file::Phase;
 use crate::machine::Machine;
 use simulator::internal::supervisor::{Order, Restart, Shutdown, StopSignal};
-use simulator::{Duration, LocalTime, Topic};
+use simulator::{Duration, LocalTime, Time, Topic};
 use squall_hosting::hosted::MachineContext;
 
 /// How long a process may take to shut down. Docker gives it as long.
@@ -101,7 +102,7 @@ impl Servers {
             let next = match step {
                 Step::Ordered(StopSignal::Term) => {
                     machine.setup.record().incidents.inject("sigterm");
-                    machine.kernel.terminate_job(slot.job);
+                    machine.terminate(slot.job);
                     slot.life.earlier_tail = machine.kernel.job_tail(slot.job);
                     let grace_period = find_grace_period(machine, context);
                     Step::Terminated {
@@ -143,10 +144,16 @@ impl Servers {
         if context.true_time().is_none_or(|now| now.0 < chaos) {
             return;
         }
+        let now = self.moment.now;
+        let patience = find_patience(&self.machine);
         for slot in &mut self.slots {
             let is_running = self.machine.is_running(slot.job) && !slot.is_stopped();
+            if std::mem::take(&mut slot.life.has_failed_change) {
+                slot.life.reset_at = Some(LocalTime(now.0 + patience.0));
+            }
+            let is_due = slot.life.reset_at.take_if(|at| *at <= now).is_some() || slot.life.has_io_error;
             // An unreadable sector gives an error after each start.
-            if is_running && slot.life.has_io_error && !std::mem::replace(&mut slot.history.was_reset, true) {
+            if is_running && is_due && !std::mem::replace(&mut slot.history.was_reset, true) {
                 let words = format!("kills its process {}, which has had an I/O error", slot.process.name);
                 context.tell("process-killed", &words);
                 slot.state.stop(Step::Ordered(StopSignal::Kill));
@@ -195,6 +202,17 @@ impl Servers {
             &format!("the child \"{child}\" of {parent} gets {name}"),
         );
     }
+}
+
+/// Returns how long after the faults a process is left alone whose single change has failed with `EIO`. A restart would
+/// cure whatever that error has broken in its memory, so a server that still serves gets none. But a test of `end` would
+/// not wait for a server that has turned read-only.
+fn find_patience(machine: &Machine) -> Duration {
+    let setup = &machine.setup;
+    if setup.file.tests.iter().any(|test| test.phase == Phase::End) {
+        return Duration::ZERO;
+    }
+    setup.find_time_to_watch(Time(setup.scenario.time.chaos_ns), GRACE_PERIOD)
 }
 
 /// Returns how long a process may take to shut down from now on. A short `time.settle` must still leave the time for

@@ -71,6 +71,7 @@ fn find_stream(fault: &Fault, index: usize) -> u64 {
 #[derive(Clone)]
 struct Planner<'a> {
     draw: &'a Parameters,
+    seed: u64,
     stream: Stream,
     plan: Vec<(PlannedFault, Option<FaultOrigin>)>,
     /// The index of the `[[fault]]` being planned.
@@ -93,6 +94,7 @@ impl<'a> Planner<'a> {
     fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64) -> Self {
         let mut planner = Self {
             draw,
+            seed,
             stream: Stream::new(seed, "drift", 0),
             plan: Vec::new(),
             origin: None,

@@ -1,6 +1,7 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, translate_target};
+use simulator::internal::call::{CallOrder, CallPattern};
 use simulator::internal::supervisor::{Stop, StopSignal, ThreadHold};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 use squall_scenario::scenario::{self, DurationRange, FaultKind, Identity};
@@ -26,6 +27,27 @@ impl Planner<'_> {
                     resume_after: Some(self.draw_duration(lasts)),
                 };
                 self.add(at, FaultAction::HoldThread(hold));
+            }
+            FaultKind::Call {
+                from,
+                to,
+                path,
+                text,
+                effect,
+                lasts,
+            } => {
+                let order = CallOrder {
+                    pattern: CallPattern {
+                        from: from.map(str::to_owned),
+                        to: to.map(str::to_owned),
+                        path: path.map(str::to_owned),
+                        text: text.map(str::to_owned),
+                    },
+                    effect,
+                    lasts: (lasts.max_ns > 0).then(|| self.draw_duration(lasts)),
+                    seed: self.seed,
+                };
+                self.add(at, FaultAction::AwaitCall(Box::new(order)));
             }
             FaultKind::Pause { target, lasts } => {
                 let resume_after = Some(self.draw_duration(lasts));

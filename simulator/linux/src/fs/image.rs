@@ -27,6 +27,11 @@ pub(crate) struct ImageFile {
 }
 
 impl Vfs<'_> {
+    /// Returns whether something on the disk comes from an image, and holds nothing that a program has written.
+    pub(crate) fn is_of_image(&self, node: &Node) -> bool {
+        node.entry().is_some_and(|entry| self.view_files().is_pristine(&entry))
+    }
+
     /// Returns the root of the calling process, if that is in a container.
     pub(crate) fn root(&self) -> Option<&Root> {
         self.kernel.processes[self.kernel.threads[self.thread].pid]

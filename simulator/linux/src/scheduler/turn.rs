@@ -6,6 +6,7 @@ use crate::exit::Exit;
 use crate::fd::table::Fd;
 use crate::fd::{File, Poller};
 use crate::host::{End, Host};
+use crate::intercept::Interference;
 use crate::kernel::Kernel;
 use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer};
 use crate::process::Pid;
@@ -140,7 +141,9 @@ impl Kernel {
         if matches!(result, Err(Errno::IO | Errno::NOSPC)) {
             self.note_disk_error(self.threads[id].pid);
         }
-        if matches!(result, Err(Errno::IO)) {
+        let interference = self.threads[id].progress.interference;
+        // An error that a host has injected at one call has damaged nothing.
+        if matches!(result, Err(Errno::IO)) && !matches!(interference, Some(Interference::Fail(_))) {
             self.note_io_error(self.threads[id].pid);
         }
         let thread = self.threads.get(id);
@@ -148,6 +151,14 @@ impl Kernel {
         thread.tracee.answer(encode_answer(result));
         // ppoll(2): the call's own mask holds only until it returns.
         self.restore_mask(id);
+        match interference {
+            Some(Interference::Kill) => self.note_strike(self.threads[id].pid),
+            Some(Interference::Hold(length)) => {
+                self.threads.get(id).schedule.state = State::Late(self.clock.now() + length, Resumption::Plain);
+                return Next::GivesWay;
+            }
+            _ => {}
+        }
         Next::GoesOn
     }
 

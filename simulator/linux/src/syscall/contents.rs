@@ -6,6 +6,7 @@ use crate::fd::table::Fd;
 use crate::fs::open::READ_ONLY;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
+use crate::intercept::FileOperation;
 use crate::outcome::{Outcome, fail, require, unsupported};
 use rustix::io::Errno;
 use squall_fs::{Entry, Extent};
@@ -23,10 +24,12 @@ pub(super) fn fdatasync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
 }
 
 fn sync_file(caller: &mut Caller<'_>, fd: Fd, to_extent: fn(Entry) -> Extent) -> Outcome {
-    match Found::of(&*caller.file(fd)?).sync_entry()? {
-        Some(entry) => caller.vfs().sync(to_extent(entry), 0),
-        None => Ok(0),
-    }
+    let found = Found::of(&*caller.file(fd)?);
+    let Some(entry) = found.sync_entry()? else {
+        return Ok(0);
+    };
+    caller.intercept_file(FileOperation::Sync, &found.path)?;
+    caller.vfs().sync(to_extent(entry), 0)
 }
 
 pub(super) fn sync(caller: &mut Caller<'_>) -> Outcome {
@@ -115,6 +118,7 @@ pub(super) fn truncate(caller: &mut Caller<'_>, path: Text, len: i64) -> Outcome
 
 fn resize(caller: &mut Caller<'_>, content: &Content, path: &str, len: i64) -> Outcome {
     let len = u64::try_from(len).or(fail(Errno::INVAL))?;
+    caller.intercept_content(FileOperation::Truncate, content, path)?;
     caller.vfs().truncate(content, path, len).map(|()| 0)
 }
 
@@ -130,5 +134,6 @@ pub(super) fn fallocate(caller: &mut Caller<'_>, fd: Fd, mode: i32, start: i64, 
         _ => return fail(Errno::NODEV),
     };
     let range = start as u64..start.saturating_add(len) as u64;
+    caller.intercept_content(FileOperation::Allocate, &content, &path)?;
     caller.vfs().allocate(&content, &path, mode, range).map(|()| 0)
 }

@@ -8,6 +8,7 @@ use crate::abi::Iovec;
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::regular::{Content, Regular};
+use crate::intercept::{FileOperation, Interference};
 use crate::outcome::{Outcome, SyscallError, fail, require};
 use rustix::io::Errno;
 use squall_fs::Extent;
@@ -152,6 +153,7 @@ pub(super) fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
         File::Regular(regular) => {
             let start = offset.unwrap_or(regular.position);
             check_alignment(&open, regular, iovecs, start)?;
+            caller.intercept_content(FileOperation::Read, &regular.content, &regular.path)?;
             let bytes = caller.vfs().read_content(&regular.content, start, room)?;
             let len = caller.scatter(iovecs, &bytes)?;
             if len > 0 {
@@ -290,9 +292,15 @@ pub(super) fn write_regular(
     caller: &mut Caller<'_>,
     regular: &mut Regular,
     mode: i32,
-    bytes: Vec<u8>,
+    mut bytes: Vec<u8>,
     offset: Option<u64>,
 ) -> Outcome<Range<u64>> {
+    if !bytes.is_empty() {
+        let operation = FileOperation::Write { len: bytes.len() };
+        if caller.intercept_content(operation, &regular.content, &regular.path)? == Some(Interference::ShortWrite) {
+            bytes.truncate(bytes.len() / 2);
+        }
+    }
     // Linux appends even if the call has an offset.
     let start = if mode & libc::O_APPEND == 0 {
         offset.unwrap_or(regular.position)

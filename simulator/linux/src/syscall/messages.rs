@@ -250,6 +250,9 @@ pub(super) fn put(
         File::Device(device) => caller.vfs().write_device(*device, bytes).map(|()| bytes.len()),
         File::Socket(socket) => match &mut socket.protocol {
             Protocol::Tcp(tcp) => {
+                if caller.intercept_send(tcp, bytes)? {
+                    return Ok(bytes.len());
+                }
                 let (network, host) = caller.network_and_host();
                 tcp.send(bytes, offered, blocks(open, flags), open, network, host)
             }
@@ -285,6 +288,9 @@ pub(super) fn put(
 /// Takes the next message, or up to `most` bytes of a stream.
 pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, flags: i32) -> Outcome<Received> {
     let peeks = flags & libc::MSG_PEEK != 0;
+    if let Protocol::Tcp(tcp) = &mut socket.protocol {
+        caller.intercept_receive(tcp)?;
+    }
     let sockets = &mut caller.network().sockets;
     match &mut socket.protocol {
         Protocol::Tcp(tcp) => Ok(Received {

@@ -9,6 +9,7 @@ use crate::fs::memory::MemoryFiles;
 use crate::fs::path::Place;
 use crate::fs::real::Visibility;
 use crate::fs::{Folder, Found, Node, spelling};
+use crate::intercept::FileOperation;
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
 use crate::process::Process;
 use rustix::io::Errno;
@@ -28,6 +29,7 @@ pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) 
     require(place.absolute != "/tmp", Errno::EXIST)?;
     // mkdir(2): beside the permissions, Linux honours only the sticky bit.
     let mode = caller.apply_umask(mode & 0o1777);
+    caller.intercept_new_name(FileOperation::MakeDirectory, &place)?;
     caller.vfs().create_on_disk(&place, async |files| {
         files.create_directory(place.base, &place.path, mode).await
     })?;
@@ -48,6 +50,9 @@ pub(super) fn rmdir(caller: &mut Caller<'_>, path: Text) -> Outcome {
 
 pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Flags<{ libc::AT_REMOVEDIR }>) -> Outcome {
     let place = caller.place(base, path)?;
+    if matches!(caller.vfs().find_on_disk(&place), Ok(Some(_))) {
+        caller.intercept_file(FileOperation::Remove, &place.absolute)?;
+    }
     let removed = caller.vfs().change_disk(async |files| match flags.0 {
         0 => files.remove_file(place.base, &place.path).await,
         _ => files.remove_directory(place.base, &place.path).await,
@@ -128,6 +133,7 @@ pub(super) fn renameat2(
     if matches!(caller.vfs().find_on_disk(&from), Ok(Some(_))) {
         // rename(2): `/dev/shm` is another file system, so programs get `EXDEV`, and copy instead.
         require(MemoryFiles::name_of(&to.absolute).is_none(), Errno::XDEV)?;
+        caller.intercept_file(FileOperation::Rename { to: &to.absolute }, &from.absolute)?;
         caller.vfs().create_on_disk(&to, rename)?;
     } else {
         // Linux looks for both folders before it looks at a name, so the error may be another.
@@ -272,6 +278,7 @@ pub(super) fn symlinkat(caller: &mut Caller<'_>, target: Text, base: Fd, path: T
 fn create_name(caller: &mut Caller<'_>, place: &Place, work: impl AsyncFn(&Files) -> Result<(), FileError>) -> Outcome {
     // The disk does not know of the real files and the kernel's.
     require(caller.look_up(place, false).is_err(), Errno::EXIST)?;
+    caller.intercept_new_name(FileOperation::Link, place)?;
     caller.vfs().create_on_disk(place, work)?;
     caller.files().watchers.announce_creation(&place.absolute, 0);
     Ok(0)

@@ -47,6 +47,7 @@ pub(super) fn openat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: i32, 
     if flags & libc::O_TMPFILE == libc::O_TMPFILE {
         return open_nameless(caller, &place, flags & !libc::O_TMPFILE, mode);
     }
+    caller.intercept_open(&place, flags)?;
     let (found, is_new) = if flags & (O_ACCMODE | O_TRUNC | O_CREAT) == 0 {
         (caller.look_up(&place, flags & libc::O_NOFOLLOW == 0)?, false)
     } else {

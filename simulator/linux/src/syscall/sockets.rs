@@ -312,6 +312,11 @@ pub(super) fn connect(caller: &mut Caller<'_>, fd: Fd, address: Ptr<u8>, len: u3
         caller.announce_contact(Contact::Calls(port));
     }
     let socket = &mut *borrow_socket(&open);
+    if let (Protocol::Tcp(tcp), Address::Inet(to)) = (&socket.protocol, &address)
+        && tcp.key().is_none()
+    {
+        caller.intercept_connect(*to)?;
+    }
     let network = caller.network();
     match (&mut socket.protocol, address) {
         (Protocol::Tcp(tcp), Address::Unspecified) => tcp.disconnect(&mut network.sockets),

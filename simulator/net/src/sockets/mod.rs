@@ -282,6 +282,18 @@ impl Sockets {
         }
     }
 
+    /// Resets a connection at both ends, as a firewall or a proxy between them may. What was not sent yet is lost.
+    pub fn reset(&mut self, key: Key) {
+        self.get(key).fail(ErrorKind::ConnectionReset);
+        self.signal(key, Signal::Reset);
+    }
+
+    /// Keeps the bytes that arrive on a connection from its program until a time.
+    pub fn hold_input(&mut self, key: Key, until: u64) {
+        self.get(key).held_until = Some(until);
+        self.timers.push(Reverse((until, key)));
+    }
+
     /// Frees a listener's port, and resets the connections that it has not accepted.
     pub fn stop_listening(&mut self, receiver: impl Into<Receiver>) {
         for (key, _) in self.listeners.remove(receiver.into()).queue {

@@ -1,5 +1,6 @@
 //! Reads, writes and documents the keys that the description of a kind lists, each by its syntax.
 
+use crate::keys::fault::call::{declare_effect, declare_selector};
 use crate::keys::fault::hold_thread::declare_thread;
 use crate::keys::fault::impair::{declare_impaired, declare_impairment};
 use crate::keys::fault::shared::{declare_target, declare_targets, declare_victims};
@@ -77,6 +78,8 @@ fn declare_field(
         Field::Victims(victims) => declare_victims(keys, victims, cluster),
         Field::Thread(_) => declare_thread(keys, when, scenario),
         Field::Signalling(signalling) => declare_signalling(keys, signalling, scenario),
+        Field::Selector(selector, about, example) => declare_selector(keys, name, selector, about, example),
+        Field::Effect(effect) => declare_effect(keys, effect),
         Field::MaxDown(max_down, default) => keys
             .key(
                 name,

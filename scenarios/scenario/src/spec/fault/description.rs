@@ -6,6 +6,7 @@ use crate::spec::named::{Groups, NamedLinks};
 use crate::spec::range::{DurationRange, OffsetRange};
 use crate::spec::target::{Side, Target};
 use crate::syntax::words::{list_words, meaning_of, word_for};
+use simulator::internal::call::CallEffect;
 use simulator::internal::fault::Hazard;
 use simulator::{Domain, FaultClass, FileId, FileRegion, StopSignal};
 use std::ops::RangeInclusive;
@@ -110,6 +111,10 @@ pub(crate) enum Field<'a> {
     Thread(&'a mut Target),
     /// `target` and `signal`.
     Signalling(&'a mut Signalling),
+    /// A text that selects calls. The last part is an example.
+    Selector(&'a mut Option<&'static str>, About, &'static str),
+    /// `do`.
+    Effect(&'a mut Option<CallEffect>),
     /// `max_down` of a fault that takes nodes down.
     MaxDown(&'a mut Option<u32>, DownLimit),
     /// `max_down` of a fault that stops processes.

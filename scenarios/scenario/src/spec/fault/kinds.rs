@@ -3,7 +3,7 @@
 
 use super::description::Field::{
     Count, Drift, Durations, File, Flag, Gap, Length, Links, MaxDown, MaxStopped, Message, Node, Nodes, Probability,
-    Region, Step, Thread, Victims, Word,
+    Region, Selector, Step, Thread, Victims, Word,
 };
 use super::description::{About, DownLimit, FaultDescription, Field, NodeState, Signalling, Split, Worded};
 use crate::spec::flips::Flips;
@@ -14,6 +14,7 @@ use crate::spec::range::{DurationRange, NO_TIME, OffsetRange, millis};
 use crate::spec::target::{Side, Target};
 use crate::syntax::units::WHOLE;
 use simulator::Domain::{Clock, Disk, Network, Process};
+use simulator::internal::call::CallEffect;
 use simulator::internal::fault::Hazard;
 use simulator::{FaultClass as Class, FileId, FileRegion, StopSignal};
 
@@ -190,6 +191,27 @@ kinds! {
         why_pointless: PAUSED_OR_DOWN,
         without_processes: Some("kind = \"pause\", which suspends a whole node"),
         ..FaultDescription::of(Process, &[Class::Pause])
+    };
+
+    Call "call" "strikes a call of a system file's process: a change of a file, a read, or a request" {
+        "from" from: Option<&'static str> = None =>
+            Selector(from, "the process or the test that makes the call, or \"client\"", "\"api\""),
+        "to" to: Option<&'static str> = None => Selector(to, "the process to which a request goes", "\"db\""),
+        "path" path: Option<&'static str> = None =>
+            Selector(path, "a part of the path of a file, in which * stands for any text", "\"*.wal\""),
+        "match" text: Option<&'static str> = None => Selector(
+            text,
+            "a part of a request, in which * stands for any text, or the operation on a file",
+            "\"POST /orders\"",
+        ),
+        "do" effect: Option<CallEffect> = None => Field::Effect(effect),
+        "for" lasts: DurationRange = NO_TIME =>
+            Durations(lasts, "the length of a hold, a delay or an outage; with 0, one is drawn that suits the effect"),
+    } => FaultDescription {
+        is_only_timed: true,
+        waits: true,
+        without_processes: Some("kind = \"crash-at-disk\" or \"hold\", which wait for a disk operation or a message"),
+        ..FaultDescription::of(Process, &[Class::Call])
     };
 
     RollingRestart "rolling-restart"

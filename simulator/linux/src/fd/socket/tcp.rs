@@ -29,6 +29,8 @@ pub(crate) struct Tcp {
     is_read_shut: bool,
     /// How many bytes a `MSG_PEEK` has seen that waits for more.
     peeked: Option<usize>,
+    /// Whether a fault has answered the peer in the program's place. The program then talks to nobody.
+    is_bypassed: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -235,6 +237,7 @@ impl Tcp {
             sockets.close(key, true);
             self.state = State::Closed;
             self.is_read_shut = false;
+            self.is_bypassed = false;
         }
     }
 
@@ -261,6 +264,20 @@ impl Tcp {
                 sockets.set_keep_alive(key, options.keep_alive());
             }
         }
+    }
+
+    /// Sends `answer` and ends the stream, as a proxy in front of the program would.
+    pub(crate) fn bypass(&mut self, answer: &[u8], sockets: &mut Sockets) {
+        let Some(key) = self.key() else { return };
+        // If the connection has failed, nobody is left to answer.
+        _ = sockets.touch(key).write(&[IoSlice::new(answer)], answer.len());
+        sockets.shut(key);
+        self.is_bypassed = true;
+        self.is_read_shut = true;
+    }
+
+    pub(crate) fn is_bypassed(&self) -> bool {
+        self.is_bypassed
     }
 
     /// Writes as many of the bytes as there is room for. The program has offered `offered`, which may be more.
@@ -310,6 +327,10 @@ impl Tcp {
         };
         let connection = sockets.get(key);
         let mut bytes = Vec::new();
+        if self.is_bypassed {
+            connection.consume(connection.measure_readable());
+            return Ok(bytes);
+        }
         // After `SHUT_RD`, Linux still delivers what arrives, but returns 0 where it would have waited.
         if self.is_read_shut && !connection.is_readable() {
             return Ok(bytes);

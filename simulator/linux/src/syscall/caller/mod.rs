@@ -6,6 +6,7 @@
 
 pub(super) mod dispatch;
 mod files;
+mod intercept;
 mod lifecycle;
 mod memory;
 mod setbacks;

@@ -1,0 +1,133 @@
+//! Finds the strike for a call, and records it for the run's plan.
+
+use super::call::{Call, Claims};
+use super::trials::{Health, Trials};
+use super::{Calls, Occasion, pattern};
+use simulator::internal::call::{CallEffect, CallFaults, StandingOrder, Strike};
+use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
+use squall_scenario::scenario::Scenario;
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// An effect for the latest occurrence of a call.
+#[derive(Clone, Copy)]
+pub(super) struct Choice {
+    /// The call's row in the table.
+    pub row: usize,
+    pub effect: CallEffect,
+    pub lasts: Duration,
+}
+
+impl Calls {
+    /// Returns the strike for a call that has just been counted in `row`, if it gets one.
+    pub(super) fn choose(&mut self, call: &Call<'_>, row: usize, occasion: &mut Occasion<'_>) -> Option<Choice> {
+        let now = occasion.now;
+        let setup = occasion.setup;
+        let node = call.caller.at.node();
+        let (faults, _) = occasion.context.call_faults();
+        let name = crate::secrets::mask(&self.table[row].name).into_owned();
+        let (effect, lasts) = match take_planned(faults, &name, node, now) {
+            // A capsule may have been edited, or the call may differ after a rebuild.
+            Some(strike) => call.can_get(strike.effect).then_some((strike.effect, strike.lasts))?,
+            None => {
+                let (standing, effect) = self.follow_orders(&mut faults.orders, call, row, now, setup)?;
+                standing.has_struck = true;
+                let stream = &mut Stream::new(standing.order.seed, "call-lengths", faults.struck.len() as u64);
+                let lasts = standing.order.lasts.filter(|_| has_length(effect));
+                (
+                    effect,
+                    lasts.unwrap_or_else(|| draw_length(effect, &setup.scenario, setup.file.nodes, stream)),
+                )
+            }
+        };
+        let occurrence = self.table[row].find_latest(node);
+        let strike = Strike {
+            call: name,
+            node,
+            skip: occurrence.skip,
+            effect,
+            lasts,
+        };
+        let outcome = format!("{}: {}", strike.call, effect.name());
+        faults.struck.push(PlannedFault {
+            at: occurrence.since,
+            action: FaultAction::Call(Box::new(strike)),
+        });
+        occasion.context.digest_outcome(&outcome);
+        // Nothing else would end a hold or a delay when the faults end.
+        let lasts = Duration(lasts.0.min(setup.scenario.time.chaos_ns - now.0));
+        Some(Choice { row, effect, lasts })
+    }
+
+    /// Returns the first of the scenario's orders that wants to strike a call, with its effect.
+    fn follow_orders<'o>(
+        &mut self,
+        orders: &'o mut [StandingOrder],
+        call: &Call<'_>,
+        row: usize,
+        now: Time,
+        setup: &crate::setup::Setup,
+    ) -> Option<(&'o mut StandingOrder, CallEffect)> {
+        let is_scripted = |it: &StandingOrder| {
+            let effect = it.order.effect.filter(|_| it.since <= now && !it.has_struck);
+            effect.is_some_and(|effect| call.can_get(effect)) && pattern::is_for(&it.order.pattern, call)
+        };
+        if let Some(first) = orders.iter().position(is_scripted) {
+            // A fault that repeats may have fired several times since the last such call. It still strikes only one.
+            let (order, since) = (orders[first].order.clone(), ..=now);
+            for other in orders.iter_mut().filter(|it| since.contains(&it.since)) {
+                other.has_struck |= other.order.pattern == order.pattern && other.order.effect == order.effect;
+            }
+            return Some((&mut orders[first], order.effect?));
+        }
+        let is_of_trials = |it: &&mut StandingOrder| {
+            let pattern = &it.order.pattern;
+            let is_for_all = *pattern == Default::default();
+            it.order.effect.is_none() && it.since <= now && (is_for_all || pattern::is_for(pattern, call))
+        };
+        let standing = orders.iter_mut().find(is_of_trials)?;
+        let trials = self
+            .trials
+            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, &setup.scenario, setup.file.nodes));
+        let health = Health::of(call.caller, setup, self.served_at);
+        let fair = call.list_fair_effects(Claims::of(setup.file, &setup.scenario));
+        let effect = trials.choose(row, &self.table[row], fair, health, now)?;
+        Some((standing, effect))
+    }
+}
+
+/// Counts a call for the strikes of the plan that wait for it, and takes the first whose turn has come.
+fn take_planned(faults: &mut CallFaults, name: &str, node: Option<NodeId>, now: Time) -> Option<Strike> {
+    let mut due = None;
+    for (index, (since, strike)) in faults.waiting.iter_mut().enumerate() {
+        if *since > now || strike.node != node || strike.call != name {
+            continue;
+        } else if strike.skip > 0 {
+            strike.skip -= 1;
+        } else {
+            due = due.or(Some(index));
+        }
+    }
+    Some(faults.waiting.remove(due?).1)
+}
+
+fn has_length(effect: CallEffect) -> bool {
+    effect.kills() || matches!(effect, CallEffect::Hold | CallEffect::Delay | CallEffect::LateReply)
+}
+
+fn draw_length(effect: CallEffect, scenario: &Scenario, nodes: u16, stream: &mut Stream) -> Duration {
+    let election = scenario.cluster.election;
+    let timeout = scenario.workload.timeout_ns.max(election.max_ns) / MILLISECOND;
+    let (least, most) = match effect {
+        // Other requests must come by, and a leader must keep its place.
+        CallEffect::Hold => (50, (election.min_ns / MILLISECOND).clamp(50, 400)),
+        // Libraries often wait for five or ten seconds.
+        CallEffect::LateReply if stream.below(4) == 0 => (5_100, 11_000),
+        CallEffect::Delay | CallEffect::LateReply => (timeout * 11 / 10, timeout * 3 / 2),
+        // The others go on without a node that stays away for this long.
+        _ if effect.kills() && nodes > 1 && stream.below(4) == 0 => (timeout, timeout * 3 / 2),
+        _ if effect.kills() => (10, 100),
+        _ => (0, 0),
+    };
+    Duration(stream.range(least, most) * MILLISECOND)
+}

@@ -1,0 +1,219 @@
+//! The calls that the programs of a run make during its faults, and the faults that strike them.
+//!
+//! A *call* is a kind of thing that a process does to the outside, such as `db: rename log-#.tmp to log`, or
+//! `api → db: COMMIT`. Its name says what it does, so it is the same in every language and after a rebuild. Each access
+//! that a kernel reports is named and counted here, and may get a *strike*: from the run's plan, from a scripted fault
+//! `call`, or from the trials. Every strike goes into the plan by its name, so a replay needs neither of the last two.
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | `call` | one call, its name, and the effects that suit it |
+//! | `pattern` | whether a scripted fault is for a call |
+//! | `table` | the calls of a run, with their counts |
+//! | `trials` | which call gets which effect, if each is to get each |
+//! | `choice` | the strike for a call, from any of the three sources |
+//! | `connections` | telling requests from replies, and the strikes that wait on a connection |
+//! | `words` | what a story says of a strike |
+
+mod call;
+mod choice;
+mod connections;
+mod pattern;
+mod table;
+#[cfg(test)]
+mod tests;
+mod trials;
+mod words;
+
+pub(crate) use call::{Party, Stage};
+pub(crate) use trials::{SHAPES, Shape};
+
+use crate::setup::Setup;
+use call::{Action, Call};
+use choice::Choice;
+use connections::Conversation;
+use simulator::internal::call::CallEffect;
+use simulator::{Duration, Endpoint, FaultClass, Time};
+use squall_hosting::hosted::MachineContext;
+use squall_linux::{Access, CallError, FileOperation, Interference, JobId};
+use squall_run::run::activity::Activity;
+use std::collections::{BTreeMap, BTreeSet};
+use table::Table;
+use trials::Trials;
+
+#[derive(Default)]
+pub(crate) struct Calls {
+    table: Table,
+    trials: Option<Trials>,
+    /// By the numbers of the connections.
+    conversations: BTreeMap<u64, Conversation>,
+    /// The files that were created or truncated, and not written since.
+    emptied: BTreeSet<(Endpoint, String)>,
+    /// When a client or a test has last read an answer.
+    served_at: Time,
+    kills: BTreeMap<(Endpoint, JobId), Kill>,
+    /// The calls on files that have failed since their machine last asked.
+    errors: Vec<(JobId, FailedCall)>,
+}
+
+/// A kill that waits for the end of its call, and of the event.
+pub(crate) struct Kill {
+    choice: Choice,
+    /// What the process has just done, and what it was about to do next, in words.
+    after: String,
+    before: Option<String>,
+}
+
+/// An error that a process has got at a call on a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FailedCall {
+    /// A change has failed with `EIO`. A server may refuse all writes from then on.
+    Change,
+    /// Any other, which a server must get over by itself, or exit.
+    Passing,
+}
+
+/// An access, with all that a strike at it needs.
+struct Occasion<'a> {
+    party: Party,
+    now: Time,
+    setup: &'a Setup,
+    context: &'a mut dyn MachineContext,
+}
+
+impl Calls {
+    /// Takes an access of a program, and returns what its kernel is to do to it.
+    pub(crate) fn intercept(
+        &mut self,
+        party: Party,
+        access: Access<'_>,
+        setup: &Setup,
+        context: &mut dyn MachineContext,
+    ) -> Option<Interference> {
+        let now = context.true_time().filter(|now| now.0 < setup.scenario.time.chaos_ns)?;
+        let occasion = &mut Occasion {
+            party,
+            now,
+            setup,
+            context,
+        };
+        match access {
+            Access::File(operation, path) => self.intercept_file(operation, path, occasion),
+            Access::Connect(to) => self.intercept_connect(to, occasion),
+            Access::Send(end, bytes) => self.intercept_send(end, bytes, occasion),
+            Access::Receive(end) => self.intercept_receive(end, occasion),
+        }
+    }
+
+    fn intercept_file(
+        &mut self,
+        operation: FileOperation<'_>,
+        path: &str,
+        occasion: &mut Occasion<'_>,
+    ) -> Option<Interference> {
+        let Party { at, job, process, .. } = occasion.party;
+        // The files of tests and clients have no faults.
+        process?;
+        let is_first = match operation {
+            FileOperation::Create | FileOperation::Truncate => !self.emptied.insert((at, path.to_owned())),
+            FileOperation::Write { .. } | FileOperation::Remove => self.emptied.remove(&(at, path.to_owned())),
+            _ => false,
+        };
+        let call = Call {
+            caller: occasion.party,
+            action: Action::File {
+                operation,
+                path,
+                is_first_write: is_first && matches!(operation, FileOperation::Write { .. }),
+            },
+        };
+        let row = self.table.count(&call, occasion);
+        let choice = self.choose(&call, row, occasion)?;
+        let interference = match choice.effect {
+            CallEffect::IoError => Interference::Fail(CallError::Io),
+            CallEffect::NoSpace => Interference::Fail(CallError::NoSpace),
+            CallEffect::TooManyFiles => Interference::Fail(CallError::TooManyFiles),
+            CallEffect::ShortWrite => Interference::ShortWrite,
+            _ => return Some(self.strike_after(choice, words::describe_done(&call), occasion)),
+        };
+        let is_lasting = choice.effect == CallEffect::IoError && call.is_change();
+        let failure = if is_lasting {
+            FailedCall::Change
+        } else {
+            FailedCall::Passing
+        };
+        self.errors.push((job, failure));
+        self.land(choice, occasion);
+        self.tell(choice, &words::describe_error(&call, choice.effect), occasion);
+        Some(interference)
+    }
+
+    /// Kills or holds the process of an access once that is over. `done` says what it has then done.
+    fn strike_after(&mut self, choice: Choice, done: String, occasion: &mut Occasion<'_>) -> Interference {
+        self.land(choice, occasion);
+        let party = occasion.party;
+        if !choice.effect.kills() {
+            self.tell(choice, &words::describe_hold(party, choice.lasts, &done), occasion);
+            return Interference::Hold(std::time::Duration::from_nanos(choice.lasts.0));
+        }
+        let kill = Kill {
+            choice,
+            after: done,
+            before: None,
+        };
+        self.kills.insert((party.at, party.job), kill);
+        Interference::Kill
+    }
+
+    /// Counts a strike that has its effect now.
+    fn land(&mut self, choice: Choice, occasion: &mut Occasion<'_>) {
+        self.table[choice.row].count_strike(choice.effect);
+        let (_, exposure) = occasion.context.call_faults();
+        exposure.add(FaultClass::Call);
+        if let Some(trials) = &mut self.trials {
+            trials.wait_for(choice, occasion.now);
+        }
+    }
+
+    fn tell(&self, choice: Choice, words: &str, occasion: &mut Occasion<'_>) {
+        words::tell(
+            &self.table[choice.row].name,
+            choice,
+            occasion.party.name,
+            words,
+            occasion.context,
+        );
+    }
+
+    /// Notes what a job that is about to be killed would have done next.
+    pub(crate) fn note_prevented(&mut self, at: Endpoint, job: JobId, access: Access<'_>) {
+        if let Some(kill) = self.kills.get_mut(&(at, job)) {
+            let before = words::describe_next(access, &kill.after);
+            kill.before.get_or_insert(before);
+        }
+    }
+
+    /// Tells the story of a job's kill. Returns its effect, and for how long the job stays down.
+    pub(crate) fn take_kill(
+        &mut self,
+        (at, job): (Endpoint, JobId),
+        name: &str,
+        context: &mut dyn MachineContext,
+    ) -> Option<(CallEffect, Duration)> {
+        let kill = self.kills.remove(&(at, job))?;
+        let Choice { row, effect, lasts } = kill.choice;
+        let words = words::describe_kill(name, &kill);
+        words::tell(&self.table[row].name, kill.choice, name, &words, context);
+        Some((effect, lasts))
+    }
+
+    /// Returns the errors of the event that has just ended.
+    pub(crate) fn take_errors(&mut self) -> Vec<(JobId, FailedCall)> {
+        std::mem::take(&mut self.errors)
+    }
+
+    /// Adds the table to a run's activity.
+    pub(crate) fn count(&self, counts: &mut Activity) {
+        self.table.add_to(counts);
+    }
+}
