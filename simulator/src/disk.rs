@@ -13,6 +13,18 @@
 //!
 //! Three faults break the guarantee of a completed sync: lying syncs, misdirected writes and decay.
 //! `World::broken_promises` counts their effects, so that a harness knows which nodes to trust.
+//!
+//! The disk follows POSIX, and ext4 and XFS as Pillai et al. (OSDI 2014) and Rebello et al. (USENIX ATC 2020) describe
+//! them, with these differences:
+//!
+//! - There is no writeback or eviction, and the disk never turns read-only.
+//! - A failed sync is reported once, by the sync that covers the write. The cache is tracked by byte, so a later write
+//!   to the same page does not save the failed one.
+//! - A write that found no space is never readable, and killing the process drops it and all later writes.
+//! - There is one directory, in which the main file exists from the start. Changes of names reach the disk in order,
+//!   and a rename is atomic. With `directory_sync`, syncing a new file does not save its name, but
+//!   `Context::sync_directory` does.
+//! - `DiskImage::synced` takes no time, and neither fails nor stalls. On a lying disk, it saves nothing.
 
 mod aim;
 mod cache;

@@ -3,6 +3,10 @@
 //!
 //! The lower bound of Jepsen's `counter`, that a read includes every add acknowledged before it, does not hold under
 //! eventual consistency. A read that breaks it is only stale, unless it is marked as final.
+//!
+//! The rule for final reads is that of Maelstrom's `pn-counter`, and such a read may be both wrong and impossible. The
+//! check lists the sums that the adds of unknown outcome could have, and leaves a read `unsettled` beyond about 130,000
+//! ranges of sums, or four million steps in all.
 
 use std::ops::RangeInclusive;
 

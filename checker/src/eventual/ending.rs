@@ -3,6 +3,9 @@
 //! A read is *quiet* if it began after the key's last write: after every acknowledged write returned, and after every
 //! write of unknown outcome was called. A read is *marked* if the test calls it final. The *closing* reads are the
 //! quiet ones that are marked or that no other read follows; they are what can show convergence.
+//!
+//! Without a quiet read, the verdict of a key with writes is at best *unknown*. It is also at best *unknown* if no add
+//! is known to have taken effect, or if the quiet reads that are marked or end the history do not show convergence.
 
 use crate::sort;
 use std::cmp::Reverse;

@@ -4,6 +4,17 @@
 //! it although it began after the element was known. Only the latest read that lacks an element matters, and that read
 //! follows from how many reads in a row, counted from the end, hold the element. So the work is linear in what the
 //! reads returned, and not in reads times elements.
+//!
+//! The last read is *final* if it is marked. If it is quiet but unmarked, it counts as final in two cases: the file has
+//! no marks at all, or some marked read of the same key has completed. In a file without marks, `lost` therefore
+//! assumes that the test waited before its last read, and the report says so.
+//!
+//! `lost`, `stale` and `never-read` follow Jepsen's `set-full`. Unlike `set-full`, Squall does not take a read as final
+//! while writes go on, does not accept final reads that disagree, and looks for unexpected elements.
+//!
+//! An element that was removed is never lost or stale. The last reads must agree on such an element. They must contain
+//! it if an add followed every remove, and lack it if a remove followed every add. Otherwise the element is
+//! `unsettled`.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;

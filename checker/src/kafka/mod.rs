@@ -13,6 +13,12 @@
 //! `accesses` parses them, `log` judges what all clients together saw, and `sessions` the order in which each client
 //! saw it. Cycles of dependencies between transactions are not checked, so a history that could have one does not pass.
 //!
+//! This check is weaker than Jepsen's. Jepsen also fails `never-polled` messages, uses what failed operations polled,
+//! and reads the log of rebalances.
+//!
+//! An acknowledged message that no poll returned is a `lost-write` if a poll reached or passed its offset, `unseen` if
+//! a later poll of its key came back empty, and otherwise `never-polled`.
+//!
 //! [`Op::Txn`]: crate::history::Op::Txn
 
 mod accesses;

@@ -1,4 +1,7 @@
 //! What the search does about its memory: it empties caches, and foresees when its tables will double.
+//!
+//! `--memory` works only on Linux, and may stop the search at little more than half of its value. The search is
+//! breadth-first, so `stopped … to depth 12` means that no run of fewer than 12 steps violates a property.
 
 use super::Search;
 use crate::growth;

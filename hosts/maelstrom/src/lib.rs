@@ -8,6 +8,20 @@
 //! | `node` | the simulator's process around a guest: its messages, services, files and reports |
 //! | `maelstrom` | that tool's options and schemas, and the exercises of Gossip Glomers |
 //! | `text` | the phrases that error messages share |
+//!
+//! `echo` gets only `calm`, `unique-ids` no `slow-links`, and `kafka` neither `partitions` nor `swarm`. That `swarm`
+//! deposes leaders and delays requests, and with `system.durable = true` has crashes and disk faults too.
+//!
+//! About one seed in eight of `crashes` sets `system.soak` to 65 s, so that a late crash shows.
+//!
+//! Some seeds write values that are zero, empty or repeated. Transactions and logs get only a single zero in each run.
+//!
+//! Squall first tries a Python or JavaScript node inside the wrapper, and drops the wrapper if the node answers `boot`
+//! with `done`.
+//!
+//! To tell whether a program has changed, Squall hashes the files on its command line, but not what they import.
+//!
+//! A node whose first five replies of one type lack that field fails as `line-protocol/no-in-reply-to`.
 
 #![warn(unreachable_pub)]
 

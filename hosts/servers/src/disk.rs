@@ -1,4 +1,6 @@
 //! A disk that no fault reaches, and whose syncs take no time. Clients have one, and so do nodes until a run begins.
+//!
+//! A dependency's syncs may save the names of the node's other files, as on ext4.
 
 use simulator::internal::volume::{Drive, SyncEnding};
 use simulator::{DiskConfig, DiskEffect, DiskModel, FaultClass, Ratio, Stream, SyncToken, Time, Topic};

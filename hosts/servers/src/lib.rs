@@ -26,6 +26,8 @@
 //! | `system` | all that, as a hosted system |
 //!
 //! On other targets than Linux with glibc on x86-64, it accepts no file.
+//!
+//! A test that is known to hang gets half of the remaining time.
 
 #![warn(unreachable_pub)]
 

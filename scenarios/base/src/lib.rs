@@ -18,6 +18,16 @@
 //! | `zstd` | compressed streams |
 //!
 //! What only the stories and the command line need is behind the feature `cli`.
+//!
+//! Input files have these limits, beside those in `docs/reference/limits.md`:
+//!
+//! - A list of digests or of bugs has at most 16 MiB, and a witness 64 KiB plus 64 bytes for each operation.
+//! - A line of a trace or a trial log has at most 16 MiB, and one of a journal 64 MiB. The values of one line of a
+//!   trace take at most 320 MiB once parsed.
+//! - If it is compressed or in UTF-16, a `results.json` has at most 256 MiB, and a line of `campaign.jsonl` 64 MiB.
+//! - Blank lines and comments in a trace, a journal or a trial log have at most the size of the records before them,
+//!   plus 1 MiB.
+//! - There is one layer of compression, and the window of a zstd frame is at most 128 MiB. JSON nests 128 deep.
 
 #![warn(unreachable_pub)]
 

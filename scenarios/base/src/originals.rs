@@ -9,6 +9,8 @@
 //!
 //! Squall's own files, such as `results.json`, are read and rewritten by design, and get no copies. Nor does a data
 //! file that only a node's program opens, since Squall never learns of it.
+//!
+//! A capsule that is shrunk in place gets no copy, nor does a renewed baseline of pairs.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -1,6 +1,11 @@
 //! A corpus: a directory with the smallest known capsule of each failure.
 //!
 //! A *capsule* is a file with all inputs of one run and the outcome to expect. Its size is the run's number of events.
+//!
+//! Pruning keeps a capsule that now fails in another way, unless a smaller one has its old failure.
+//!
+//! A corpus consists of the capsules in its directory, except hidden ones and those that end in `~`, `.bak`, `.old`,
+//! `.orig`, `.off` or `.disabled`. A file that ends in `.json` must be a capsule.
 
 use crate::error::LoadError;
 use crate::findings::program::is_other_program;

@@ -1,6 +1,12 @@
 //! Goes on after a run that is stuck in this process.
 //!
 //! A thread cannot be killed. One whose run is stuck is *left behind*: nobody waits for it, but it may still use a CPU.
+//!
+//! A loop that also allocates needs `--isolate`. `--run-memory` then also holds when a failing seed is repeated or
+//! shrunk, but not when a capsule or a trace is replayed.
+//!
+//! After a stuck run, `sweep`, `campaign` and `fleet work` give the remaining runs to worker processes, which can be
+//! killed. `explore`, `bugs run` and retries count a failure and go on, and `shrink` stops after three stuck attempts.
 
 use squall_run::watchdog::WorkerPool;
 

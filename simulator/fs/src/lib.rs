@@ -8,6 +8,28 @@
 //! | `spelling` | names that are not UTF-8 |
 //! | `device` | carrying a task's operation to the node, which alone has the simulator's context |
 //! | `model` | the `FileSystem`: its page cache, its disk, and the rules between them |
+//!
+//! As in ext4, a rename is saved by:
+//!
+//! - `fsync` or `fdatasync` of any directory, `sync`, `syncfs`, or `fsync` of the renamed file.
+//! - Any write to another file and then `fsync`, or a write with `O_SYNC`.
+//! - A write that extends a file or is the first to its page, and then any sync of that write.
+//!
+//! The rename may be lost after an overwrite and `fdatasync`, an overwrite with `O_DSYNC`, or a store to a written page
+//! and `msync`. It may also be lost after `fsync` of an unchanged file, or `fdatasync` of the renamed one. A write
+//! before the rename counts too, unless the journal has begun a new transaction since. It does so every 5 s, and at
+//! each sync that commits it.
+//!
+//! Stores, timestamps and attributes differ from Linux:
+//!
+//! - A store to a mapping reaches the page cache at the end of each event. It succeeds on a full disk, where Linux
+//!   sends `SIGBUS`. One `msync` across the mappings of several files syncs all files.
+//! - A power cut always undoes a change of timestamps if ext4 could have. Reading changes none, as with `noatime`. A
+//!   time before 1970 reads back as 0.
+//! - There are no extended attributes, and a new directory does not inherit the set-group-ID bit.
+//!
+//! A file can have 16 TiB, and holes and pages of zeros take no memory. A path can have 4,095 bytes, 255 for each name,
+//! and 40 symlinks.
 
 #![expect(missing_docs, reason = "only Squall's own hosts use it")]
 

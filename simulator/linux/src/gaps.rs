@@ -1,5 +1,8 @@
 //! What the programs of a node have asked for and the simulation lacks. A report names these, so that a gap of ours is
 //! not taken for their bug.
+//!
+//! An absent call or a missing file makes a run inconclusive if the process ends within 32 calls. For a crash, the
+//! thread must also not have blocked since.
 
 use crate::clock::KernelTime;
 use crate::process::Pid;

@@ -6,6 +6,11 @@
 //!
 //! It does not use turmoil-net's TCP, which would fill stories with segments and acknowledgements, counts ticks instead
 //! of time, and cannot reset a node.
+//!
+//! A lost packet is retransmitted after 20 ms or three latencies, and that timeout doubles up to 120 s or `time.chaos`.
+//!
+//! On the simulated Linux, these options have their effect: timeouts, keep-alive, `TCP_USER_TIMEOUT`, a linger of zero,
+//! buffer sizes, `IPV6_V6ONLY`, `SO_REUSEADDR`, `SO_REUSEPORT`, `SO_PASSCRED` and `IP_PKTINFO`. Others are only stored.
 
 #![expect(missing_docs, reason = "only Squall's own hosts use it")]
 

@@ -2,6 +2,11 @@
 //!
 //! An aim is no part of a [`FaultAction`](crate::FaultAction). It is recorded as decisions, so a replay needs only the
 //! actions and the decisions.
+//!
+//! Rot is skipped unless the region has data that has been durable for `disk.rot_age`, and its file has had a later
+//! durable write. If a node of a system file has no such data, any data of that age will do, except in the `files` of
+//! commands. A sync lies only if it covers a new write into the region, and the next honest sync still saves that
+//! write.
 
 use super::FileId;
 use crate::random::{Ratio, Stream};

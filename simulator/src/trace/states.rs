@@ -3,6 +3,10 @@
 //! A state is JSON text, and two are compared only where their texts differ, so an event that changes nothing costs
 //! one serialization. `line` bounds the size of a state; this module bounds what is written about it. `remarks` reads
 //! the result.
+//!
+//! A node's state shows the last 64 to 128 items of a list or map (16 to 32 in long runs with a large state), so a
+//! change to an earlier one is not seen. A text is cut at 200 bytes, and the whole state at 64 KiB and 32 levels. An
+//! event shows at most 32 changes.
 
 use super::format_value;
 use super::line::{HIDDEN, LineWriter};

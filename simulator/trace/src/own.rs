@@ -3,6 +3,9 @@
 //! The kinds without a colon that Squall uses are fixed for good: [`OURS`]. Any kind that it adds begins with
 //! `squall:`. A system's event keeps its name as its kind, unless that could be read as one of ours; then it gets the
 //! prefix `own:`. So no name collides, now or later, and a trace of any age is read by the same rule.
+//!
+//! A field named like a key of the line gets an underscore, as in `node_`. Fields that are not a struct or a map become
+//! one field, `value`, and a map's keys become text.
 
 use super::words::{TEXT_MAX, VALUE_MAX, format_value, shorten};
 use super::{RESERVED, TraceEvent};

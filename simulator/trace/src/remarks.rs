@@ -2,6 +2,10 @@
 //!
 //! Remarks are two keys on the line of the event that was handled, so they take no event numbers. They describe a run
 //! and do not identify it: they are not among the event's [`Fields`](super::Fields), and equality ignores them.
+//!
+//! Apply the `changes` in order: an insertion has no `before`, and a removal no `after`. The `whole` state is written
+//! at a start, after every 200 events with changes, and whenever `changes` is not enough to rebuild it. A long list or
+//! map in a state is cut to its last items. It is written as an object, whose key `…` counts the items left out.
 
 use super::TraceEvent;
 use super::words::{TEXT_MAX, VALUE_MAX, format_value, shorten};

@@ -14,6 +14,20 @@
 //! The rule of this path: a field or a value is used, or named as not read. What cannot be read at all refuses the
 //! file, with the place and the option that resolves it. The error carries that option as a `Remedy` too, which the
 //! command line tries.
+//!
+//! A file has these limits:
+//!
+//! - A line, a row, a JSON object or an EDN form has at most 16 MiB. EDN nests 64 deep, and lists in a value 8.
+//! - Space and comments at the start have at most 256 KiB, and at most 49 lines stand above the header of a table.
+//! - Blank lines, comments, and log lines that are not events count as at least 16 bytes each. They may have 64 MiB,
+//!   plus 256 bytes for each record, or 32 KiB in a log.
+//! - There are at most 256 names of unknown fields, and 1,024 operations in flight in a file without processes.
+//! - A history has at most 2^32 − 2 operations, 4 GiB of distinct text, and 2^32 items of lists.
+//!
+//! The use of memory is calculated, so the result is the same on every machine. It does not count the record that is
+//! being parsed, which can take thirty times its length, or the statistics of unknown fields.
+//!
+//! JSON records may be in an array, also inside an object. `NaN` is null.
 
 mod accesses;
 #[doc(hidden)]

@@ -3,6 +3,10 @@
 //!
 //! Such an operation did not simply succeed, so the literal reading is closed. What stays open is whether it may have
 //! had an effect. Anything less plain is left to `marks`.
+//!
+//! A timeout leaves the outcome unknown. An error such as "connection refused" or status 429 rules out an effect. Any
+//! other error is read both ways, and so is one with words of both kinds, such as "lock wait timeout; rolled back". The
+//! types `:info`, and `:fail` in Jepsen's own syntax, take precedence over the error.
 
 use super::edits::Edits;
 use super::field::Field;

@@ -1,4 +1,7 @@
 //! Readings of what came first: by the lines or by the times, across joined logs, and within one tick of the clock.
+//!
+//! If several clients each end one operation and begin the next at the same timestamp on one key, their orders are
+//! checked separately, for at most four clients.
 
 use std::rc::Rc;
 

@@ -2,6 +2,12 @@
 //!
 //! Nearly any field that varies would make a good history fail if it split the keys. What tells a part of the key from
 //! noise is where values travel: they stay within a part, save for the violation, and cross noise as chance has it.
+//!
+//! A field such as `zone` or `role` may be a part of the key, whatever its name. It is taken for a replica or a client
+//! if its values are hosts, such as `n1` and `10.0.0.7`, or if each client of a longer history keeps one value.
+//!
+//! A history never passes only because Squall has split its keys by a field's values: replicas that lose each other's
+//! writes look just like separate tables.
 
 use super::field::{Field, FieldValue};
 use super::survey::{Ending, INTEGER, Map, Survey};

@@ -1,4 +1,6 @@
 //! Holds a verdict against the readings that are still open.
+//!
+//! The readings are checked one at a time. A failing history is also checked with all of them combined.
 
 use checker_core::history::{History, Note};
 

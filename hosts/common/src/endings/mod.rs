@@ -10,6 +10,19 @@
 //! A gap of the simulation comes before any verdict on the program. An excuse needs a fact that the kernel has seen, or
 //! the class of an exception. The words of a message can only take an excuse away.
 //!
+//! A failed assertion is never an *error of the network*. These are:
+//!
+//! - In Python, a class such as `ConnectionRefusedError` or `redis.exceptions.ConnectionError`, or an exception raised
+//!   from one or in its handler. So a script that gives up retrying should exit, or raise `from` the last error.
+//! - In Node.js, an error whose `code`, or that of its `cause`, is one such as `ECONNREFUSED`.
+//! - A class such as `TimeoutError`, `HTTPError` (except for 4xx) or `psycopg2.OperationalError`, if the process has
+//!   called `connect`.
+//! - An installed package's own class, within 100 ms after a connection was refused, reset or closed.
+//!
+//! A module is *missing* at `ModuleNotFoundError`, `MODULE_NOT_FOUND`, `ClassNotFoundException` or
+//! `NoClassDefFoundError`, or if `python -m` or `java` cannot find what it was to run. A program or a library is
+//! missing if the kernel saw the search for it fail, and the exception or the last line names it.
+//!
 //! [`HostedKernel`]: crate::linux::HostedKernel
 //! [`HostedKernel::boot`]: crate::linux::HostedKernel::boot
 

@@ -5,6 +5,11 @@
 //! way: a logger may print the same lines for an error that the program has dealt with.
 //!
 //! Each runtime has a module. [`Output`] keeps the latest bytes of a log, and a [`Watch`] searches one as it grows.
+//!
+//! Squall reads panics and exceptions from a command's output, and from every process's standard error, even if that is
+//! redirected. It misses those that a hook or a test runner prints in another form, and may miss one that is
+//! interleaved with another thread's lines. Python prints nothing for a failed task until the task is freed. From
+//! Python 3.13 on, and with `-c`, a script's top-level `print_exc` and `exit(1)` look like an uncaught exception.
 
 mod c;
 mod erlang;

@@ -1,4 +1,10 @@
 //! One running copy of a program, as a state machine: lines and the time go in, and it runs until it waits.
+//!
+//! Squall's first trial of a program uses the first value of each of `system.choices`. The program's hash does not
+//! cover a file whose name contains a choice.
+//!
+//! Standard input is a pipe that never ends. Each node has its own date and, except in lock-step, its own uptime. With
+//! `--native`, Python or JavaScript, it also has a process ID, a host name and `system.cores`.
 
 #![cfg_attr(not(feature = "wasm"), expect(dead_code, reason = "only a module has some of these"))]
 

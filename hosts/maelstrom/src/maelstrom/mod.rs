@@ -2,6 +2,26 @@
 //! scenarios, and `schema` says which messages it rejects. The workloads themselves are in `squall-hosting`.
 //!
 //! This module has what options and exercises share: how a latency and a nemesis are written in a scenario.
+//!
+//! Beside the differences in `docs/reference/programs.md`, these are unlike Maelstrom:
+//!
+//! - The `id` of a line counts messages as they arrive, and not as they are sent.
+//! - With `system.strict`, an unknown `src`, or an extra field beside `body` or in `topology_ok`, fails the run. An
+//!   extra field in a reply, or a missing list, counts against availability, and fails if all replies of a type have
+//!   it.
+//! - Clients of `kafka` do not crash, and poll the keys one by one at the end.
+//! - In `maelstrom` and `glomers-*`, a client's timeout is 5 s, or 20 times `--latency`. For `lin-kv`, Maelstrom has 1
+//!   s or ten times the latency.
+//! - An unknown request to a service gets the error 10. In Maelstrom it gets no reply.
+//! - `lww-kv` has five replicas and honours `create_if_not_exists`. Maelstrom's has two, and ignores it.
+//!
+//! - A message takes at least 0.25 ms. The rate is met, so a node that gossips on a timer sends fewer messages per
+//!   operation.
+//! - Partitions split the nodes in two, and may overlap. Maelstrom has four shapes, one at a time.
+//! - Availability counts any result within `workload.timeout`, and leaves out a request that a fault kept from its
+//!   node, or whose node crashed. Maelstrom counts the errors 20 and 22 of `lin-kv` as failures.
+//! - A node that answers nothing after the faults fails, except in `lin-kv`, `kafka` and transactions, where another
+//!   node may answer.
 
 pub(crate) mod exercises;
 pub(crate) mod options;

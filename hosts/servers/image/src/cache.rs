@@ -3,6 +3,8 @@
 //! Whoever unpacks holds the lock `HEX.lock`, writes to `HEX.partial`, and renames that when all is verified. So a
 //! reader needs no lock, and the next writer removes what a killed one has left. A file in `verified` says that an
 //! archive has been read to its end since it was last changed, and which digest it has.
+//!
+//! An image can have 64 GiB, 2 million entries, and paths of 3,072 bytes.
 
 use crate::config::Config;
 use crate::digest::{Algorithm, Digest};

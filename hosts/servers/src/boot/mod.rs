@@ -11,6 +11,10 @@
 //! | `failure` | why a boot has failed, and the advice for that |
 //! | [`progress`] | the process that a boot waits for, for other threads |
 //! | [`cache`] | copies of booted clusters |
+//!
+//! A wrong option never causes an invalid address, a sanitizer's report, a false assertion or a line of `expect.never`,
+//! so those are ordinary failures even in a boot. So are a failed test of `setup`, and a panic in a process that stays
+//! ready.
 
 pub(crate) mod cache;
 mod failure;

@@ -5,6 +5,16 @@
 //! | `project` | reading the JSON of `docker compose config` |
 //! | `section` | writing TOML and comments |
 //! | `health`, `volumes`, `other_keys` | health checks, mounted files, and advice on all that is left out |
+//!
+//! - A service becomes a `[[process]]`. Its `name` is the first of the service's name, `container_name`, `hostname` or
+//!   an alias that a service mentions.
+//! - `entrypoint`, `command`, `environment` and `working_dir` become `command`, `env` and `directory`. `restart`
+//!   becomes `supervised`.
+//! - `depends_on` becomes `after`, and a service that must complete becomes a test of `setup`.
+//! - `healthcheck` becomes a test of `end`, and one of `setup` if a service waits for it. It must name `localhost`, or
+//!   be a client of PostgreSQL, MySQL, MongoDB, Redis or etcd.
+//! - `configs`, and mounts of small texts below the current directory, become `files`.
+//! - Named volumes, `ports` and `networks` need nothing: the disk is kept, and every port is reachable.
 
 mod health;
 mod other_keys;

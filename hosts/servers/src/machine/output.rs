@@ -1,4 +1,7 @@
 //! A machine as the owner of its kernel. Most of that is what becomes of the lines that its jobs write.
+//!
+//! A node or client may print 500,000 lines and 256 MiB in ten simulated seconds, with at most 100,000 writes in one
+//! second.
 
 use super::forbidden::{Evidence, Sighting, is_forbidden};
 use super::{Notice, Seen};

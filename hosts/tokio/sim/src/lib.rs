@@ -10,6 +10,14 @@
 //! - A node may have processes of its own in place of a runtime, which may run a `binary`. `message` is how Squall's
 //!   code in there reports back.
 //! - `script` is the builder `Sim`, and what a test's code can do to its world.
+//!
+//! hashbrown seeds its hasher from addresses, so Squall turns ASLR off. The order of its maps can still differ in
+//! another build, in blocking work, and in a container that forbids the call `personality`, as Docker does.
+//!
+//! Some platforms lack a dynamically linked glibc, so `std` is not simulated. There, `spawn_blocking` starts an
+//! ordinary task, and a timer that was reset can fire late by a sixteenth of the node's uptime.
+//!
+//! In a shared process, an event keeps 1 MiB of what is printed, and a trace 16 MiB.
 
 #![warn(unreachable_pub)]
 

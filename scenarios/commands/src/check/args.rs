@@ -1,4 +1,8 @@
 //! The arguments of `squall check`.
+//!
+//! An option that matches no record is ignored. But `check` exits with 3 if `--field records=NAME` matches nothing, or
+//! if a name seems misspelt and the history fails only with the right one. An unmatched `--field` still applies with
+//! `--no-guess`, with `ok=NAME` and `--invoke-if`, and in a pipe longer than half of `--memory`.
 
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::internal::recorded::test_directory::FoundHistory;

@@ -1,4 +1,8 @@
 //! Finds the histories in a directory, and the one whose verdict stands for them all.
+//!
+//! `squall check` may be given a directory. Among subdirectories, it follows the symlink `latest`, or takes the last
+//! that is named by a date. It checks all others, such as Jepsen's `independent/KEY`, and reports on the first that
+//! fails.
 
 use crate::check::args::CheckArgs;
 use crate::check::attempt::Session;

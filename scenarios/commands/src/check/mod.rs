@@ -4,6 +4,23 @@
 //! `question` settle what is asked of it, and `start` and `answer` decide. `doubts` decides again where the file has a
 //! second reading. This module prints the verdict with its `statement`, and `files` then writes the rest. After a
 //! refusal, `remedies` looks for commands that give a verdict.
+//!
+//! What the options leave open is guessed:
+//!
+//! - The model is the first that all operations fit. If a given one does not fit, `mutex` is tried for `lock`, and
+//!   `cas-register` for `register` or `kv`.
+//! - Keys in values, `[key value]`, follow from the first invocation that is not ambiguous.
+//! - The initial value is normally null. Outside Jepsen's syntax, it is 0 if a history of six or more operations reads
+//!   a 0 that nobody wrote, and never reads null. A bank's balances follow from its first read.
+//! - Of Porcupine's codes, 0 is a get, 1 a put and 2 an append.
+//! - The unit of time follows from the size of the times. `stale:5ms` needs a field name such as `start_ms`, or Unix
+//!   times.
+//!
+//! The verdict is at best *unknown* if a history has reads but none of them has a result, or if all its values are
+//! empty.
+//!
+//! `unwritten-read` names a value that nobody wrote. Squall does not look for such a value from an unknown start, or in
+//! a string that is appended to.
 
 mod answer;
 mod args;

@@ -1,4 +1,8 @@
 //! Answers the question for a database that need not have started empty.
+//!
+//! `--initial unknown` works for `register`, `cas-register`, `versioned-register`, `kv`, `counter`, `set`,
+//! `append-list`, `orders` and `transactions`. At the level `sequential` it does not work for the last two. At an
+//! isolation level, the verdict is unknown if a needed initial value is also written.
 
 use crate::check::answer::Answer;
 use crate::check::args::{Consistency, Initial};

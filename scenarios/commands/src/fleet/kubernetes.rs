@@ -1,4 +1,7 @@
 //! `squall fleet kubernetes`: an indexed Job with one shard per index, and a Job that merges the shards.
+//!
+//! With `--isolate`, a run may take three quarters of the pod's `--memory`, up to 4 GiB, so that it reaches its own
+//! limit before the pod is killed.
 
 use crate::error::{CliError, Done};
 use crate::fleet::attempt::{HAS_ENDED, choose_arguments};

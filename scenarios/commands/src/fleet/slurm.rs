@@ -1,4 +1,6 @@
 //! `squall fleet slurm`: a job array, and a job that merges the shards.
+//!
+//! The path of `--out` can have no backslash.
 
 use crate::error::{CliError, Done};
 use crate::fleet::attempt::{HAS_ENDED, choose_arguments};

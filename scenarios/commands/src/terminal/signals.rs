@@ -4,6 +4,12 @@
 //! further Ctrl-C ends the process immediately. Other commands end at the first signal. Either way, the runs under way
 //! are named at once, no partial file is left behind and the exit code identifies the signal. `watchdog` ends a command
 //! that does not heed the flag.
+//!
+//! Schedulers send SIGUSR1, SIGUSR2 or SIGALRM. After a signal, the runs under way get 0.3 s. A second Ctrl-C counts if
+//! it comes at least 0.1 s later. After `--time`, runs get one second, or up to ten if they are stalled or have had
+//! little CPU time.
+//!
+//! A command that cannot write its output ends 10 s after a signal.
 
 use crate::terminal::shutdown;
 use squall_base::clock::WallWatch;

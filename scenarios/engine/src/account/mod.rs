@@ -5,6 +5,10 @@
 //! `faults` names what was not applied, and `sizes` tells whether a failure belongs to one size of cluster. `progress`
 //! tells whether `expect.progress` and `expect.catch_up` were tested, and `servers` whether real servers were. The rest
 //! of `[expect]` is left to [`crate::expectation`].
+//!
+//! A sweep is inconclusive if a kind of operation never succeeded despite enough tries. "Enough tries" means 50 runs,
+//! or so many that the other kinds of operation would have succeeded 14 times. A `cas` that was answered with a
+//! mismatch takes 900 mismatches.
 
 mod faults;
 mod progress;

@@ -29,6 +29,25 @@
 //! Any other replicated log takes a [`Journal`] in place of the durable log, and applies entries with
 //! [`Service::execute`] and [`Service::decide`]. `squall new system NAME --library` writes a whole adapter.
 //!
+//! Where a library's Raft is not the paper's:
+//!
+//! - A run may have *spares*: nodes that are started, but are not among the initial members. A swarm adds some even if
+//!   the members never change. Clients ask them too, so let a spare refuse its requests.
+//! - If the library hides its state, feed the `Logbook` from the calls that it makes to your storage.
+//! - The properties count entries from 1 and allow one leader in a term. Translate: add 1 to indices that start at 0,
+//!   and report a ballot of term and node as one number.
+//! - A leader's snapshot in a `Change` replaces the whole log, so put the entries that the library keeps into the same
+//!   change. Dropping a committed entry breaks `committed-immutable`: a leader may have counted that copy.
+//! - If the library's storage trait has a blocking `sync`, record the writes and return at once. Then `flush` them
+//!   together with the library's messages. Such a library may commit before the simulated sync completes. So report its
+//!   commit index with `Logbook::commit_synced`, which returns the index up to which you may apply entries, and repeat
+//!   that call after each sync.
+//! - The properties expect a node to restart as a follower that knows only its snapshot to be committed. If your node
+//!   may resume as leader, the properties raise false alarms: use `decided` in `defaults!` instead.
+//! - If the library cannot handle a clock that steps back, give it the highest reading of `Context::now` so far.
+//! - Declare what the library assumes, if the entries `assumptions` and `peers` of `defaults!` do not cover it. If the
+//!   cluster starts from a single node, add `members(FIELD)` to `defaults!` even without membership changes.
+//!
 //! [`set_role`]: crate::logbook::Logbook::set_role
 //! [`committed`]: crate::logbook::Logbook::committed
 

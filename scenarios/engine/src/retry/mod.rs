@@ -5,6 +5,20 @@
 //! remains. So a pass counts at once only if the run is, event for event, one that was recorded as passing. Otherwise a
 //! retry is a small search: the original seed, and then in turn runs near the capsule and more seeds of the original
 //! scenario. It is deterministic, and bounded in runs. A capsule records that scenario for this purpose.
+//!
+//! A retry tries:
+//!
+//! 1. The capsule. A finding without one gets it from its trace, if a later release draws another scenario from its
+//!    seed. The retry ends here if the capsule fails, or if it is marked as fixed and every event is as recorded.
+//!    Otherwise it runs twice more, in case the code is not deterministic.
+//! 2. The original seed, in the scenario where it failed. `check!` and `Sim` use the test's current scenario.
+//! 3. In turns, 8 to 64 runs near the capsule, with other times, delays and operations, and the next 3 to 128 seeds. A
+//!    program gets at most 24 seeds, and the seeds stop after 250,000 events.
+//!
+//! The search goes on after a run that has the failure of another open finding or of a capsule of the corpus, is
+//! inconclusive, or fails only a conformance check. It also goes on if a run near the capsule only misses a recovery
+//! deadline. If a run does not end, the search stops, and the old bug stays open. `corpus add` only names a new
+//! failure.
 
 mod attempt;
 

@@ -3,6 +3,8 @@
 //! A failing run's report lists the rules that had an effect in it, and most of those are bystanders. So each is turned
 //! off in turn, with the setting that a user would take, and stays off if the run still fails in the same way. The
 //! least common go first: a run that fails without them shows a bug that ext4 would bring out too.
+//!
+//! No rule is named if a server itself has crashed, since no file system excuses that.
 
 use crate::capsule::{Capsule, is_same_failure};
 use simulator::internal::volume::FileRule;

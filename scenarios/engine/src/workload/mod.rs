@@ -4,6 +4,9 @@
 //! `Service::workload`. Clients then send your commands, and their history must be linearizable against your `apply`.
 //! In `System::request`, [`command`] takes the command out of an operation. In `System::answer`, [`reply`] wraps yours.
 //!
+//! A command of `final_reads` that gets no reply fails the run. But if that command's kind has never had a reply, and
+//! other kinds get one after the faults, the run is inconclusive.
+//!
 //! ```
 //! # use squall_engine as squall;
 //! use serde::{Deserialize, Serialize};

@@ -1,6 +1,9 @@
 //! Detects the [`Cue`]s of a run, from what the engine sees of any system. `trigger` decides what follows from them.
 //!
 //! A cue is an event that a fault can wait for, such as a restart or a message of some kind.
+//!
+//! A kind is rare while it makes up at most a sixteenth of the run's messages, as votes and snapshot chunks do. A
+//! message that is lost or cut off as it is sent gives no cue.
 
 use simulator::{CutId, Departure, NodeId};
 use squall_scenario::scenario::{Cue, Kinds};

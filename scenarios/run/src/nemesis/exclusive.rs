@@ -2,6 +2,10 @@
 //!
 //! Two partitions at once seldom leave a majority, and a cluster without one does nothing that could be wrong. So the
 //! start of an exclusive fault ends the one before. This module knows which is in force; `trigger` moves the actions.
+//!
+//! An exclusive fault with `at` or `every` is skipped while another is in force or about to begin. One with `when` ends
+//! the fault in force. A cue triggers only the first exclusive fault whose `probability` draw succeeds, and cancels any
+//! that still waits for its `after`.
 
 use simulator::{FaultAction, Time};
 

@@ -6,6 +6,10 @@
 //! The comparison starts again when the leader changes, or either node or their link stops working.
 //!
 //! Only voters are checked, and only how much they know to be decided: a slow state machine is no lag.
+//!
+//! The imagined follower gets three quarters of the link's bandwidth. A node stops working if it is down, paused or has
+//! a disk or clock fault. A link does if it is blocked, loses more than 5 % of the messages, or adds more than the
+//! shortest election timeout.
 
 mod watch;
 

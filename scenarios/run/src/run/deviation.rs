@@ -1,6 +1,10 @@
 //! The scripted events of a run that did not happen once and at their time, each with the reason.
 //!
 //! A scripted event is a fault or an operator's command to which the scenario gives a fixed time.
+//!
+//! A crash is skipped if its node is down or `max_down` is reached, and a pause or a freeze if its node already has
+//! one. A disk stall or a drift replaces an earlier one. A command is retried until it is acknowledged or the faults
+//! end. A fault without a `target` may hit a spare that has not joined. It then has no effect, and is not reported.
 
 use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};

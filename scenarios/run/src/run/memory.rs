@@ -5,6 +5,9 @@
 //! keep in their own memory, which is usually no more than they have on their disks.
 //!
 //! The limit follows from the memory that the process may use. A fixed one would refuse runs that fit.
+//!
+//! Concurrent runs share about two fifths of what the machine, its container or `ulimit -v` allows beyond 256 MiB, and
+//! each may use at least 64 MiB. Messages in flight and the nodes' own memory are not counted.
 
 use super::{Checked, Run};
 use crate::system::Runnable;

@@ -1,4 +1,11 @@
 //! Warns, before any run, of the *gaps* in `expect.steady`: a system's promises that the scenario cannot check.
+//!
+//! The promises need these settings:
+//!
+//! - All need an election timeout of at least two heartbeats plus four round trips, so lower the default
+//!   `network.latency` and `disk.sync`.
+//! - With random operator commands, only the two promises about commands are checked. With scripted commands, none is.
+//! - A change of members needs an `operator.timeout` of at least two election timeouts.
 
 use super::registry::runner;
 use super::steady::gaps::Gap;

@@ -6,6 +6,9 @@
 //!
 //! `progress` has what one thread shows of its run, and `pool` the threads. This module has the limit and the wording.
 //! A loop that also exhausts the memory or the stack is left to `--isolate`.
+//!
+//! Time does not count while the process is suspended, waits for a processor or checks the history. Outside Linux, the
+//! limit is ten times `--stuck-after` in wall time, not counting suspension.
 
 mod pool;
 mod progress;

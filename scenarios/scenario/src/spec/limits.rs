@@ -1,4 +1,12 @@
 //! The version of the format, and the limits on the size of a scenario.
+//!
+//! These lists do not count towards the 4,096 combinations: `cluster.nodes` and `spares`; `workload.clients`, `keys`,
+//! `operations`, `value_bytes` and `sticky`; and a system's own settings, except `pre_vote`, `check_quorum`, `lease`
+//! and `priorities`.
+//!
+//! A swarm normally draws 1 to 7 nodes, but keeps your `cluster.nodes` if that allows more. With more than 10 nodes, a
+//! `sticky` client follows redirects in every fourth operation, and stories and pages show only the nodes that matter
+//! most.
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-scenario/1";

@@ -1,6 +1,8 @@
 //! Tells programs apart by the files that their commands name. That one program passes says nothing about the failure
 //! of another, so it must close no finding and mend no capsule of the corpus. Where no file tells which code a command
 //! runs, any other command is another program.
+//!
+//! `sweep --failed` skips the findings of other programs if the given one has some of its own.
 
 use squall_base::shell;
 use std::path::{Path, PathBuf};

@@ -4,6 +4,9 @@
 //! A *campaign* tests successive commits night after night, and its *ledger* is the file that remembers the used seeds
 //! and the nights. A *batch* is consecutive seeds of one *subject*: a scenario with its overrides. Those of its runs
 //! that fail with one *signature*, the name of a failure, form a *group*.
+//!
+//! More of a night's time goes to scenarios that are new, that failed in the last three nights, or that reach rare
+//! situations.
 
 pub mod bisect;
 pub mod outcome;

@@ -14,6 +14,9 @@
 //!
 //! None of that knows a protocol. If the nodes report a replicated log, the `ingredients` of the violated property add
 //! `evidence` in Raft's terms.
+//!
+//! A step shows up to two lines of your own state and three log records. A lost write has the path that its file has
+//! after the crash, and creating a file counts as a write of one byte.
 
 mod causes;
 mod changes;

@@ -1,4 +1,8 @@
 //! Selects the steps of a story: the witnesses, the faults, the way of the values at fault, and the past of all these.
+//!
+//! If not everything fits, the witnesses are kept first, then the faults, and then the lost or late messages. Routine
+//! steps, such as heartbeats, are only counted unless `--lines` is above 60. Only the 1,500 steps before each witness
+//! are considered.
 
 use super::past::Past;
 use super::selection::{Rank, Selection};

@@ -1,6 +1,9 @@
 //! Follows the values at fault: where each came in, how it reached each node, and where a node dropped it.
 //!
 //! The witnesses' past shows what did happen. A trail adds what did not: that a write never reached some node.
+//!
+//! A story follows only values that a client wrote, of at least three characters or digits. It loses them in compressed
+//! or hexadecimal bytes, and in the hidden start of a long list.
 
 use super::changes::read_changes;
 use super::past::Past;

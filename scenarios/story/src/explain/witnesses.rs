@@ -2,6 +2,15 @@
 //!
 //! They all come from data in the trace, never from the words of a message. A property may name events. A check of the
 //! history names operations, a property of a log names entries, and a stall leaves operations unanswered.
+//!
+//! The contradicting steps depend on the failure:
+//!
+//! - For a wrong answer, those that answered the conflicting operations, and the refusal of a write whose value was
+//!   read.
+//! - For a property of a replicated log, where the entries at fault were appended, first committed and removed.
+//! - For `DecidedAgrees`, both decisions.
+//! - For a property of the user, the failing step and the events that it names.
+//! - For a cluster that does not recover, the operations that still wait.
 
 use super::past::Past;
 use super::phrases;

@@ -16,6 +16,11 @@
 //! | `locks` | `flock` and the locks of `fcntl` |
 //! | `mappings`, `address_space` | simulated files that are mapped, and what Linux knows of a process's memory |
 //! | `backing` | the real files that Linux maps in place of simulated ones |
+//!
+//! The commonly read files of `/proc` and `/sys` are made up. Counters that Squall does not keep are 0, and every
+//! process seems to use 16 MiB.
+//!
+//! Files such as `/etc/hosts` are synthetic, and the directories above an executable seem empty.
 
 pub(crate) mod address_space;
 pub(crate) mod aio;

@@ -5,6 +5,19 @@
 //! Every other path starts at the root, which is the real one by default.
 //!
 //! This module only translates. `real` decides which of these files a node may see.
+//!
+//! The paths are:
+//!
+//! - `{here}` is `/squall/here/_/_/_/_/_/_`. If `{here}/..` is a `directory` or in a variable such as `PYTHONPATH`,
+//!   that has this path, and `{here}` keeps its real name below it.
+//! - A program's directory, or the one above its `bin`, is `/squall/program1/_/…` and so on. System directories keep
+//!   their paths.
+//! - The target of an absolute symlink `NAME` in `{here}` is `/squall/link-NAME/_/…`.
+//! - A file outside the system directories has the date 2000-01-01, and no write permission for others.
+//! - `__pycache__` and `.pytest_cache` are hidden. Only Python's library and `site-packages` keep their caches and
+//!   timestamps.
+//!
+//! conda writes its prefix into some files, such as OpenSSL's library, so runs may differ between two installations.
 
 use super::path::strip_folder;
 use super::real::is_in_system_folder;

@@ -1,4 +1,11 @@
 //! Applies the remedy of a known loop. Only counts decide here, so the thread gives way at the same pass in every run.
+//!
+//! A known loop has an address. A thread that passes that address 256 times without a system call is preempted, at the
+//! same iteration on any machine, and makes about 3,000 iterations in a simulated second. A calibration loop sees its
+//! work take time, if it reads the clock ten times before one attempt exceeds `--stuck-after`.
+//!
+//! A short computation is slowed too if it shares its code with a known spin loop, and its process has another thread,
+//! shared memory or a signal.
 
 use super::known::{PATIENCE_MAX, Spin, name_file};
 use super::rounds::{self, Look};

@@ -12,6 +12,12 @@
 //! | `explore` | finding the instructions of a new loop |
 //! | `rounds` | telling apart the loops of an interpreter |
 //! | `give_way` | what happens to a thread in a known loop |
+//!
+//! A loop without system calls ends the run as `process/timeout` if it:
+//!
+//! - has no exit, or its process has no other thread, shared memory or signal to end it;
+//! - reads only its own counters or walks a cyclic list, for five simulated seconds;
+//! - follows a read from a socket, and still runs after the recovery.
 
 mod explore;
 mod give_way;

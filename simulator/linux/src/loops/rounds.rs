@@ -3,6 +3,9 @@
 //! An interpreter goes to the handler of each bytecode instruction by an indirect jump. A *round* is the sequence of
 //! the handlers between two passes of one of them. It follows from the bytecode of the loop, and its hash from that
 //! and from the interpreter's build. Two loops with the same instructions and other operands have the same round.
+//!
+//! A loop right after the spin loop, with no system call between, may lose up to 20 ms. With a loop right before it,
+//! the timer is needed up to three times, and the program's loops cost more CPU time.
 
 use super::explore::decode;
 use crate::host::Host;

@@ -5,6 +5,13 @@
 //! first, a thread is late when it is woken, or it is held up after a system call.
 //!
 //! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one.
+//!
+//! At a call, the seed may delay a thread. A delay lasts at most 16 ms, and at most an eighth of the shortest
+//! `cluster.election`. Delays go on after the faults.
+//!
+//! A signal arrives at a call, or while its thread spins or is held.
+//!
+//! In a long sequence of system calls, each takes at least 50 ns.
 
 mod resume;
 mod throttle;

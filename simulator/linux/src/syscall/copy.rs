@@ -1,4 +1,7 @@
 //! The calls that copy from one file to another, without the program's memory.
+//!
+//! If one thread closes a descriptor on which another waits in `sendfile` or `splice`, that call may fail with `EBADF`,
+//! where Linux would finish it.
 
 use super::arguments::{Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller};

@@ -10,6 +10,9 @@
 //!
 //! What every correct log must do is for the properties, whose violations a run reports first. Rules that overlap with
 //! those, such as `acknowledged-early`, are here for the stored capsules that check only the contract's version.
+//!
+//! The contract cannot find a mistake that is also in its own rules. Some situations are detected through it, and seeds
+//! without conformance checks do not count those, unless the scenario names one.
 
 /// Returns a breach of `rule` unless the condition holds. The message continues a sentence that begins with the node.
 macro_rules! require {

@@ -3,6 +3,11 @@
 //! The check runs replicas of its own, the *witnesses*, which execute each command when the first node does. Each has
 //! its own hashers and reads the clock at its own moment. Three nodes often pick the same key of a small hash map by
 //! chance, and a dozen witnesses hardly ever do. So a run fails at the same entry each time, and can be shrunk.
+//!
+//! A state of more than 128 bytes is compared between replicas less often, and a state of more than 256 bytes gets
+//! fewer serialisation round trips. Every real snapshot and every command's reply is checked.
+//!
+//! A capsule cannot hold a request that its encoding changes, so its replay draws that request again.
 
 use super::difference::{is_same, name_field};
 use super::show::show;

@@ -4,6 +4,9 @@
 //! `event` reads a record, `layout` finds where the keys are, and `order` settles real time. `values` says what the
 //! values of an operation's two events mean, with `kafka`. `nemesis` records the faults, and `skips` leaves out what is
 //! no part of the history.
+//!
+//! An operation's arguments are those of its invocation, with any nil filled in from its completion. A transaction's
+//! accesses are those of its completion, as in Elle.
 
 mod event;
 mod kafka;

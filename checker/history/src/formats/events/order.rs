@@ -8,6 +8,9 @@
 //!    is wrong, and the file is refused.
 //! 5. What remains is the delay between taking a time and writing the event, which Jepsen's own files show. The file's
 //!    order stands, and [`History::in_order_of_times`](crate::History::in_order_of_times) has the other.
+//!
+//! A file that is grouped by client and has no times may be several logs joined end to end, and is refused if the
+//! verdict depends on that.
 
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;

@@ -1,6 +1,8 @@
 //! The files of one history, as one sequence of mapped records. Each file has its own syntax and header.
 //!
 //! A [`Place`] cannot name a file, so the lines are numbered through all files, and [`LineNames`] tells them apart.
+//!
+//! Records without a client belong to one client for each file, and events are ordered by `time`.
 
 mod rewindable;
 

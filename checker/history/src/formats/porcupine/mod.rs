@@ -5,6 +5,9 @@
 //! key-value store, which `store` reads with `codes` and `versions`, and the requests that etcd's robustness tests
 //! write to `operations.json`, which `etcd` reads and `translate` turns into operations. `object` refuses any field in
 //! them that is neither known nor zero.
+//!
+//! In Porcupine's operations, a key starts as the empty string. An `Err` leaves the outcome unknown, unless it rules
+//! out an effect or says that a get found nothing. One with words of both kinds is read both ways.
 
 mod codes;
 mod etcd;

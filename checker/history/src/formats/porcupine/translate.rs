@@ -4,6 +4,10 @@
 //! transactions. etcd speaks of revisions and leases, which no model has. They are translated where the file ties them
 //! to a value or a key. Elsewhere the operation claims less than etcd did, so a correct history never fails, and a note
 //! says how often.
+//!
+//! Requests become reads, writes and compare-and-sets if each is about one key, and transactions otherwise. A condition
+//! is checked if some response shows which value belongs to its revision. Revoking a lease deletes the keys whose last
+//! put had that lease.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;

@@ -1,6 +1,9 @@
 //! Reads the rows of a CSV or TSV file as records, whose fields the header names.
 //!
 //! The table may be drawn as an SQL shell does it. A cell has no type, so `grammar` says what it holds.
+//!
+//! A cell is parsed as JSON or EDN, or as a value printed by Python, Go, Redis or PostgreSQL, and is otherwise a
+//! string. An empty cell, `NA`, `\N` and the like are null.
 
 use std::borrow::Cow;
 use std::io::BufRead;

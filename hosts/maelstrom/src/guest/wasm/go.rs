@@ -6,6 +6,8 @@
 //!   to announce themselves, and then work as before.
 //!
 //! Functions are found by their names, so a module without names lacks these edits. All functions get shorter `jumps`.
+//!
+//! A Go program gets no signal, and its sockets reach only its own process.
 
 use super::jumps;
 use crate::guest::SocketUse;

@@ -6,6 +6,14 @@
 //! next event, so no executor or thread is involved. The calls are our own (`calls`, `descriptors`), and reach nothing
 //! but the [`Port`] and the simulated disk. Work is counted in fuel, which is the same on every machine.
 //! `go` and `jumps` edit a module before it is compiled, and `stack` says where a guest has stopped.
+//!
+//! A guest has 4 MiB of call stack, beyond which it fails as `program/trap`, and 1,020 open files. It may write 8 MiB
+//! in an event. In a second, it may send 200,000 messages, or 64 MiB with the replies of services. It may leave 64 MiB
+//! of input unread. The limits on output also hold in lock-step.
+//!
+//! Compiled modules are cached in `squall/modules` below `XDG_CACHE_HOME` or `~/.cache`.
+//!
+//! A guest's clocks stand still during an event, except that each reading adds a nanosecond.
 
 mod calls;
 mod descriptor_table;

@@ -11,6 +11,26 @@
 //!
 //! An interpreter takes longer to start than a short run. So Python starts once and forks for each boot. Node.js cannot
 //! fork: its processes are reused, and their wrapper undoes what the last boot did.
+//!
+//! In Python, the wrapper simulates `sys`, `input`, `open`, `os`, `select`, `selectors`, `asyncio`, `threading`,
+//! `queue`, `ThreadPoolExecutor`, the `ThreadPool`, locks and queues of `multiprocessing`, `time`, `datetime`,
+//! `random`, `uuid`, `secrets`, `os.urandom` and the order of sets. In JavaScript, it simulates `readline`, streams,
+//! `console`, `fs`, promises, `nextTick`, all timers, `Date`, `performance.now`, `hrtime`, `Math.random` and `crypto`.
+//! Time is in UTC.
+//!
+//! The wrapper has these limits:
+//!
+//! - Input comes one whole line at a time, so a node that takes each chunk for one message passes.
+//! - Strings hash alike on all Python nodes, so a node that wrongly relies on that passes.
+//! - `/proc/cpuinfo`, `os.freemem()` and the like show the real machine. `Intl.DateTimeFormat` reads the real clock
+//!   unless it is given a date.
+//! - Real addresses order a set of functions, classes, objects of a type written in C or, before Python 3.12, `None`.
+//! - A CommonJS module that an ES module imports runs before the ES modules around it.
+//!
+//! What Python's `logging` would write to a file goes to standard error, and native code such as `ctypes` gets an error
+//! from Linux.
+//!
+//! Time stands still while a node computes, except that each reading of a clock adds a microsecond.
 
 mod invocation;
 mod launchers;

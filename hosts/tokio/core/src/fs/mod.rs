@@ -2,6 +2,16 @@
 //! that asks for a descriptor, ends the run as unsupported.
 //!
 //! Each node has a disk of its own, which starts empty. Its root is the working directory.
+//!
+//! In a shared process, `tokio::fs` has these rules:
+//!
+//! - As in Tokio, a write returns before it is carried out, and dropping the `File` does not wait for it. Squall lets
+//!   up to 12 other operations on files overtake it, but no timer or packet.
+//! - Calls on paths, such as `rename`, are carried out in the order in which they began, so a race between two may not
+//!   be found.
+//! - Code that needs the type `std::fs::Metadata`, such as tower-http's, compiles only with the patch on Linux. Its
+//!   kind and length are then simulated, as are a file's permissions, `modified` and `accessed`. Its other fields are
+//!   real.
 
 #![expect(missing_docs, reason = "the items are Tokio's")]
 

@@ -1,4 +1,8 @@
 //! Tokio's tasks. In a simulation the seed can delay them, and interrupt them at any of Tokio's operations.
+//!
+//! A task is delayed when it is woken or at any of Tokio's operations, even just before it takes a free lock.
+//!
+//! A task of a `Binary`, or from `Handle::spawn`, cannot be delayed alone.
 
 // Without the patch, a program may hand its set to a dependency, which needs Tokio's own type.
 #[cfg_attr(not(feature = "patch"), expect(dead_code, reason = "it is still to be checked"))]

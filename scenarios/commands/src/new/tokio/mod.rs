@@ -2,6 +2,18 @@
 //! simulated Tokio. `docs/reference/tokio.md` describes the result.
 //!
 //! It writes nothing outside that workspace, and never lets Cargo resolve the user's.
+//!
+//! The command refuses a directory that a workspace's `members` match. For a crate with a library, it also refuses
+//! `[replace]`, a Tokio that is not from crates.io, and a requirement that allows no Tokio from 1.51 on.
+//!
+//! The workspace patches Tokio. The patch also makes rustix 1.x and quanta 0.9 to 0.12 call the C library, where Squall
+//! sees them.
+//!
+//! Without the patch, a task is delayed only after it has taken a lock, and the tasks of a `JoinSet` are not delayed
+//! individually. On platforms without glibc, a dependency's timers can fire late.
+//!
+//! A later Tokio than the patch knows is refused if it lacks a line that the patch relies on, and otherwise works
+//! without its new socket and file methods.
 
 mod cargo;
 mod changes;

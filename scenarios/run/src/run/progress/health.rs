@@ -3,6 +3,14 @@
 //! The world says what state they are in, and this module decides what is good enough. Whatever makes a state worse is
 //! a step, after which the run looks again. Backlogs, and faults that end by themselves, are seen at the next regular
 //! look.
+//!
+//! - A node is healthy if it runs, its disk has no fault and has never lost data, its clock is neither frozen nor set
+//!   back, and it is not catching up.
+//! - A link is healthy if it is open in both directions, no `impair` limits its bandwidth, and it loses, damages or
+//!   reorders at most 5 % of the messages. It adds at most an eighth of the shortest election timeout to the latency,
+//!   and queues for at most half of it.
+//! - A majority is healthy if its members are healthy voters with healthy links to each other, and the system claims to
+//!   work without the other nodes.
 
 use super::majority::list_nodes;
 use crate::situations::{MemberMasks, NodeMask, bit};

@@ -1,4 +1,9 @@
 //! Decides from the history of a run's nodes, links and writes whether the demand for progress is missed.
+//!
+//! Each transfer or campaign that an operator orders extends the bound by one election timeout, and the count restarts
+//! when the voters change. Raft keeps any leader that has a quorum, so time does not count while such a leader is out
+//! of the client's reach, depends on an unhealthy link, or is catching up. A run fails only after the leader and each
+//! member of the majority have failed to accept a write.
 
 use super::health::{Health, Sight, Since, Stamp, Tolerance};
 use super::majority::{find_linked, list_nodes};

@@ -5,6 +5,12 @@
 //! these seeds have a pattern of `faults` that deposes leaders, few other faults, and `clients` to match (`themes`).
 //!
 //! All times are percentages of the system's *failover*, the time that it needs for a new leader.
+//!
+//! Squall times these faults by measuring an election in up to three extra runs, so a change to the system's timeouts
+//! may change the faults that a seed draws.
+//!
+//! Most of these seeds cut off each new leader, with aimed requests and `chained` updates. A system without leaders
+//! gets more and longer outages instead.
 
 mod chase;
 mod clients;

@@ -11,6 +11,18 @@
 //! | `repeats` | what a failing program has received twice |
 //! | `endings` | faults that were cut short, and processes that are gone |
 //! | `operations`, `faults`, `holds`, `connections`, `lines` | the facts of each other sort |
+//!
+//! The story of a system file has as much of these as fits:
+//!
+//! - The failure's operations, and up to three others on their keys. A stale read comes with the write that it missed.
+//! - Their requests and answers. Others are shown if a fault hit them, if they were a node's last before it went down,
+//!   if they ended a loop or repeated a delivery, or if they were a rare large transfer.
+//! - Requests that share a word with the failing program's last lines. So make a failing test print the name of what is
+//!   wrong, with at least three characters. A long number matches in decimal and in hexadecimal.
+//! - The nearest faults, changes of role, failed connections and held threads. A crash names the files that it tore or
+//!   lost.
+//! - The failure's log lines, rare lines, and those around a crash or a large transfer, unless the boot printed a
+//!   similar line.
 
 mod clues;
 mod connections;

@@ -1,4 +1,8 @@
 //! A single-threaded executor with a virtual clock and a seeded order of tasks. It knows nothing of openraft.
+//!
+//! On each event, advance the executor's clock and poll until all tasks wait, in an order that the seed draws. A task
+//! cannot keep the `Context`, so it queues its sends and writes for the handler to carry out. Then set the node's timer
+//! to the executor's earliest deadline.
 
 use futures_util::future::LocalBoxFuture;
 use rand_chacha::ChaCha8Rng;
