@@ -3,7 +3,7 @@
 use crate::file::{File, Process};
 use simulator::NodeId;
 use squall_linux::{Contact, JobId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Default)]
 pub(crate) struct Contacts {
@@ -13,6 +13,8 @@ pub(crate) struct Contacts {
     called: BTreeSet<u16>,
     /// The servers that have called another, as a worker does, or whose sockets cannot be followed.
     involved: BTreeSet<JobId>,
+    /// For each connection by its number, the name of the job that has opened it, and its process if it is a server.
+    pub callers: BTreeMap<u64, (&'static str, Option<&'static Process>)>,
 }
 
 impl Contacts {

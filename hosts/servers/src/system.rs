@@ -1,7 +1,7 @@
 //! A system file as a hosted system: what is known of it before any run.
 
 use crate::endings::TEST;
-use crate::file::{self, File, Phase};
+use crate::file::{self, File};
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
@@ -107,7 +107,7 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.must_survive_any_disk = true;
     traits.has_logs = true;
     traits.processes = Some(list_processes(file).leak());
-    traits.has_work_of_fixed_length = file.tests.iter().any(|it| it.phase == Phase::Faults && !it.repeats);
+    traits.has_work_of_fixed_length = file.has_work_of_fixed_length();
     traits.can_be_dumped = true;
     traits
 }

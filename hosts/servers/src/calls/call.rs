@@ -211,11 +211,10 @@ impl Call<'_> {
         if is_first_write {
             own += " (first)";
         }
-        own += match self.caller.stage {
-            Stage::Starting => " (starting)",
-            Stage::Serving => "",
-            Stage::Stopping => " (stopping)",
-        };
+        // A shutdown gets no such mark, since most of its calls only finish the requests that were under way.
+        if self.caller.stage == Stage::Starting {
+            own += " (starting)";
+        }
         let of_group = format!("{process}: {verb} (other files)");
         Names {
             own,

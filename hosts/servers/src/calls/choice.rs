@@ -88,7 +88,7 @@ impl Calls {
         let standing = orders.iter_mut().find(is_of_trials)?;
         let trials = self
             .trials
-            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, &setup.scenario, setup.file.nodes));
+            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, &setup.scenario, setup.file));
         let health = Health::of(call.caller, setup, self.served_at);
         let fair = call.list_fair_effects(Claims::of(setup.file, &setup.scenario));
         let effect = trials.choose(row, &self.table[row], fair, health, now)?;

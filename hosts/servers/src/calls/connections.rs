@@ -3,7 +3,7 @@
 
 use super::call::{Action, Call, Callee, Turn};
 use super::choice::Choice;
-use super::{Calls, Occasion, Party, words};
+use super::{Calls, Occasion, words};
 use crate::file::Process;
 use crate::packets::requests::{self, Statements};
 use simulator::internal::call::CallEffect;
@@ -17,8 +17,6 @@ const CLIENT: &str = "client";
 
 #[derive(Default)]
 pub(super) struct Conversation {
-    /// The job that has connected, once it has sent anything.
-    caller: Option<Party>,
     /// The row of the request that has had no reply yet.
     unanswered: Option<usize>,
     /// Whether that request was decoded. The bytes that follow it are then a part of it, unless they can be decoded.
@@ -119,7 +117,6 @@ impl Calls {
             return self.finish_message(end, occasion);
         }
         if !end.has_accepted {
-            conversation.caller = Some(occasion.party);
             let turn = if end.is_unused { Turn::Opening } else { Turn::Request };
             let callee = find_listener(end.peer, end.port, occasion);
             let callee = callee.unwrap_or_else(|| describe_peer(None, end.peer, end.port, occasion));
@@ -132,9 +129,9 @@ impl Calls {
         if conversation.answered_at == Some(occasion.now) {
             return None;
         }
-        let caller = conversation.caller;
-        let mut callee = describe_peer(caller.and_then(|it| it.process), end.peer, end.port, occasion);
-        callee.name = caller.map_or(callee.name, |it| it.name);
+        let caller = occasion.setup.record().contacts.callers.get(&end.id).copied();
+        let mut callee = describe_peer(caller.and_then(|(_, process)| process), end.peer, end.port, occasion);
+        callee.name = caller.map_or(callee.name, |(name, _)| name);
         self.intercept_message(end, bytes, callee, Turn::Unasked, occasion)
     }
 

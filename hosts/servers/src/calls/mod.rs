@@ -28,6 +28,7 @@ mod words;
 pub(crate) use call::{Party, Stage};
 pub(crate) use trials::{SHAPES, Shape};
 
+use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use call::{Action, Call};
 use choice::Choice;
@@ -81,6 +82,12 @@ struct Occasion<'a> {
     context: &'a mut dyn MachineContext,
 }
 
+/// Returns whether the run has any fault that waits for a call.
+fn is_awaited(context: &mut dyn MachineContext) -> bool {
+    let (faults, _) = context.call_faults();
+    !faults.orders.is_empty() || !faults.waiting.is_empty()
+}
+
 impl Calls {
     /// Takes an access of a program, and returns what its kernel is to do to it.
     pub(crate) fn intercept(
@@ -90,7 +97,19 @@ impl Calls {
         setup: &Setup,
         context: &mut dyn MachineContext,
     ) -> Option<Interference> {
+        // The record outlives the boot, in which many lasting connections are opened.
+        if let Access::Send(end, _) = access
+            && end.is_unused
+            && !end.has_accepted
+        {
+            let callers = &mut setup.record().contacts.callers;
+            callers.insert(end.id, (party.name, party.process));
+        }
         let now = context.true_time().filter(|now| now.0 < setup.scenario.time.chaos_ns)?;
+        // A first boot has faults in one scenario, but it is a boot all the same.
+        if !setup.record().was_ready && has_first_boot_faults(&setup.scenario) && !is_awaited(context) {
+            return None;
+        }
         let occasion = &mut Occasion {
             party,
             now,
@@ -114,6 +133,10 @@ impl Calls {
         let Party { at, job, process, .. } = occasion.party;
         // The files of tests and clients have no faults.
         process?;
+        // Python lists the folder of its code, and keeps a cache there. Code is no data, wherever it is.
+        if path.contains("/__pycache__") || operation == FileOperation::Open && path == occasion.setup.file.seen_here {
+            return None;
+        }
         let is_first = match operation {
             FileOperation::Create | FileOperation::Truncate => !self.emptied.insert((at, path.to_owned())),
             FileOperation::Write { .. } | FileOperation::Remove => self.emptied.remove(&(at, path.to_owned())),

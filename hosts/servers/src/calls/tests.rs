@@ -1,1 +1,148 @@
+use super::call::{Effects, Names};
+use super::table::{GROUP_NAMES_MAX, Row, Table};
+use super::trials::{Health, Shape, Trials};
+use crate::file::tests::{SERVER, read_valid};
+use crate::packets::requests::{Statements, read_reply, read_request};
+use crate::settings::KNOWN;
+use simulator::Time;
+use simulator::internal::call::CallEffect;
+use squall_scenario::scenario;
+use std::collections::BTreeSet;
 
+const MILLISECOND: u64 = 1_000_000;
+
+/// Returns the effects that the run of a seed gives a call which comes by at these milliseconds.
+fn try_call(seed: u64, effects: &[CallEffect], times: impl Iterator<Item = u64>) -> Vec<CallEffect> {
+    let text = "schema = 'squall-scenario/1'\nname = 'calls'\ntime.chaos = '30s'\n";
+    let scenario = scenario::parse("calls", text, &[], &KNOWN).unwrap();
+    let mut trials = Trials::new(seed, Time::ZERO, &scenario, &read_valid(SERVER));
+    let mut row = Row::default();
+    row.name = "api → psp: POST /charges".to_owned();
+    row.is_answered = true;
+    let mut fair = Effects::default();
+    for effect in effects {
+        fair.add(*effect);
+    }
+    row.fair = fair;
+    let mut struck = Vec::new();
+    for now in times.map(|time| Time(time * MILLISECOND)) {
+        row.made += 1;
+        let health = Health {
+            is_all_ready: true,
+            is_other_down: false,
+            served_at: now,
+        };
+        struck.extend(trials.choose(0, &row, fair, health, now));
+    }
+    struck
+}
+
+#[test]
+fn a_round_of_seeds_gives_every_effect_to_a_call_that_a_run_makes_once() {
+    let of_file = &CallEffect::ALL[..8];
+    let of_http = [&[CallEffect::Kill, CallEffect::Hold], &CallEffect::ALL[8..]].concat();
+    for effects in [of_file, &of_http] {
+        for first in [0, 24, 240] {
+            let seeds = first..first + 24;
+            let tried: BTreeSet<_> = seeds.flat_map(|seed| try_call(seed, effects, 5_000..5_001)).collect();
+            assert_eq!(tried, effects.iter().copied().collect(), "from the seed {first}");
+        }
+    }
+}
+
+#[test]
+fn a_frequent_call_gets_all_effects_of_its_shape_in_one_run() {
+    for seed in 0..6 {
+        let struck: BTreeSet<_> = try_call(seed, &CallEffect::ALL, (0..29_000).step_by(50))
+            .into_iter()
+            .collect();
+        let is_expected = |effect: &CallEffect| match Shape::of(seed) {
+            Shape::Kills => *effect != CallEffect::PowerCut || seed > 0,
+            Shape::Errors => !effect.kills() && (*effect != CallEffect::IoError || seed > 1),
+            Shape::Patient => true,
+        };
+        assert_eq!(
+            struck,
+            CallEffect::ALL.into_iter().filter(is_expected).collect(),
+            "{seed}"
+        );
+    }
+}
+
+#[test]
+fn no_call_is_struck_in_the_last_second_of_the_faults() {
+    for seed in 0..24 {
+        assert_eq!(try_call(seed, &CallEffect::ALL, 29_000..30_000), []);
+    }
+}
+
+#[test]
+fn the_names_beyond_the_bound_of_a_group_fold_into_one() {
+    let mut table = Table::default();
+    let mut add = |user: usize| {
+        let index = table.find_or_add(Names {
+            own: format!("GET /users/{user}"),
+            of_group: "GET (others)".to_owned(),
+            of_rest: "(other requests)".to_owned(),
+        });
+        table[index].name.clone()
+    };
+    let names: BTreeSet<String> = (0..100).map(&mut add).collect();
+    assert_eq!(names.len(), GROUP_NAMES_MAX + 1);
+    assert_eq!([add(0), add(99)], ["GET /users/0", "GET (others)"]);
+}
+
+fn postgres(letter: u8, body: &[u8]) -> Vec<u8> {
+    [&[letter][..], &(body.len() as u32 + 4).to_be_bytes(), body].concat()
+}
+
+#[test]
+fn a_request_is_named_without_its_values() {
+    let query = |text: &str| postgres(b'Q', format!("{text}\0").as_bytes());
+    let mut statements = Statements::new();
+    for (bytes, name) in [
+        (
+            b"POST /v1/orders/17?key=secret HTTP/1.1\r\n\r\n".to_vec(),
+            Some("POST /v1/orders/#"),
+        ),
+        (
+            b"*3\r\n$4\r\nhset\r\n$6\r\njob:42\r\n$1\r\nx\r\n".to_vec(),
+            Some("HSET job:#"),
+        ),
+        (b"*3\r\n$3\r\nSET\r\n$5\r\nalice\r\n$1\r\nx\r\n".to_vec(), Some("SET")),
+        (b"*2\r\n$4\r\nAUTH\r\n$7\r\npass:me\r\n".to_vec(), Some("AUTH")),
+        (
+            b"*1\r\n$5\r\nMULTI\r\n*2\r\n$4\r\nINCR\r\n$3\r\na:b\r\n".to_vec(),
+            Some("MULTI INCR a:b"),
+        ),
+        (query("commit"), Some("COMMIT")),
+        (query("UPDATE \"orders\" SET note = 'from me'"), Some("UPDATE orders")),
+        (query("select pg_advisory_lock(7)"), Some("SELECT pg_advisory_lock")),
+        (
+            postgres(b'P', b"s1\0INSERT INTO jobs VALUES ($1)\0\0\0"),
+            Some("INSERT jobs"),
+        ),
+        (postgres(b'B', b"\0s1\0\0\0"), Some("INSERT jobs")),
+        (b"add k 0 0 1\r\nx\r\n".to_vec(), Some("add")),
+        (b"ff\r\na chunk".to_vec(), None),
+        (b"\x17\x03\x03\x00\x20 encrypted\n".to_vec(), None),
+    ] {
+        let request = read_request(&bytes, &mut statements);
+        assert_eq!(request.as_ref().map(|it| it.name.as_str()), name);
+    }
+}
+
+#[test]
+fn a_message_of_http_says_how_much_of_it_is_still_to_come() {
+    let request = read_request(
+        b"PUT /a HTTP/1.1\r\nContent-Length: 10\r\n\r\nabc",
+        &mut Statements::new(),
+    );
+    assert_eq!(request.unwrap().unsent, 7);
+    let reply = read_reply(b"HTTP/1.0 402 Payment Required\r\ncontent-length: 2\r\n\r\n");
+    assert_eq!((reply.kind.as_deref(), reply.unsent), (Some("402"), 2));
+    assert_eq!(
+        read_reply(b"-READONLY You can't write\r\n").kind.as_deref(),
+        Some("READONLY")
+    );
+}

@@ -10,6 +10,7 @@
 use super::call::{Effects, Party, Stage, needs_reply};
 use super::choice::Choice;
 use super::table::Row;
+use crate::file::File;
 use crate::setup::Setup;
 use simulator::internal::call::CallEffect;
 use simulator::{Duration, Stream, Time};
@@ -18,6 +19,8 @@ use squall_scenario::scenario::Scenario;
 const CLASSES: u64 = 8;
 /// A run gets through a few classes, so the next run of its shape begins this many further on.
 const STRIDE: u64 = 3;
+/// A run gets through this many times as many classes of the effects that its shape favours.
+const FAVOUR: u64 = 4;
 pub(crate) const SHAPES: u64 = 3;
 /// After this time without a pair that is due, the frequent calls get the effects of one more class.
 const CLASS_TIME: Duration = Duration::from_millis(250);
@@ -31,15 +34,15 @@ const PAUSE: Duration = Duration::from_millis(30);
 const SERVED_WITHIN: Duration = Duration::from_millis(300);
 /// How long a trial waits for a process to get ready. A server need not print its `ready` line twice.
 const READY_WITHIN: Duration = Duration::from_millis(6_000);
-/// The most strikes before the system has served again. More would keep it from ever recovering.
-const CHAIN_MAX: u32 = 3;
+/// The most kills and errors before the system has served again. More would keep it from ever recovering.
+const CHAIN_MAX: u32 = 8;
 /// The end of the fault phase has no strikes, so that clients still write and read after the last.
 const LAST_PAUSE: Duration = Duration::from_millis(1_000);
 
 /// Which effects a run has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
-    /// All but power cuts, whose common losses would hide rarer ones.
+    /// All, and mostly kills. The first such run has no power cut, whose common losses would hide rarer ones.
     Kills,
     /// None that ends a process, since a restart would cure a server that has not got over an error. In every other
     /// such run there is no `EIO` either, after which a server is restarted in the end.
@@ -86,12 +89,16 @@ pub(super) struct Trials {
     turn: u64,
     begins_at: Time,
     ends_at: Time,
+    /// Until when only rare calls are struck.
+    patient_until: Time,
     /// How long a system that is ready gets to serve a client.
     patience: Duration,
     /// By the rows of the table.
     calls: Vec<CallState>,
     /// The last of the classes whose effects the frequent calls get, counted from the seed's own.
     level: u64,
+    /// The same for the rare calls. It rises with each recovery that had no pair left to try.
+    rare_level: u64,
     /// Since when nothing has been struck although all was well.
     idle_since: Option<Time>,
     /// The latest strike, and the end of its effect.
@@ -100,7 +107,7 @@ pub(super) struct Trials {
     /// Whether all processes are ready, and since when that is so or not so.
     is_all_ready: bool,
     changed_at: Time,
-    /// The strikes since all was last well.
+    /// The kills and errors since all was last well.
     chain: u32,
 }
 
@@ -114,17 +121,26 @@ struct CallState {
 }
 
 impl Trials {
-    pub(super) fn new(seed: u64, begins_at: Time, scenario: &Scenario, nodes: u16) -> Self {
+    pub(super) fn new(seed: u64, begins_at: Time, scenario: &Scenario, file: &File) -> Self {
         let election = Duration(scenario.cluster.election.max_ns);
         let chaos = scenario.time.chaos_ns;
+        let shape = Shape::of(seed);
+        // A test that runs once may be over long before the middle of the run.
+        let is_patient = shape == Shape::Patient && !file.has_work_of_fixed_length();
         Self {
-            shape: Shape::of(seed),
+            shape,
+            patient_until: if is_patient {
+                Time(begins_at.0.midpoint(chaos))
+            } else {
+                begins_at
+            },
             turn: seed / SHAPES,
             begins_at,
             ends_at: Time(chaos - LAST_PAUSE.0.min(chaos / 10)),
-            patience: if nodes > 1 { election } else { SERVED_WITHIN },
+            patience: if file.nodes > 1 { election } else { SERVED_WITHIN },
             calls: Vec::new(),
             level: 0,
+            rare_level: 0,
             idle_since: Some(begins_at),
             struck_at: None,
             effect_ends_at: begins_at,
@@ -153,31 +169,37 @@ impl Trials {
         let is_rare = elapsed >= WARM_UP.0 && (state.made_in_service == 0 || row.made * RARE_EVERY.0 < elapsed);
         state.made_in_service += u64::from(is_well);
         let may_overlap = is_rare && self.chain < CHAIN_MAX && self.struck_at != Some(now);
-        let is_patient = self.shape == Shape::Patient && 2 * elapsed < self.ends_at.0.saturating_sub(self.begins_at.0);
         if now >= self.ends_at || !is_well && !may_overlap {
             return None;
-        } else if is_patient && !is_rare {
+        } else if now < self.patient_until && !is_rare {
             // The frequent calls have not had their turn, so the level must not rise.
             self.idle_since = self.idle_since.map(|_| now);
             return None;
         }
         let first_class = self.find_first_class(index, &row.name);
-        let last_class = if is_rare { CLASSES } else { self.level };
+        let last_class = self.level.max(if is_rare { self.rare_level } else { 0 });
         let mut best: Option<(u64, CallEffect)> = None;
         for (place, effect) in (0..).zip(row.fair.list()) {
             let class = (first_class + place) % CLASSES;
             // The further classes leave a call's first occurrences to the pairs of the seed's own class. A strike at
             // the first of a few calls in a row often keeps the others from being made.
-            let is_due = class <= last_class && class < row.made && !self.calls[index].tried.has(effect);
+            let level = if self.favours(effect) && !is_rare {
+                class / FAVOUR
+            } else {
+                class
+            };
+            let is_due = level <= last_class && class < row.made && !self.calls[index].tried.has(effect);
             let has_reply = !needs_reply(effect) || row.is_answered || row.made == 1;
             let is_allowed = fair.has(effect) && self.allows(effect) && !(effect.kills() && health.is_other_down);
-            if is_due && has_reply && is_allowed && best.is_none_or(|(other, _)| class < other) {
-                best = Some((class, effect));
+            // A request of HTTP has more effects than there are classes. Its errors come last, and so lose each tie.
+            let is_best = best.is_none_or(|(other, _)| level < other || level == other && self.shape == Shape::Errors);
+            if is_due && has_reply && is_allowed && is_best {
+                best = Some((level, effect));
             }
         }
         let (_, effect) = best?;
         self.calls[index].tried.add(effect);
-        self.chain += 1;
+        self.chain += u32::from(!is_slowing(effect));
         self.struck_at = Some(now);
         self.idle_since = None;
         self.effect_ends_at = self.effect_ends_at.max(now + PAUSE);
@@ -193,6 +215,7 @@ impl Trials {
     /// Follows the system's recovery, and returns whether all is well.
     fn follow(&mut self, health: Health, now: Time) -> bool {
         if std::mem::replace(&mut self.is_all_ready, health.is_all_ready) != health.is_all_ready {
+            self.rare_level += u64::from(health.is_all_ready && self.chain < CHAIN_MAX);
             self.changed_at = now;
             self.idle_since = None;
         }
@@ -216,6 +239,7 @@ impl Trials {
         // All pairs of a small system have had their trial, so they get another, in another state.
         if self.level > 2 * CLASSES {
             self.level = 0;
+            self.rare_level = 0;
             for state in &mut self.calls {
                 state.tried = Effects::default();
             }
@@ -225,18 +249,30 @@ impl Trials {
 
     fn allows(&self, effect: CallEffect) -> bool {
         match self.shape {
-            Shape::Kills => effect != CallEffect::PowerCut,
+            Shape::Kills => effect != CallEffect::PowerCut || self.turn > 0,
             Shape::Errors => !effect.kills() && (effect != CallEffect::IoError || self.turn % 2 == 1),
             Shape::Patient => true,
+        }
+    }
+
+    /// Returns whether an effect is what this shape is for. Holds and delays take most of a run's time.
+    fn favours(&self, effect: CallEffect) -> bool {
+        match self.shape {
+            Shape::Kills | Shape::Patient => effect.kills(),
+            Shape::Errors => !is_slowing(effect),
         }
     }
 
     fn find_first_class(&mut self, index: usize, name: &str) -> u64 {
         let round = self.turn / CLASSES;
         // The shapes begin at classes far apart, so that the first few seeds overlap little.
-        let own = (STRIDE * (self.turn % CLASSES) + [0, 2, 5][self.shape as usize]) % CLASSES;
+        let own = (STRIDE * (self.turn % CLASSES) + [0, 2, 4][self.shape as usize]) % CLASSES;
         *self.calls[index]
             .first_class
             .get_or_insert_with(|| (Stream::new(round, name, 0).below(CLASSES) + CLASSES - own) % CLASSES)
     }
+}
+
+fn is_slowing(effect: CallEffect) -> bool {
+    matches!(effect, CallEffect::Hold | CallEffect::Delay | CallEffect::LateReply)
 }

@@ -120,6 +120,11 @@ pub(crate) enum Phase {
 }
 
 impl File {
+    /// Returns whether a test runs only once during the faults, and so may be over long before they are.
+    pub(crate) fn has_work_of_fixed_length(&self) -> bool {
+        self.tests.iter().any(|it| it.phase == Phase::Faults && !it.repeats)
+    }
+
     /// Returns whether the built-in scenarios kill its processes. Any server must come back after a kill, and the check
     /// of the history knows what it may have lost. A test that relies on a gentle stop does not.
     pub(crate) fn may_be_killed(&self, durability: Durability) -> bool {

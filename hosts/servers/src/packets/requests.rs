@@ -116,10 +116,14 @@ fn read_verb(bytes: &[u8]) -> Option<&str> {
         && bytes[..end]
             .iter()
             .all(|byte| byte.is_ascii_alphabetic() || *byte == b'_');
+    // A chunk of HTTP begins with its size.
+    let is_size = bytes[end] == b'\r' && bytes[..end].iter().all(u8::is_ascii_hexdigit);
     // Encrypted bytes begin like this now and then, but do not go on as a line of text.
     let mut line = bytes.iter().take_while(|byte| **byte != b'\n');
     let is_line = bytes.contains(&b'\n') && line.all(|byte| !byte.is_ascii_control() || b"\t\r".contains(byte));
-    str::from_utf8(&bytes[..end]).ok().filter(|_| is_verb && is_line)
+    str::from_utf8(&bytes[..end])
+        .ok()
+        .filter(|_| is_verb && is_line && !is_size)
 }
 
 fn name_redis(bytes: &[u8]) -> Option<String> {
@@ -157,7 +161,12 @@ fn take_length(rest: &mut &[u8], mark: u8) -> Option<usize> {
 
 fn name_command(words: &[&[u8]]) -> Option<String> {
     let word = |index: usize| str::from_utf8(words.get(index)?).ok();
-    let is_command = |it: &&str| it.len() <= VERB_BYTES_MAX && it.bytes().all(|byte| byte.is_ascii_graphic());
+    let is_command = |it: &&str| {
+        it.len() <= VERB_BYTES_MAX
+            && it
+                .bytes()
+                .all(|byte| byte.is_ascii_alphabetic() || b"._-".contains(&byte))
+    };
     let command = word(0).filter(is_command)?.to_ascii_uppercase();
     let key = match command.as_str() {
         name if WITH_SUBCOMMAND.contains(&name) => {

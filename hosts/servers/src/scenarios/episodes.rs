@@ -282,20 +282,23 @@ impl Episodes<'_> {
         }
     }
 
-    /// Stops processes gently in the second half of the fault phase, so that the calls of a shutdown and of an outage
-    /// come by. The first outage is long enough for the others to miss the process, which each `turn` is another.
+    /// Stops processes gently for one half of the fault phase, so that the calls of a shutdown and of an outage come
+    /// by. The first outage is long enough for the others to miss the process, which each `turn` is another.
     pub(super) fn stop_in_background(&mut self, turn: u64) {
         let chaos = self.scenario.time.chaos_ns;
         let outage = exactly(self.count_elections(150).min(round(chaos / 8)));
         let processes = self.file.processes.iter().cycle();
         let victims = processes.skip((turn % self.file.processes.len() as u64) as usize);
-        for ((tenths, lasts), process) in [(5, outage), (7, OUTAGE_SHORT), (8, OUTAGE_SHORT)]
-            .into_iter()
-            .zip(victims)
-        {
+        let first = if self.file.has_work_of_fixed_length() { 1 } else { 8 };
+        for (sixteenths, process) in (first..first + 7).zip(victims) {
             let mut target = Signalling::new(Target::Any, StopSignal::Term);
             target.process = Some(&process.name);
-            self.add(Group::Plain, round(chaos / 10 * tenths), stop(target, lasts, Some(1)));
+            let lasts = if sixteenths == first { outage } else { OUTAGE_SHORT };
+            self.add(
+                Group::Plain,
+                round(chaos / 16 * sixteenths),
+                stop(target, lasts, Some(1)),
+            );
         }
     }
 

@@ -6,6 +6,7 @@ mod basis;
 mod blame;
 mod boots;
 mod braces;
+mod calls;
 mod claims;
 mod compose;
 mod confinement;
