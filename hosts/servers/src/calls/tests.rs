@@ -70,6 +70,16 @@ fn a_frequent_call_gets_all_effects_of_its_shape_in_one_run() {
 }
 
 #[test]
+fn an_open_that_is_tried_again_at_once_fails_once_more() {
+    let effects = [CallEffect::TooManyFiles];
+    let mut runs = (0..24).map(|seed| try_call(seed, &effects, [5_000; 3].into_iter()));
+    assert_eq!(
+        runs.find(|struck| !struck.is_empty()).unwrap(),
+        [CallEffect::TooManyFiles; 2]
+    );
+}
+
+#[test]
 fn no_call_is_struck_in_the_last_second_of_the_faults() {
     for seed in 0..24 {
         assert_eq!(try_call(seed, &CallEffect::ALL, 29_000..30_000), []);

@@ -107,6 +107,8 @@ pub(super) struct Trials {
     /// Whether all processes are ready, and since when that is so or not so.
     is_all_ready: bool,
     changed_at: Time,
+    /// The row and the error of the latest strike, if that was at an open and no call has come by since.
+    failed_open: Option<(usize, CallEffect)>,
     /// The kills and errors since all was last well.
     chain: u32,
 }
@@ -146,6 +148,7 @@ impl Trials {
             effect_ends_at: begins_at,
             is_all_ready: true,
             changed_at: begins_at,
+            failed_open: None,
             chain: 0,
         }
     }
@@ -160,6 +163,13 @@ impl Trials {
         now: Time,
     ) -> Option<CallEffect> {
         let is_well = self.follow(health, now);
+        // Whatever has kept a file from opening is still there a moment later. A program that tries again at once often
+        // asks for less, as SQLite does, and would take its success for a file that is read-only.
+        if let Some((_, error)) = self.failed_open.take().filter(|(failed, _)| *failed == index)
+            && now < self.effect_ends_at
+        {
+            return Some(error);
+        }
         if self.calls.len() <= index {
             self.calls.resize(index + 1, CallState::default());
         }
@@ -200,6 +210,8 @@ impl Trials {
         let (_, effect) = best?;
         self.calls[index].tried.add(effect);
         self.chain += u32::from(!is_slowing(effect));
+        let is_error = matches!(effect, CallEffect::IoError | CallEffect::TooManyFiles);
+        self.failed_open = (is_error && fair.has(CallEffect::TooManyFiles)).then_some((index, effect));
         self.struck_at = Some(now);
         self.idle_since = None;
         self.effect_ends_at = self.effect_ends_at.max(now + PAUSE);
