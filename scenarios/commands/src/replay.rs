@@ -123,12 +123,13 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
         &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
     );
     let drafts = args.outputs.reports.drafts(global);
-    let (report, mut result) = one_run::run_and_record(&subject, seed, &args.prepare_outputs(), global)?;
+    let outputs = Outputs {
+        // The trace has its own scenario. Today its name may stand for another, or its seed may draw another.
+        replay: path.is_file().then(|| subject::format_command("replay", &args.what)),
+        ..args.prepare_outputs()
+    };
+    let (report, mut result) = one_run::run_and_record(&subject, seed, &outputs, global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
-    // The seed of a swarm may draw another scenario today than the one that the trace has.
-    if !same && path.is_file() {
-        result.replay = subject::format_command("replay", &args.what);
-    }
     if footer.verdict == "run/unfinished" {
         notice(
             global,

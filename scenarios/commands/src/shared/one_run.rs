@@ -49,6 +49,9 @@ pub(crate) struct Outputs {
     /// Where to stop in a debugger. It takes the place of a trace.
     #[arg(skip)]
     pub(crate) breakpoint: Option<Breakpoint>,
+    /// The command that repeats the run, if its scenario's name and its seed may not.
+    #[arg(skip)]
+    pub(crate) replay: Option<String>,
 }
 
 impl Outputs {
@@ -112,7 +115,7 @@ fn name_run<'a>(subject: &Subject, seed: u64, outputs: &'a Outputs) -> WatchedRu
         command: "squall run",
         scenario: subject.scenario.name.clone(),
         seed: format_seed(seed),
-        replay: subject.replay_line(seed),
+        replay: outputs.replay.clone().unwrap_or_else(|| subject.replay_line(seed)),
         time: None,
         reports: &outputs.reports,
     }
@@ -163,6 +166,9 @@ pub(crate) fn run_and_record(
     outputs.check_breakpoint()?;
     let mut result = RunResult::new(subject, &report);
     result.deviations = deviations;
+    if let Some(replay) = &outputs.replay {
+        result.replay.clone_from(replay);
+    }
     // A capsule is made from further runs of the seed. If those differ there can be none, and the run is no pass.
     if capsule.is_some() && result.failure.is_none() {
         let (scenario, first) = (subject.scenario.clone(), report.clone());

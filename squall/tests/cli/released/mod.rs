@@ -155,6 +155,20 @@ fn assert_trace_replays(stored: &Stored, name: &str) -> bool {
 }
 
 #[test]
+fn a_failing_trace_names_itself_as_its_replay_and_not_its_seed() {
+    let stored = Stored::copy(FIRST);
+    stored.run("run scenarios/small.toml --seed 1 --bug E1 --trace own.jsonl", 100);
+    // Like a seed of an older swarm, the name now stands for another run.
+    fs::copy(
+        stored.0.join("scenarios/starter.toml"),
+        stored.0.join("scenarios/small.toml"),
+    )
+    .unwrap();
+    let told = stored.run("replay own.jsonl", 100).out;
+    assert!(told.contains("replay: squall replay own.jsonl\n"), "{told}");
+}
+
+#[test]
 fn a_stored_capsule_is_the_same_or_stale_and_a_retry_finds_its_bug() {
     for stored in RELEASES.map(Stored::copy) {
         assert_capsule_replays(&stored, "e1");
