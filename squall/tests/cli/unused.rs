@@ -134,6 +134,13 @@ fn a_refusal_names_the_fields_that_were_not_used() {
 }
 
 #[test]
+fn no_pass_is_offered_that_needs_another_model_and_other_operations() {
+    let text = "client,op,key,value,start,end\n1,deposit,a,5,1,2\n1,withdraw,a,9,3,4\n1,balance,a,9,5,6";
+    let called = check(text, "--model bank");
+    called.assert_ends(3, &["No command with a verdict was found"]);
+}
+
+#[test]
 fn a_field_of_only_the_last_record_counts_in_a_long_file_and_in_a_pipe() {
     // It is longer than the head of a file, and than the part of a pipe that can be read twice.
     let padding = " ".repeat(4_000);
