@@ -62,6 +62,9 @@ impl Incidents {
     /// Counts that `name` was excused.
     pub fn excuse(&mut self, name: &str, excuse: Excuse) {
         Counter::Excused.add(&mut self.0, &format!("{name} {}", excuse.describe()), 1);
+        if matches!(excuse, Excuse::KnownOutage) {
+            Counter::KnownOutage.add(&mut self.0, name, 1);
+        }
     }
 
     /// Counts that a supervisor starts `name` again.

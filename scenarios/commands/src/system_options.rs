@@ -205,7 +205,10 @@ pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
 pub(crate) fn take(mut matches: &ArgMatches) {
     // A worker repeats what its parent has loaded and run, and would repeat the warnings too.
     let warn: fn(&str) = match matches.subcommand_name() {
-        Some("worker") => squall_engine::internal::real_files::tell_parent,
+        Some("worker") => {
+            squall_engine::internal::real_files::warn_through_parent();
+            |_| {}
+        }
         _ => |text| output::warn(&text),
     };
     while let Some((_, inner)) = matches.subcommand() {

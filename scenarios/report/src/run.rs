@@ -393,13 +393,8 @@ impl RunResult {
             text += &layout.label(label, &items);
         }
         // The line of a pass has said it already.
-        if let Some(clause) = self
-            .unchecked
-            .clause()
-            .strip_prefix("; ")
-            .filter(|_| self.failure.is_some())
-        {
-            text += &layout.fit(&layout.label("properties", &[clause.to_owned()]), 12);
+        if let Some(clause) = self.unchecked.describe().filter(|_| self.failure.is_some()) {
+            text += &layout.fit(&layout.label("properties", &[clause]), 12);
         }
         text += &layout.label("faults", &self.faults.words(all));
         for deviation in &self.deviations {

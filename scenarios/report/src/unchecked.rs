@@ -45,20 +45,26 @@ impl Unchecked {
 
     /// Returns the clauses that end a verdict, each with its semicolon, or nothing.
     pub fn clause(&self) -> String {
-        let isolation = self.isolation().map(|levels| format!("; isolation: {levels}"));
-        isolation.unwrap_or_default() + &self.describe_properties()
+        self.describe().map(|text| format!("; {text}")).unwrap_or_default()
+    }
+
+    /// Returns the same as [`clause`](Self::clause), to stand on its own.
+    pub(crate) fn describe(&self) -> Option<String> {
+        let isolation = self.isolation().map(|levels| format!("isolation: {levels}"));
+        let parts = isolation.into_iter().chain(self.describe_properties());
+        parts.reduce(|first, second| format!("{first}; {second}"))
     }
 
     /// Lists the shorter side.
-    fn describe_properties(&self) -> String {
+    fn describe_properties(&self) -> Option<String> {
         let (names, checked) = (self.names.join(", "), self.checked.join(", "));
-        match self.names.len() {
-            0 => String::new(),
-            _ if self.is_mixed => format!("; not checked in every scenario: {names}"),
-            _ if self.checked.is_empty() => "; no property checked".to_owned(),
-            count if count > self.checked.len() => format!("; checked only: {checked}"),
-            _ => format!("; not checked: {names}"),
-        }
+        Some(match self.names.len() {
+            0 => return None,
+            _ if self.is_mixed => format!("not checked in every scenario: {names}"),
+            _ if self.checked.is_empty() => "no property checked".to_owned(),
+            count if count > self.checked.len() => format!("checked only: {checked}"),
+            _ => format!("not checked: {names}"),
+        })
     }
 }
 

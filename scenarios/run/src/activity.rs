@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Ends the subject of each [`Counter::Excused`] for which a known failure is the excuse.
+/// What reports say of a check that [`Counter::KnownOutage`] counts.
 pub const KNOWN_OUTAGE: &str = "failed while a known failure kept a server down";
 
 /// What runs have exercised beside the classes of faults: a count for each [`Counter`] and subject.
@@ -74,6 +74,8 @@ pub enum Counter {
     Awaited,
     /// Those of them in which it has.
     Happened,
+    /// Those of `Excused` for which a known failure is the excuse, by the name of the check.
+    KnownOutage,
 }
 
 /// Something that a pass of real servers rests on.

@@ -245,6 +245,12 @@ impl Check {
     /// # Errors
     /// Returns a description of the failure.
     pub fn seed(&self, seed: u64) -> Result<(), String> {
+        self.seed_with_hint(seed, |_| None)
+    }
+
+    /// Like [`seed`](Self::seed), but ends the description with the line that `hint` has for the failure.
+    #[doc(hidden)]
+    pub fn seed_with_hint(&self, seed: u64, hint: fn(&Failure) -> Option<&'static str>) -> Result<(), String> {
         let number = self.count_seed();
         // Repeats run on a new thread, which reveals what differs between threads. The first seed is repeated twice
         // there, which also reveals state that one run leaves behind for the next.
@@ -260,7 +266,10 @@ impl Check {
         });
         match outcome {
             Ok(None) => Ok(()),
-            Ok(Some(failure)) => Err(describe(&failure)),
+            Ok(Some(failure)) => Err(match hint(&failure) {
+                Some(hint) => format!("{}\n{hint}", describe(&failure)),
+                None => describe(&failure),
+            }),
             Err(stuck) => {
                 self.memory().stuck.insert(seed);
                 Err(describe(&stuck))

@@ -29,9 +29,10 @@ use std::sync::{Mutex, PoisonError};
 /// How a test's note on a file that a host may not read begins.
 const NOTE_START: &str = "note: a host was kept from the real ";
 
-/// How the warning of a file that a node may not read begins.
-const HIDDEN_START: &str = "a node was kept from the real ";
+/// Marks a line of a worker process as a warning for its parent to show.
+const WARNING_TAG: &str = "squall-warning:";
 
+static IS_WORKER: AtomicBool = AtomicBool::new(false);
 static IS_MUTED: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
@@ -131,23 +132,24 @@ impl FilesRead {
 /// Warns that a node may not read a real file or folder. A link beside `place` would declare it.
 pub fn warn_of_hidden(path: &str, place: &str) {
     let path = plain::line(path);
-    binding::warn_once(&format!(
-        "{HIDDEN_START}{path}. If it needs that, link to it beside {place}"
-    ));
+    let warning = format!("a node was kept from the real {path}. If it needs that, link to it beside {place}");
+    if IS_WORKER.load(Relaxed) {
+        print_once(&format!("{WARNING_TAG}{warning}"));
+    } else {
+        binding::warn_once(&warning);
+    }
 }
 
-/// Takes a warning of a worker process. Its parent has shown all but those of hidden files, which only a run can find.
-pub fn tell_parent(warning: &str) {
-    if warning.starts_with(HIDDEN_START) {
-        print_once(warning);
-    }
+/// Sends this process's warnings of hidden files to its parent, which cannot find them without a run.
+pub fn warn_through_parent() {
+    IS_WORKER.store(true, Relaxed);
 }
 
 /// Prints a line of a child's standard error if it is the note on a file, and returns whether it is. This is for a
 /// parent that hides the rest of what its child prints.
 pub fn pass_on_note(line: &str) -> bool {
-    if line.starts_with(HIDDEN_START) {
-        binding::warn_once(line);
+    if let Some(warning) = line.strip_prefix(WARNING_TAG) {
+        binding::warn_once(warning);
         return true;
     }
     let is_note = line.starts_with(NOTE_START);

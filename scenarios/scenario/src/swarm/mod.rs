@@ -20,6 +20,7 @@
 
 mod classes;
 mod design;
+mod difference;
 mod draws;
 pub mod ingredients;
 mod kinds;
@@ -32,6 +33,7 @@ mod turnover;
 mod within;
 
 pub use classes::CLASSES;
+pub use difference::difference;
 
 use crate::keys::time::raise_bounds;
 use crate::mixing;
@@ -256,111 +258,4 @@ fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
     let mask = masks::apply(drawn, &on, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
     apply_classes(drawn, &on, mask, seed);
     draw_own_settings(drawn, seed);
-}
-
-/// Describes what a seed drew: one line per setting that differs from `base` and, for a swarm, one line per fault.
-pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
-    if base.swarm.is_none() {
-        return describe_without_swarm(base, drawn);
-    }
-    let before = base.to_toml();
-    // A mixer marks its result there.
-    let about = base.about.clone();
-    let after = Scenario { about, ..drawn.clone() }.to_toml();
-    let own: Vec<(&str, &str)> = lines(&before);
-    let is_new = |line: &(&str, &str)| line.0 == FAULT || !own.contains(line);
-    let mut said = describe_lines(lines(&after).into_iter().filter(is_new).collect());
-    if drawn.expect.properties != base.expect.properties {
-        said.push(format!(
-            "`{RECOVERS}` is not checked: members are removed without pre-vote"
-        ));
-    }
-    said
-}
-
-/// Describes what lists and a mixer have drawn.
-fn describe_without_swarm(base: &Scenario, drawn: &Scenario) -> Vec<String> {
-    let mut own = drawn.clone();
-    own.faults.truncate(base.faults.len());
-    let mut said = drawn_from_lists(&base.to_toml(), &own.to_toml());
-    if drawn.faults.len() > base.faults.len() {
-        let mut added = drawn.clone();
-        added.faults.drain(..base.faults.len());
-        let text = added.to_toml();
-        let is_told = |(section, line): &(&str, &str)| *section == FAULT && !line.starts_with("fires");
-        said.extend(describe_lines(lines(&text).into_iter().filter(is_told).collect()));
-    }
-    said
-}
-
-/// Puts each setting, and all keys of each fault, into one line.
-fn describe_lines(lines: Vec<(&str, &str)>) -> Vec<String> {
-    let mut said: Vec<String> = Vec::new();
-    for (section, line) in lines {
-        match section {
-            FAULT if line.starts_with("kind") => said.push(format!("fault {line}")),
-            // It only makes up for the faults that were taken back.
-            FAULT if line.starts_with("stream") => {}
-            FAULT if UNREMARKABLE.contains(&line) => {}
-            FAULT => {
-                if let Some(last) = said.last_mut() {
-                    last.push_str(", ");
-                    last.push_str(line);
-                }
-            }
-            section => said.push(format!("{}.{line}", section.trim_matches(['[', ']']))),
-        }
-    }
-    said
-}
-
-/// Returns the lines of `after` that differ from `before`, each prefixed with its section path.
-fn drawn_from_lists(before: &str, after: &str) -> Vec<String> {
-    let numbered = |text: &str| -> Vec<String> {
-        let mut section = "";
-        let mut path = String::new();
-        let mut count = 0;
-        let mut all = Vec::new();
-        for line in text.lines().filter(|line| !line.is_empty()) {
-            if line.starts_with('[') {
-                let name = line.trim_matches(['[', ']']);
-                count = if section == line { count + 1 } else { 0 };
-                section = line;
-                path = if line.starts_with("[[") {
-                    format!("{name}.{count}")
-                } else {
-                    name.to_owned()
-                };
-            } else if !path.is_empty() {
-                all.push(format!("{path}.{line}"));
-            }
-        }
-        all
-    };
-    let own = numbered(before);
-    numbered(after).into_iter().filter(|line| !own.contains(line)).collect()
-}
-
-const FAULT: &str = "[[fault]]";
-
-/// The lines of a fault that only say that it lacks a rare feature.
-const UNREMARKABLE: [&str; 4] = [
-    "around_observed = false",
-    "exclusive = false",
-    "region = \"any\"",
-    "until_on_target = false",
-];
-
-/// Each line of a scenario's file with its section.
-fn lines(text: &str) -> Vec<(&str, &str)> {
-    let mut section = "";
-    let mut lines = Vec::new();
-    for line in text.lines().filter(|line| !line.is_empty()) {
-        if line.starts_with('[') {
-            section = line;
-        } else if !section.is_empty() && section != "[expect]" {
-            lines.push((section, line));
-        }
-    }
-    lines
 }

@@ -4,7 +4,7 @@
 
 use crate::keys::fault::declare_fault;
 use crate::keys::operator::{declare_command, declare_operator};
-use crate::keys::pass::{Declarations, Keys};
+use crate::keys::pass::{Declarations, Keys, Line};
 use crate::keys::sections::{
     BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, RECOVERY, SWARM, SectionKeys, TIME, WORKLOAD,
 };
@@ -14,10 +14,41 @@ use crate::spec::late::order_path;
 use crate::spec::scenario::{Alternatives, Scenario};
 use crate::syntax::error::Result;
 
+const FAULT: &str = "[[fault]]";
+
 /// Returns the text of a scenario, including the keys whose defaults derive from others.
 pub(crate) fn write_every_key(scenario: &Scenario) -> String {
+    let mut text = String::new();
+    for table in list_tables(scenario) {
+        if !table.heading.is_empty() {
+            text.extend(["\n", &table.heading, "\n"]);
+        }
+        for (name, value) in &table.lines {
+            text.extend([name, " = ", value, "\n"]);
+        }
+    }
+    text
+}
+
+/// The keys under one heading of a scenario's text. The keys at the top have an empty heading and prefix.
+#[derive(Default)]
+pub(crate) struct Table {
+    heading: String,
+    /// What the paths of its keys start with, such as `fault.0.`.
+    pub(crate) prefix: String,
+    pub(crate) lines: Vec<Line>,
+}
+
+impl Table {
+    pub(crate) fn is_fault(&self) -> bool {
+        self.heading == FAULT
+    }
+}
+
+/// Returns every key of a scenario with its value, in the order of the text.
+pub(crate) fn list_tables(scenario: &Scenario) -> Vec<Table> {
     let mut out = Writer {
-        text: String::new(),
+        tables: vec![Table::default()],
         lists: &scenario.alternatives,
     };
     // A declaration borrows its field mutably, since the reader uses it too. So the writer gives it a copy.
@@ -36,7 +67,7 @@ pub(crate) fn write_every_key(scenario: &Scenario) -> String {
     }
     out.operators(scenario);
     for (index, fault) in copy.faults.iter_mut().enumerate() {
-        out.heading("[[fault]]");
+        out.heading(FAULT);
         out.lines(&format!("fault.{index}."), &mut |keys| {
             declare_fault(keys, fault, scenario, u64::MAX)
         });
@@ -46,7 +77,7 @@ pub(crate) fn write_every_key(scenario: &Scenario) -> String {
         out.section(&SWARM, copy);
     }
     out.section(&EXPECT, copy);
-    out.text
+    out.tables
 }
 
 /// Declares the system's settings that are written in `[cluster]`, or those in `[system]`.
@@ -64,22 +95,23 @@ fn declare_settings(keys: &mut Keys<'_>, scenario: &Scenario, in_cluster: bool) 
 }
 
 struct Writer<'a> {
-    text: String,
+    tables: Vec<Table>,
     lists: &'a [Alternatives],
 }
 
 impl Writer<'_> {
     fn heading(&mut self, title: &str) {
-        self.text.extend(["\n", title, "\n"]);
+        self.tables.push(Table {
+            heading: title.to_owned(),
+            ..Table::default()
+        });
     }
 
     /// Writes the keys that `declare` declares. Their paths start with `prefix`.
     fn lines(&mut self, prefix: &str, declare: &mut Declarations<'_>) {
-        let lines = Keys::write(prefix, self.lists, declare);
-        for (name, value) in &lines {
-            self.text.extend([name, " = ", value]);
-            self.text.push('\n');
-        }
+        let table = self.tables.last_mut().expect("there is always the top");
+        prefix.clone_into(&mut table.prefix);
+        table.lines.extend(Keys::write(prefix, self.lists, declare));
     }
 
     fn section(&mut self, section: &SectionKeys, scenario: &mut Scenario) {

@@ -11,11 +11,14 @@ use super::node::service::Service;
 use super::sandbox::TokioSandbox;
 use super::script::{Plan, Script, Sim};
 use super::system;
+use squall_base::names::UNSUPPORTED;
 use squall_base::seed::parse_seed;
 use squall_engine::check::Check;
 use squall_engine::internal::judge::Policy;
+use squall_hosting::endings::KEEPS_RUNNING;
 use squall_run::prelude::*;
 use squall_run::run::sandbox::Sandbox;
+use squall_run::verdict::Failure;
 use squall_scenario::scenario::Scenario;
 
 /// The variable that sets the first seed of every test.
@@ -57,10 +60,10 @@ impl Plan {
         } else {
             // The timing of the faults follows from the length of a run without them, which must pass too. It is always
             // that of seed 0, so that another seed is the same run wherever the test begins to count.
-            if let Err(failure) = calm.seed(0) {
+            if let Err(failure) = calm.seed_with_hint(0, find_hint) {
                 // If this failure has been saved before, it is not saved again.
                 calm.kept()?;
-                return Err(keep_seed(&calm, 0, failure));
+                return Err(keep_seed(&calm, 0, &failure));
             }
             let length_ms = (calm.tally().simulated_ns / 1_000_000) as u64;
             self.prepare(self.describe(&known, Some(length_ms))?)
@@ -69,7 +72,9 @@ impl Plan {
         check.kept()?;
         for number in 0..self.sim.seeds {
             let seed = first_seed.wrapping_add(number);
-            check.seed(seed).map_err(|failure| keep_seed(&check, seed, failure))?;
+            check
+                .seed_with_hint(seed, find_hint)
+                .map_err(|failure| keep_seed(&check, seed, &failure))?;
         }
         eprintln!("{}", check.conclude()?);
         Ok(())
@@ -97,13 +102,16 @@ impl Plan {
     }
 }
 
-/// Shrinks and saves a seed that has failed, and returns all that there is to say of it.
-fn keep_seed(check: &Check, seed: u64, mut failure: String) -> String {
-    // A refusal has its own remedy.
-    let is_refusal = failure.starts_with("inconclusive: unsupported/");
-    if let Some(hint) = explain_missing_file(&failure).filter(|hint| !is_refusal && !failure.contains(hint)) {
-        failure += &format!("\n{hint}");
+fn find_hint(failure: &Failure) -> Option<&'static str> {
+    // A refusal has its own remedy, and a host that has stopped gives the hint itself.
+    if failure.property == UNSUPPORTED || failure.property == KEEPS_RUNNING && failure.rule() == "stops" {
+        return None;
     }
+    explain_missing_file(&failure.message).or_else(|| explain_missing_file(&failure.details))
+}
+
+/// Shrinks and saves a seed that has failed, and returns all that there is to say of it.
+fn keep_seed(check: &Check, seed: u64, failure: &str) -> String {
     format!("seed {seed}: {failure}\n{}", check.keep(seed))
 }
 
