@@ -19,7 +19,7 @@ const MACHINES_MAX: u32 = 126;
 pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     workload::settings::bind(scenario, origin);
     file.check_workload()?;
-    check_fit(file, scenario)?;
+    check_fit(file, scenario, origin)?;
     loops::check(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);
@@ -85,7 +85,7 @@ fn bind_images(file: &File, scenario: &mut Scenario) -> Option<String> {
     Some(plain::line(&format!("the image of {name} is {new}, but was {old}")).into_owned())
 }
 
-fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
+fn check_fit(file: &File, scenario: &Scenario, origin: Origin) -> Result<(), String> {
     let cluster = &scenario.cluster;
     let name = &scenario.name;
     let has_own_size = cluster
@@ -94,12 +94,21 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
         .iter()
         .all(|nodes| *nodes == u32::from(file.nodes));
     if !has_own_size || cluster.spares.largest() > 0 {
-        let what = format!(
-            "this system has {} and no spares, but `{name}` asks for others",
-            counted(file.nodes.into(), "node")
-        );
-        let remedy = "change the size here or with `--set`: the commands depend on it, so no scenario can";
-        return Err(file.locate("cluster.nodes", what, remedy));
+        let size = format!("{} and no spares", counted(file.nodes.into(), "node"));
+        if !matches!(origin, Origin::Scenario) {
+            let what = format!("this system has {size}, but `{name}` was recorded with others");
+            return Err(file.locate("cluster.nodes", what, "restore the size, here or with `--set`"));
+        }
+        let key = if has_own_size {
+            "cluster.spares"
+        } else {
+            "cluster.nodes"
+        };
+        return Err(format!(
+            "the scenario `{name}` sets `{key}`, but this system has {size}: remove that key. The commands depend on \
+             the size, so only {} or `--set cluster.nodes=N` can change it",
+            plain::line(&file.path)
+        ));
     }
     if scenario.operator.is_some() || !scenario.orders.is_empty() {
         return Err(format!(
