@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
 mod damage;
+mod documented_names;
 mod in_process;
 mod operator;
 mod own_machine;

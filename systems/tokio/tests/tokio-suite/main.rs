@@ -12,6 +12,7 @@ mod clients;
 mod commands;
 mod crashes;
 mod determinism;
+mod documented_names;
 mod escapes;
 mod failures;
 mod file_names;
