@@ -101,16 +101,30 @@ use checker_core::sort;
 /// For Squall's own crates. No stable interface.
 #[doc(hidden)]
 pub mod internal {
-    macro_rules! share {
-        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
-    }
-    share! { brute unwritten }
-    #[cfg(feature = "consistency")]
-    share! { consistency kafka }
-    #[cfg(feature = "recorded")]
-    share! { recorded }
-
     pub use checker_core::{HISTORY_SOURCE, SOURCE as CORE_SOURCE, history, sort};
+
+    pub mod brute {
+        pub use crate::brute::*;
+    }
+
+    #[cfg(feature = "consistency")]
+    pub mod consistency {
+        pub use crate::consistency::*;
+    }
+
+    #[cfg(feature = "consistency")]
+    pub mod kafka {
+        pub use crate::kafka::*;
+    }
+
+    #[cfg(feature = "recorded")]
+    pub mod recorded {
+        pub use crate::recorded::*;
+    }
+
+    pub mod unwritten {
+        pub use crate::unwritten::*;
+    }
 
     pub mod linearizability {
         pub use crate::linearizability::{internal::*, *};

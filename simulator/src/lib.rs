@@ -79,13 +79,17 @@ pub use time::{Duration, LocalTime, Time};
 pub use trace::{EventLine, Fields, TraceEvent, TraceSink};
 pub use world::World;
 
+/// Offers private modules of the crate's root in its module `internal`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! share {
+    ($($module:ident)*) => { $(pub mod $module { pub use super::super::$module::*; })* };
+}
+
 /// For Squall's own crates. No stable interface.
 #[doc(hidden)]
 pub mod internal {
-    macro_rules! share {
-        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
-    }
-    share! { condition decision delays disk exposure fault process pulse supervisor volume }
+    crate::share! { condition decision delays disk exposure fault process pulse supervisor volume }
 
     pub use crate::step::Traffic;
     pub use simulator_trace as trace;

@@ -2,8 +2,9 @@
 //!
 //! A text is repaired token by token and then parsed strictly, so a mistake in its structure is still an error.
 //!
-//! The crate `json5` cannot replace the repair. It refuses Python's `"\udce9"` and C++'s `-nan` and `inf`, which would
-//! make runs inconclusive, and deep nesting overflows its stack.
+//! No crate that was tried reads all of that, and a refused line makes its run inconclusive. `serde_json`, `json5`,
+//! `jiter` and libyaml all refuse `"\udce9"`, which Python's SDK writes for a byte that is no UTF-8. The first three
+//! also refuse C++'s `-nan` and `inf`.
 
 use serde_json::Value;
 

@@ -58,8 +58,5 @@ pub use {
 /// For Squall's own crates. No stable interface.
 #[doc(hidden)]
 pub mod internal {
-    macro_rules! share {
-        ($($module:ident)*) => { $(pub mod $module { pub use crate::$module::*; })* };
-    }
-    share! { account capsule divergence expectation judge machine pairs real_files retry shrink tally }
+    simulator::share! { account capsule divergence expectation judge machine pairs real_files retry shrink tally }
 }
