@@ -27,6 +27,7 @@
 //! | draw, record and replay random decisions | [`Stream`], [`Decisions`] |
 //! | tell two runs apart, or see each event and its cause | [`Digest`], [`trace`] |
 
+mod call;
 mod client;
 mod clock;
 mod condition;
@@ -89,7 +90,7 @@ macro_rules! share {
 /// For Squall's own crates. No stable interface.
 #[doc(hidden)]
 pub mod internal {
-    crate::share! { condition decision delays disk exposure fault process pulse supervisor volume }
+    crate::share! { call condition decision delays disk exposure fault process pulse supervisor volume }
 
     pub use crate::step::Traffic;
     pub use simulator_trace as trace;

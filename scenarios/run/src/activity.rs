@@ -76,6 +76,13 @@ pub enum Counter {
     Happened,
     /// Those of `Excused` for which a known failure is the excuse, by the name of the check.
     KnownOutage,
+    /// How often real programs have made a call during the faults. [`CallRow`](crate::call_table::CallRow) reads this
+    /// counter and the next two.
+    CallMade,
+    /// How often a call has got a kind of answer.
+    CallAnswered,
+    /// How often a call has been given an effect. The count is 0 for a pair that was only met.
+    CallStruck,
 }
 
 /// Something that a pass of real servers rests on.
