@@ -268,14 +268,16 @@ impl Search<'_> {
                 if self.follow_draft(args, &self.draft(args, &stated), added, offers_max) {
                     return;
                 }
-                // A command that leaves nothing to check is no help. Operations can be renamed or left out until
-                // almost any file passes, so such a pass must be of the user's model, and of more than reads.
+                // Operations can be renamed or left out until any file fits some model, whose verdict means nothing.
                 let is_reworded = args.op != self.given.op || args.ignore_op != self.given.ignore_op;
-                let is_other_model = self.given.model != AUTO && stated.model != self.given.model;
+                if is_reworded && self.given.model != AUTO && stated.model != self.given.model {
+                    return;
+                }
+                // A command that leaves nothing to check is no help.
                 let verdict = self.session.attempt(&stated, |decided| match decided.conclusion {
                     Conclusion::Holds => {
                         let has_only_reads = decided.history.operations().all(|it| matches!(it.op, Op::Read { .. }));
-                        (!is_reworded || !is_other_model && !has_only_reads).then_some("passes")
+                        (!is_reworded || !has_only_reads).then_some("passes")
                     }
                     Conclusion::Fails => Some("fails"),
                     Conclusion::Unknown(_) => decided
