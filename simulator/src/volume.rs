@@ -183,40 +183,48 @@ impl FileRule {
         !matches!(self, Self::TornSector | Self::OwnSync | Self::ReplacedWithoutData)
     }
 
-    /// Says what happens, where it does, and what turns it off.
-    pub const fn about(self) -> &'static str {
-        match self {
-            Self::TornSector => {
-                "a write tears inside a sector (only on a disk that lacks atomic sectors; off with \
-                 `disk.tear_sectors=false`)"
-            }
-            Self::OwnSync => {
-                "a name or a length is saved only by a sync of its own directory or file (POSIX allows that, ext4 \
-                 usually saves it sooner; off with `disk.directory_sync=false`)"
-            }
-            Self::ReplacedWithoutData => {
-                "a rename replaces a file before the new one's data is saved (POSIX allows that, ext4 usually saves \
-                 the data first; off with `disk.safe_replace=true`)"
-            }
-            Self::ListingOrder => {
-                "a directory is listed in any order (as on ext4; off with `disk.ordered_listings=true`)"
-            }
-            Self::RangeSync => "`sync_file_range` makes nothing durable (as on ext4; off with `disk.range_sync=true`)",
-            Self::Phantom => "what a failed sync has lost stays readable (as on ext4; off with `disk.phantom=0%`)",
-            Self::FailedSync => {
-                "a failed sync loses its writes, and no later one saves them (as on ext4; off with `disk.error=0%` \
-                 and no `disk-error` fault)"
-            }
-            Self::NoSpace => "a write to a full disk fails or is short (as on ext4; off with no `disk-full` fault)",
-            Self::GrownWithoutData => {
-                "a file grows without its data, and has zeros there (as on ext4; off with `disk.safe_append=true`)"
-            }
-            Self::Reordered => {
-                "a later write to a file or directory survives without an earlier one (as in files on ext4; off with \
-                 `disk.reorder=0%`)"
-            }
-            Self::Torn => "only some sectors of a write survive, or none (as on ext4; off with `disk.torn=0%`)",
-            Self::Unsynced => "a power cut loses what no sync has covered (as on ext4; off with `disk.lost=0%`)",
+    /// Says what happens and where it does, and with `names_setting` what turns it off.
+    pub fn describe(self, names_setting: bool) -> String {
+        let (what, off_with) = match self {
+            Self::TornSector => ("a write tears inside a sector", "`disk.tear_sectors=false`"),
+            Self::OwnSync => (
+                "a name or a length is saved only by a sync of its own directory or file",
+                "`disk.directory_sync=false`",
+            ),
+            Self::ReplacedWithoutData => (
+                "a rename replaces a file before the new one's data is saved",
+                "`disk.safe_replace=true`",
+            ),
+            Self::ListingOrder => ("a directory is listed in any order", "`disk.ordered_listings=true`"),
+            Self::RangeSync => ("`sync_file_range` makes nothing durable", "`disk.range_sync=true`"),
+            Self::Phantom => ("what a failed sync has lost stays readable", "`disk.phantom=0%`"),
+            Self::FailedSync => (
+                "a failed sync loses its writes, and no later one saves them",
+                "`disk.error=0%` and no `disk-error` fault",
+            ),
+            Self::NoSpace => ("a write to a full disk fails or is short", "no `disk-full` fault"),
+            Self::GrownWithoutData => (
+                "a file grows without its data, and has zeros there",
+                "`disk.safe_append=true`",
+            ),
+            Self::Reordered => (
+                "a later write to a file or directory survives without an earlier one",
+                "`disk.reorder=0%`",
+            ),
+            Self::Torn => ("only some sectors of a write survive, or none", "`disk.torn=0%`"),
+            Self::Unsynced => ("a power cut loses what no sync has covered", "`disk.lost=0%`"),
+        };
+        let place = match self {
+            Self::TornSector => "only on a disk that lacks atomic sectors",
+            Self::OwnSync => "POSIX allows that, ext4 usually saves it sooner",
+            Self::ReplacedWithoutData => "POSIX allows that, ext4 usually saves the data first",
+            Self::Reordered => "as in files on ext4",
+            _ => "as on ext4",
+        };
+        if names_setting {
+            format!("{what} ({place}; off with {off_with})")
+        } else {
+            format!("{what} ({place})")
         }
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn name(injection: Injection) -> &'static str {
 
 /// Adds a hint to the failure of a server that has chosen to stop, as one would that has noticed the breakpoints.
 pub(crate) fn add_hint(failure: &mut Failure, file: &File, scenario: &Scenario) {
-    if failure.property == KEEPS_RUNNING && are_drawn(file, scenario) && !failure.details.contains(MAY_CHECK_ITSELF) {
+    if failure.property == KEEPS_RUNNING && are_drawn(file, scenario) {
         failure.details = format!("{}\n{MAY_CHECK_ITSELF}", failure.details).trim().to_owned();
     }
 }

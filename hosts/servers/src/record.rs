@@ -60,6 +60,8 @@ pub(crate) struct Record {
     pub has_process_failed: bool,
     /// Whether a cluster that has not come up under faults was booted once more without them.
     pub was_tried: bool,
+    /// Whether the run's failure has got its hints.
+    pub has_hints: bool,
     /// Whether the cluster has recovered, and its processes were looked at for the last time.
     pub is_at_rest: bool,
     /// Whether a driven client has had a result in time.

@@ -85,6 +85,10 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     {
         *failure = other;
     }
+    // Each node that is up asks.
+    if std::mem::replace(&mut setup.record().has_hints, true) {
+        return failure.is_failed_boot();
+    }
     if !setup.record().has_undefined_behaviour {
         races::add_hint(failure, setup.file, &setup.scenario);
     }
@@ -93,8 +97,7 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     let durability = Durability::of(&setup.scenario);
     let is_unclaimed = |restart: &Restart| !durability.survives(restart.shutdown);
     let may_have_forgotten = setup.restarts.borrow().iter().any(is_unclaimed) && !has_dependency;
-    // Each node that is up asks.
-    if failure.property == TEST && may_have_forgotten && !failure.details.contains(NOT_DURABLE) {
+    if failure.property == TEST && may_have_forgotten {
         failure.details = format!("{}\n{NOT_DURABLE}", failure.details).trim().to_owned();
     }
     failure.is_failed_boot()

@@ -137,7 +137,7 @@ impl RunPlan {
 
     /// Counts the faults and permanent losses, excluding actions that only end a fault.
     pub fn strikes(&self) -> usize {
-        let faults = self.faults.iter().filter(|fault| !ends_a_fault(&fault.action));
+        let faults = self.faults.iter().filter(|fault| !fault.action.describe().is_end);
         faults.count() + self.losses.len()
     }
 
@@ -154,9 +154,4 @@ impl RunPlan {
         let all = self.clients.iter().chain(&self.orders);
         all.map(|tasks| tasks.tasks.len()).sum()
     }
-}
-
-/// Returns whether `action` only ends an earlier fault.
-pub fn ends_a_fault(action: &FaultAction) -> bool {
-    action.describe().is_end
 }

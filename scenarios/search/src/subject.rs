@@ -69,6 +69,16 @@ fn is_pattern(name: &str) -> bool {
     glob.contains(['*', '?', '[']) && !is_path
 }
 
+/// Returns whether the system file adds this override to the scenario `name` by itself, and the user has not given it.
+fn is_from_system_file(system: &Info, name: &str, pair: &(String, String)) -> bool {
+    let Some(file) = binding::find_declaration(system.name) else {
+        return false;
+    };
+    let is_builtin = system.scenario(name).is_ok();
+    let added = if is_builtin { &file.stated } else { &file.defaults };
+    added.contains(pair) && binding::list_given_overrides().iter().all(|(path, _)| *path != pair.0)
+}
+
 /// How a scenario came to be loaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Selection {
@@ -186,17 +196,19 @@ impl Loader<'_> {
     ///
     /// Those of a state machine were checked against its timeouts when they were read. Nothing is known of a program's,
     /// so Squall's estimates for it are minutes long, and would make a deadline meaningless.
-    fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<String> {
+    fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<Vec<String>> {
         if !binding::traits_of(scenario.known.system).has_files {
             return None;
         }
         let is_users = self.system.scenario(name).is_err();
-        let is_given =
-            |key: &str| self.set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);
+        // The overrides of a stored run include those of its system file.
+        let mut set = self.set.to_vec();
+        set.retain(|pair| !is_from_system_file(self.system, name, pair));
+        let is_given = |key: &str| set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);
         let before = &scenario.recovery.firm_deadlines;
         let mut firm = scenario::DEADLINES.to_vec();
         firm.retain(|key| is_given(key) || before.iter().any(|known| known == key));
-        (firm.len() > before.len() && !is_given(FIRM)).then(|| format!("{firm:?}"))
+        (firm.len() > before.len() && !is_given(FIRM)).then(|| firm.into_iter().map(str::to_owned).collect())
     }
 
     /// Parses a scenario with its overrides, and collects its warnings.
@@ -223,8 +235,9 @@ impl Loader<'_> {
         }
         if let Some(firm) = self.find_firm_deadlines(&scenario, name, &text) {
             set.retain(|(path, _)| path != FIRM);
-            set.push((FIRM.to_owned(), firm));
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
+            // As an override, it would show in the replay line, where nobody has given it.
+            scenario.recovery.firm_deadlines = firm;
         }
         let bug = self.bug.map(|bug| registry::of(&scenario).bug(bug)).transpose()?;
 
@@ -479,12 +492,7 @@ impl Subject {
 
     /// Formats the `--set` and `--bug` options, each preceded by a space.
     pub fn changes_line(&self) -> String {
-        let mut line = String::new();
-        // The line names the system file, and need not repeat what that says.
-        let stated = binding::find_declaration(self.scenario.known.system).map_or(&[][..], |file| &file.stated);
-        for (key, value) in self.set.iter().filter(|pair| !stated.contains(pair)) {
-            line += &format_override(key, value);
-        }
+        let mut line = format_overrides(registry::of(&self.scenario), &self.name, &self.set);
         if let Some(bug) = self.bug {
             let _ = write!(line, " --bug {}", bug.id);
         }
@@ -492,12 +500,15 @@ impl Subject {
     }
 }
 
-/// Formats an override as the option that gives it, with a leading space.
-pub fn format_override(key: &str, value: &str) -> String {
-    match key {
+/// Formats the overrides of the scenario `name` as options, each with a leading space. A command names the system file,
+/// and must not repeat what that adds: a deadline would then be the user's own, and so be firm.
+pub fn format_overrides(system: &Info, name: &str, set: &[(String, String)]) -> String {
+    let given = set.iter().filter(|pair| !is_from_system_file(system, name, pair));
+    let options = given.map(|(key, value)| match key.as_str() {
         scenario::SKIP_ALSO => format!(" --skip-property {}", quote(value)),
         _ => format!(" --set {}", quote(&format!("{key}={value}"))),
-    }
+    });
+    options.collect()
 }
 
 /// Formats the options that select a scenario's system, each with a leading space: the system's own, or `--system`, or

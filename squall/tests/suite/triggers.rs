@@ -134,9 +134,7 @@ fn a_capsule_says_when_a_fault_ended_that_lasted_until_a_situation() {
         let faults = &capsule.run_plan.faults;
         assert_eq!(faults.len(), 2, "{faults:?}");
         assert_eq!((faults[0].at.0, faults[1].at.0), (1_000_000_000, ended), "{faults:?}");
-        assert!(
-            squall_engine::internal::capsule::ends_a_fault(&faults[1].action) && faults[1].action != FaultAction::Heal
-        );
+        assert!(faults[1].action.describe().is_end && faults[1].action != FaultAction::Heal);
         let again = capsule.run(RunOptions::default());
         assert_eq!(again.digest.to_string(), capsule.outcome.digest);
         assert_eq!(again.end, report.end, "{fault}");

@@ -24,7 +24,7 @@ pub use proposed::ProposedRun;
 pub use render::{to_rust_test, to_scenario};
 pub(crate) use replay::space_marks;
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
-pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
+pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault};
 
 use crate::real_files::{RealFile, RealView};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! Renders a capsule, which is one run stored as data, as an editable scenario or as a Rust test. Text from the capsule
 //! is escaped in comments, which a control character would end or make invalid.
 
-use super::{Capsule, ends_a_fault};
+use super::Capsule;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Stop, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
@@ -68,7 +68,7 @@ fn sections(capsule: &Capsule) -> String {
         .run_plan
         .faults
         .iter()
-        .filter(|fault| !ends_a_fault(&fault.action))
+        .filter(|fault| !fault.action.describe().is_end)
     {
         let lasts = || fault_duration(capsule, &fault.action, fault.at);
         // An action becomes a comment if no `[[fault]]` can express it, or if one would be too late to fire.

@@ -480,8 +480,7 @@ impl Search<'_> {
             self.tried.tally.verified += 1;
         } else {
             self.tried.tally.merge(&ended.tally);
-            let mut excuses = Counter::Excused.list(&ended.tally.activity);
-            self.tried.excused += u64::from(excuses.any(|(excuse, _)| excuse.ends_with(KNOWN_OUTAGE)));
+            self.tried.excused += u64::from(Counter::KnownOutage.list(&ended.tally.activity).next().is_some());
         }
         Ok(ended.failure)
     }

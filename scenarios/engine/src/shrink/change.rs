@@ -4,7 +4,7 @@
 //! which are the outcomes of random draws such as a message's delay. The scenario leaves nothing to a seed, so
 //! `Parameters::new` gives the same sizes for seed 0 as for any other.
 
-use crate::capsule::{Capsule, ends_a_fault};
+use crate::capsule::Capsule;
 use simulator::{ClientId, CutId, DecisionScope, Duration, Endpoint, FaultAction, NodeId, Subject};
 use squall_run::operation::Operation;
 use squall_run::setup::Parameters;
@@ -94,7 +94,7 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Capsu
     let mut index = 0;
     let mut removed_ids = Vec::new();
     run_plan.faults.retain_mut(|fault| {
-        if ends_a_fault(&fault.action) {
+        if fault.action.describe().is_end {
             // An end has no number of its own. It goes with the fault whose id it has; one without an id stays.
             // That does no harm: the run skips the restart of a node that is up, and records only what it has applied.
             return cut_id_mut(&mut fault.action).is_none_or(|id| !removed_ids.contains(id));

@@ -6,7 +6,7 @@
 
 use super::change::{CHAOS_MIN, Edit, changed, edit_each, guess_pace, with_only_client};
 use super::cost::scale_events;
-use crate::capsule::{Capsule, ends_a_fault};
+use crate::capsule::Capsule;
 use checker::internal::sort;
 
 /// An excerpt begins with one of this many last faults.
@@ -50,7 +50,7 @@ fn list_choices(capsule: &Capsule) -> Vec<(u64, Choice)> {
     let chaos = capsule.scenario.time.chaos_ns;
     let clients = capsule.size().clients;
     let faults = capsule.run_plan.faults.iter();
-    let onsets = faults.filter(|fault| !ends_a_fault(&fault.action));
+    let onsets = faults.filter(|fault| !fault.action.describe().is_end);
     let onsets = sort::distinct(onsets.map(|fault| fault.at.0));
     let mut choices = Vec::new();
     for from in onsets.into_iter().rev().take(LAST_FAULTS) {

@@ -10,7 +10,7 @@ use crate::capsule::{Capsule, is_same_failure};
 use simulator::internal::volume::FileRule;
 use simulator::{DiskFault, FaultAction, Ratio};
 use squall_run::binding::traits_of;
-use squall_run::run::{RunOptions, RunReport, describe_file_rule};
+use squall_run::run::{RunOptions, RunReport};
 use squall_run::verdict::{Failure, FailureKind, UNDECIDED};
 use squall_run::watchdog::{self, PoolOptions};
 use std::sync::atomic::AtomicBool;
@@ -35,7 +35,7 @@ pub fn describe_needed_rules(capsule: &Capsule, interrupted: &AtomicBool) -> Vec
     let names_settings = !(failure.is_crash() && traits.must_survive_any_disk);
     let mut lines: Vec<String> = needed
         .iter()
-        .map(|rule| format!("it needs: {}", describe_file_rule(*rule, names_settings)))
+        .map(|rule| format!("it needs: {}", rule.describe(names_settings)))
         .collect();
     lines.push(if needed.iter().all(|rule| rule.is_of_ext4()) {
         "so it can happen on ext4 with its default options".to_owned()

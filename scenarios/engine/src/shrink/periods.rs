@@ -3,7 +3,7 @@
 //! A plan says this in three ways. A fault may carry its duration, a later action may end it, and the end of the fault
 //! phase ends all that are left.
 
-use crate::capsule::{Capsule, ends_a_fault};
+use crate::capsule::Capsule;
 use simulator::{Endpoint, FaultAction, NodeId};
 use squall_scenario::scenario::{FaultKind, Scenario};
 
@@ -40,12 +40,12 @@ pub(super) fn list_periods(capsule: &Capsule, horizon: u64) -> Vec<Period> {
     for (index, fault) in faults.iter().enumerate() {
         // A drift without a duration is a clock's usual rate, which `[clock]` has drawn.
         let is_usual_rate = matches!(fault.action, FaultAction::ClockDrift { lasts: None, .. });
-        if ends_a_fault(&fault.action) || is_usual_rate || fault.at.0 > horizon {
+        if fault.action.describe().is_end || is_usual_rate || fault.at.0 > horizon {
             continue;
         }
         let from = fault.at.0;
         let mut until = horizon.min(from.saturating_add(find_own_length(&fault.action)));
-        if let Some(end) = find_end(&fault.action) {
+        if let Some(end) = fault.action.end(fault.action.node()) {
             let mut meanwhile = faults[index..].iter().take_while(|later| later.at.0 < until);
             until = meanwhile
                 .find(|later| later.action == end)
@@ -74,15 +74,10 @@ fn find_own_length(action: &FaultAction) -> u64 {
         FaultAction::HoldThread(hold) => hold.resume_after.map_or(u64::MAX, |lasts| lasts.0),
         _ => match action.length() {
             Some(span) => span.0,
-            None if find_end(action).is_some() || action.describe().takes_node_down => u64::MAX,
+            None if action.end(action.node()).is_some() || action.describe().takes_node_down => u64::MAX,
             None => 0,
         },
     }
-}
-
-/// Returns the action that ends this fault, if there is one. A fault may also end sooner by itself.
-pub(super) fn find_end(onset: &FaultAction) -> Option<FaultAction> {
-    onset.end(onset.node())
 }
 
 pub(super) fn sort_of_action(action: &FaultAction) -> Sort {

@@ -10,8 +10,8 @@
 
 use super::change::{CHAOS_MIN, changed, cut_id_mut, guess_pace, rename_action, without_client, without_node};
 use super::limits::{Limits, Reach};
-use super::periods::{find_end, sort_of_action};
-use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
+use super::periods::sort_of_action;
+use crate::capsule::{Capsule, ScheduledFault};
 use checker::internal::sort;
 use simulator::{CutId, Duration, Endpoint, FaultAction, NodeId, Stream, Target, Time};
 use std::sync::Arc;
@@ -259,12 +259,12 @@ fn list_episodes(capsule: &Capsule) -> Vec<Episode> {
     let mut episodes = Vec::new();
     let mut previous_at = None;
     for (index, fault) in faults.iter().enumerate() {
-        if ends_a_fault(&fault.action) {
+        if fault.action.describe().is_end {
             continue;
         }
         let mut onset = fault.action.clone();
         let ends_by_itself = onset.length_mut().is_some();
-        let mut end = find_end(&onset).filter(|_| !ends_by_itself).map(|action| {
+        let mut end = onset.end(onset.node()).filter(|_| !ends_by_itself).map(|action| {
             let found = faults[index..].iter().find(|later| later.action == action);
             let ends_at = found.map_or(horizon, |later| later.at.0);
             (action, ends_at.saturating_sub(fault.at.0))

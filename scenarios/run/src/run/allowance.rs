@@ -1,6 +1,5 @@
 //! Abandons a run once it is too large to be of use, as most runs of a shrinker soon are.
 
-use crate::run_plan::ends_a_fault;
 use simulator::Applied;
 
 /// A bound on the events and faults of a run together.
@@ -28,7 +27,7 @@ impl Allowance {
     /// Charges the new faults among all that were `applied` so far.
     pub(crate) fn charge(&mut self, applied: &[Applied]) {
         let new = &applied[std::mem::replace(&mut self.charged, applied.len())..];
-        let faults = new.iter().filter(|new| !ends_a_fault(&new.fault.action)).count() as u64;
+        let faults = new.iter().filter(|new| !new.fault.action.describe().is_end).count() as u64;
         self.left.events = self
             .left
             .events

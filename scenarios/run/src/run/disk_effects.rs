@@ -24,14 +24,6 @@ const LOSSES: [(DiskEffect, &str, &str); 2] = [
     ),
 ];
 
-/// Describes a rule, with or without the setting that turns it off.
-pub fn describe_file_rule(rule: FileRule, names_setting: bool) -> String {
-    match rule.about().split_once("; off with ") {
-        Some((what, _setting)) if !names_setting => format!("{what})"),
-        _ => rule.about().to_owned(),
-    }
-}
-
 impl<S: Runnable> Run<'_, S> {
     /// Tells the watcher of the effects that it does not know yet, after a step of `node` that may have had some.
     #[cold]
@@ -70,7 +62,7 @@ impl<S: Runnable> Run<'_, S> {
     pub(super) fn describe_listing_order(&self, names_settings: bool) -> Option<String> {
         let rule = FileRule::ListingOrder;
         let names = self.name_nodes(|node| self.world.has_applied(node, rule))?;
-        let what = describe_file_rule(rule, names_settings);
+        let what = rule.describe(names_settings);
         Some(format!("On {names}, {what}. That may be unrelated."))
     }
 
@@ -86,10 +78,7 @@ impl<S: Runnable> Run<'_, S> {
         let mut rules = self.list_file_rules();
         rules.retain(|rule| *rule != FileRule::ListingOrder);
         let names = self.name_nodes(|node| rules.iter().any(|rule| self.world.has_applied(node, *rule)))?;
-        let rules: Vec<String> = rules
-            .iter()
-            .map(|rule| describe_file_rule(*rule, names_settings))
-            .collect();
+        let rules: Vec<String> = rules.iter().map(|rule| rule.describe(names_settings)).collect();
         Some(format!(
             "In this run, the files of {names} met these rules, which may be unrelated: {}.",
             rules.join("; ")

@@ -67,7 +67,6 @@ pub use crate::timetable::Timetable;
 pub use allowance::SizeLimit;
 pub use branch::Branch;
 pub use deviation::Deviation;
-pub use disk_effects::describe_file_rule;
 pub use fork::Fork;
 pub use handlers::Handler;
 pub use registration::{Registered, register};

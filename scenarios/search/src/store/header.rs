@@ -418,9 +418,7 @@ impl Header {
             }
         }
         // A command line gives all its scenarios the same overrides.
-        for (key, value) in &self.scenarios[0].set {
-            line += &subject::format_override(key, value);
-        }
+        line += &subject::format_overrides(system, &self.scenarios[0].name, &self.scenarios[0].set);
         if let Some(bug) = &self.bug {
             line += &format!(" --bug {bug}");
         }

@@ -130,6 +130,33 @@ fn a_deadline_of_the_user_holds() {
 }
 
 #[test]
+fn a_replay_line_has_the_options_of_the_user_and_no_others() {
+    let lab = Lab::new(&format!("{}{TEST}", script("exec sleep 999")));
+    let scenario = "schema = 'squall-scenario/1'\nname = 'mine'\n[time]\nchaos = '1s'\n";
+    std::fs::write(lab.0.join("mine.toml"), scenario).unwrap();
+    std::fs::write(lab.0.join("firm.toml"), format!("{scenario}settle = '9s'\n")).unwrap();
+    for (name, options) in [
+        ("mine.toml", ""),
+        ("firm.toml", ""),
+        ("mine.toml", " --set cluster.nodes=2"),
+        ("calm", " --set time.settle=8s"),
+    ] {
+        let line = format!("run {name} --seed 0x0000000000000001{options}");
+        let run = lab.squall(&format!("{line} --format json")).json();
+        assert_eq!(run["replay"], format!("squall {line} --system system.toml"));
+    }
+}
+
+#[test]
+fn a_scenario_with_a_size_of_its_own_is_at_fault() {
+    let lab = Lab::new(&script("exec sleep 999"));
+    let scenario = "schema = 'squall-scenario/1'\nname = 'big'\n[cluster]\nnodes = 5\n";
+    std::fs::write(lab.0.join("big.toml"), scenario).unwrap();
+    lab.squall("run big.toml")
+        .assert_ends(3, &["the scenario `big` sets `cluster.nodes`"]);
+}
+
+#[test]
 fn a_sweep_begins_with_each_kind_of_fault() {
     let lab = Lab::new(&format!(
         "{CLIENT}{SERVER}[cluster]\nnodes = 3\n[workload]\noperations = 1\n"

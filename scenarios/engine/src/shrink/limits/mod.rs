@@ -17,7 +17,7 @@ pub(super) use allowance::Reach;
 pub(super) use settings::{find_settle, restore_environment};
 
 use super::change::end_of;
-use super::periods::{Period, Sort, find_end, list_periods};
+use super::periods::{Period, Sort, list_periods};
 use crate::capsule::{Capsule, ScheduledFault};
 use allowance::Allowance;
 use checker::internal::sort;
@@ -157,7 +157,7 @@ impl Limits {
             let onset = &mut faults[period.index].action;
             if let Some(span) = onset.length_mut() {
                 span.0 = allowance.length_max;
-            } else if let Some(action) = find_end(onset) {
+            } else if let Some(action) = onset.end(onset.node()) {
                 let at = Time(period.from + allowance.length_max);
                 // An end at the fault's own instant must not overtake it.
                 let after = if allowance.length_max == 0 { u64::MAX } else { 0 };

@@ -2,9 +2,9 @@
 
 use super::holds;
 use super::stretches::Stretches;
-use crate::capsule::{Capsule, ends_a_fault};
+use crate::capsule::Capsule;
 use crate::shrink::change::{CHAOS_MIN, MILLISECOND};
-use crate::shrink::periods::{Period, find_end, list_periods};
+use crate::shrink::periods::{Period, list_periods};
 use simulator::Duration;
 use squall_run::timetable::Call;
 
@@ -14,10 +14,11 @@ pub(super) fn keep_faults(capsule: &mut Capsule, kept: &[Period]) {
     let faults = std::mem::take(&mut capsule.run_plan.faults);
     let mut ends = Vec::new();
     for period in kept {
-        ends.extend(find_end(&faults[period.index].action).map(|end| (period.until, end)));
+        let onset = &faults[period.index].action;
+        ends.extend(onset.end(onset.node()).map(|end| (period.until, end)));
     }
     for (index, fault) in faults.into_iter().enumerate() {
-        let is_kept = if ends_a_fault(&fault.action) {
+        let is_kept = if fault.action.describe().is_end {
             ends.iter().any(|(at, end)| *at == fault.at.0 && *end == fault.action)
         } else {
             // An action without a period, such as the usual rate of a clock, is no fault to choose from.
