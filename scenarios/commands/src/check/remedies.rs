@@ -5,7 +5,7 @@
 
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};
-use checker::history::{HistoryError, Output};
+use checker::history::{HistoryError, Op, Output};
 use checker_readings::mapping::Remedy;
 use checker_readings::names::{self, Draft};
 use squall_base::plain;
@@ -268,9 +268,17 @@ impl Search<'_> {
                 if self.follow_draft(args, &self.draft(args, &stated), added, offers_max) {
                     return;
                 }
+                // Operations can be renamed or left out until any file fits some model, whose verdict means nothing.
+                let is_reworded = args.op != self.given.op || args.ignore_op != self.given.ignore_op;
+                if is_reworded && self.given.model != AUTO && stated.model != self.given.model {
+                    return;
+                }
                 // A command that leaves nothing to check is no help.
                 let verdict = self.session.attempt(&stated, |decided| match decided.conclusion {
-                    Conclusion::Holds => Some("passes"),
+                    Conclusion::Holds => {
+                        let has_only_reads = decided.history.operations().all(|it| matches!(it.op, Op::Read { .. }));
+                        (!is_reworded || !has_only_reads).then_some("passes")
+                    }
                     Conclusion::Fails => Some("fails"),
                     Conclusion::Unknown(_) => decided
                         .history
