@@ -2,6 +2,9 @@
 //!
 //! It does what the user would: follows the remedies of the error, tries again, and follows the next. A command is
 //! offered with its verdict only after it has been run as it is printed.
+//!
+//! Likely options are tried one after another. This search ends after 48 attempts or 48 MiB of text. Like the search
+//! for a misspelt name, it needs a file, or a pipe of less than 4 MiB.
 
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};

@@ -17,6 +17,9 @@
 //! Each class and the masks draw from separate streams, so adding a class does not shift the others. What goes
 //! beyond the system's assumptions is taken back (`within`). The exception is removing members without pre-vote, which
 //! is safe but need not be live.
+//!
+//! In a pairwise swarm, a *feature* is a setting that is not at its default (`pre_vote off`), or a kind of cluster,
+//! operator or client (`nodes even`). Each seed gets a few features and classes of faults.
 
 mod classes;
 mod design;

@@ -1,5 +1,12 @@
 //! Retries a stored finding under the limits that it was found with, and records the result. `sweep --failed` and a
 //! campaign's night both do that here. The search itself is `squall_engine::internal::retry`.
+//!
+//! The retry of a finding follows its record, except that it uses:
+//!
+//! - The current code and system file, and any `--program`, `--run-time`, `--run-memory` or `--stuck-after` that you
+//!   give.
+//! - The properties that the scenario's file now skips. A finding of such a property passes, but stays open.
+//! - The current scenario, without the capsule, if the run was inconclusive or the system file has changed a setting.
 
 use super::record::Record;
 use super::{Findings, StoredFinding, capsule_beside, traced};

@@ -8,6 +8,9 @@
 //! Not limited: faults may be fewer, shorter, sooner and closer together than the scenario would draw them, and so may
 //! operations. A fault of several actions, such as a partition in three, may lose some of them. The cluster may be
 //! smaller. A fault that has hit a backup stays on its node, even if an edit makes that node the primary.
+//!
+//! The system's settings are kept, apart from lower snapshot thresholds and values that the scenario itself lists. A
+//! real server keeps the time that it had to come back before another went down, and a test keeps its deadline.
 
 mod allowance;
 mod outages;
