@@ -9,7 +9,7 @@ pub use crate::system::hooks::Origin;
 use crate::run::registry::{self, Info};
 use crate::system::hooks::{Declaration, Traits};
 use squall_scenario::scenario::{Scenario, SettingValue};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -132,6 +132,7 @@ pub fn list_options(scenario: &Scenario) -> impl Iterator<Item = (&'static str, 
 }
 
 /// Returns the names of the processes on each node, if the scenario's system has any.
+#[inline]
 pub fn list_processes(scenario: &Scenario) -> BTreeMap<String, Vec<String>> {
     let mut names: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for process in scenario.known.processes.unwrap_or_default() {
@@ -155,11 +156,12 @@ pub fn bind(scenario: &mut Scenario, origin: Origin) -> Result<(), String> {
 
 /// Shows a warning on the command line, unless this process has shown it before.
 pub fn warn_once(warning: &str) {
-    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    static SHOWN: Mutex<Vec<String>> = Mutex::new(Vec::new());
     let mut shown = SHOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(given) = GIVEN.get()
-        && shown.insert(warning.to_owned())
+        && !shown.iter().any(|earlier| earlier == warning)
     {
+        shown.push(warning.to_owned());
         (given.warn)(warning);
     }
 }

@@ -75,6 +75,7 @@ pub fn add_backtrace(failure: &Failure, backtrace: String) {
 
 /// Returns the backtrace of a failure as text, if it is a panic of this process and `RUST_BACKTRACE` asks for one. It
 /// is that of the first panic with the same place and message, or else with the same place.
+#[inline]
 pub fn find_backtrace(failure: &Failure) -> Option<String> {
     let (_, text) = file_and_text(&failure.signature, &failure.message)?;
     // The rule of a panic's failure is its `FILE:LINE`.
@@ -171,6 +172,7 @@ impl Frame<'_> {
 }
 
 /// Parses a backtrace as the standard library prints it: `3: name`, and perhaps `at file:line` below.
+#[inline]
 fn split_frames(backtrace: &str) -> Vec<Frame<'_>> {
     let mut frames: Vec<Frame<'_>> = Vec::new();
     for line in backtrace.split_inclusive('\n') {
@@ -191,6 +193,7 @@ fn split_frames(backtrace: &str) -> Vec<Frame<'_>> {
 
 /// Keeps the frames of the code under test and of its libraries. If there are none, the panic is Squall's own, and
 /// only the panic's machinery is left out.
+#[inline]
 fn trim(backtrace: &str) -> String {
     // This crate is `scenarios/run`, two levels below the root of Squall's sources.
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))

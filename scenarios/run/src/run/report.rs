@@ -193,6 +193,7 @@ impl RunReport {
     }
 
     /// The footer of the run's trace.
+    #[inline]
     pub fn trace_footer(&self) -> TraceFooter {
         let mut counts = BTreeMap::new();
         counts.extend(

@@ -1,6 +1,7 @@
 //! The nodes that a system can lose, if it has no rule of its own in `System::can_do_without`.
 
 use crate::operation::Operation;
+use crate::recovery::collect_nodes;
 use simulator::NodeId;
 use squall_scenario::scenario::Assumptions;
 use std::collections::BTreeSet;
@@ -16,9 +17,14 @@ pub(crate) struct Quorums {
 }
 
 impl Quorums {
+    /// The union of two sets would compile a sort and another way to build a tree.
+    fn add_damaged(&self, lost: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+        collect_nodes(&mut lost.iter().chain(&self.damaged).copied())
+    }
+
     /// Returns whether the groups that the system declares can do without `lost`, or `None` if it declares none.
     pub(crate) fn check_groups(&self, lost: &BTreeSet<NodeId>) -> Option<bool> {
-        self.assumptions.allows_loss(&(lost | &self.damaged))
+        self.assumptions.allows_loss(&self.add_damaged(lost))
     }
 
     /// Returns whether a quorum remains without `lost`, whichever of the operators' `commands` take effect.
@@ -26,7 +32,7 @@ impl Quorums {
         if let Some(is_allowed) = self.check_groups(lost) {
             return is_allowed;
         }
-        let gone = lost | &self.damaged;
+        let gone = self.add_damaged(lost);
         let is_gone = |node: u16| gone.contains(&NodeId(node));
         // The engine cannot tell whether a system lets its spares vote, so both counts must hold.
         keeps_majority(&Vec::from_iter(0..self.nodes), &[], &is_gone)
