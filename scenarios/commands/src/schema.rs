@@ -4,18 +4,13 @@ use crate::error::{CliError, Done};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::{Args, ValueEnum};
-use schemars::JsonSchema;
 use serde_json::Value;
 use squall_base::{exit, program};
 use squall_engine::internal::capsule;
-use squall_report::check::document;
 use squall_report::operations;
-use squall_report::schema::schema_of;
-use squall_report::sweep::document::SweepResult;
+use squall_report::schema::Derived;
 use squall_run::binding::DECLARATION_SCHEMA;
 use squall_scenario::scenario;
-use squall_search::store::header::Header;
-use squall_search::sweep::journal::Record;
 
 /// Arguments of `squall schema`.
 #[derive(Args, Debug)]
@@ -45,15 +40,6 @@ enum SchemaKind {
     Verdict,
 }
 
-/// A line of a sweep's journal. The first is a header and the rest are records.
-#[derive(JsonSchema)]
-#[schemars(untagged)]
-#[expect(dead_code, reason = "only its schema is used")]
-enum JournalLine {
-    Header(Box<Header>),
-    Record(Record),
-}
-
 /// Puts this program's name into the commands that a schema's descriptions mention.
 fn rename_commands(schema: &mut Value) {
     match schema {
@@ -68,11 +54,11 @@ fn rename_commands(schema: &mut Value) {
 pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
     let mut schema = match args.what {
         SchemaKind::Capsule => capsule::json_schema(),
-        SchemaKind::Trace => simulator::internal::trace::json_schema(),
+        SchemaKind::Trace => Derived::Trace.read(),
         SchemaKind::History => operations::json_schema(),
-        SchemaKind::Results => schema_of::<SweepResult>(),
-        SchemaKind::Journal => schema_of::<JournalLine>(),
-        SchemaKind::Verdict => document::verdict_schema(),
+        SchemaKind::Results => Derived::Results.read(),
+        SchemaKind::Journal => Derived::Journal.read(),
+        SchemaKind::Verdict => Derived::Verdict.read(),
         SchemaKind::Scenario => scenario::json_schema(&global.system().known),
         SchemaKind::System => DECLARATION_SCHEMA.get().ok_or_else(|| {
             let needs = "only the program `squall` itself knows system files, on Linux with glibc on x86-64";

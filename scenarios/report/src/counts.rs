@@ -1,6 +1,5 @@
 //! Counters and recovery times, as the results of runs and of sweeps show them.
 
-use schemars::JsonSchema;
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use simulator::Exposure;
@@ -11,8 +10,11 @@ use squall_run::run::activity::Counter;
 use squall_run::situations::Situations;
 
 /// Counters by name, in the order in which reports show them.
-#[derive(Clone, Debug, JsonSchema)]
-pub struct Counts(#[schemars(with = "std::collections::BTreeMap<String, u64>")] pub Vec<(&'static str, u64)>);
+#[derive(Clone, Debug)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Counts(
+    #[cfg_attr(test, schemars(with = "std::collections::BTreeMap<String, u64>"))] pub Vec<(&'static str, u64)>,
+);
 
 impl Counts {
     /// Collects the count of each fault class.
@@ -69,7 +71,8 @@ impl Serialize for Counts {
 }
 
 /// The time to each recovery milestone in election timeouts, rounded up; 0 if it was not reached.
-#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Recovered {
     elect: u64,
     converge: u64,

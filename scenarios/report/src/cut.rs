@@ -3,7 +3,6 @@
 use crate::ci::{Case, CaseFailure, Remark, Suite};
 use crate::headline::headline;
 use crate::run::render_failure;
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
@@ -97,7 +96,8 @@ impl CutRunResult {
 }
 
 /// One of many runs, which a signal or `--time` cut off. It is not counted.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UnfinishedRow {
     /// The run's scenario.
     pub(crate) scenario: String,

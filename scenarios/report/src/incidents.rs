@@ -1,6 +1,5 @@
 //! What has gone wrong in some runs without failing them, and the doubts about what they have tested.
 
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::plain;
 use squall_base::signatures::accepts;
@@ -14,7 +13,8 @@ use std::collections::BTreeSet;
 const LABEL_WIDTH: usize = 12;
 
 /// The known failures, the restarts and the excuses of some runs.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Incidents {
     /// The failures that `expect.known` has accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -30,7 +30,8 @@ pub(crate) struct Incidents {
     injected: Vec<NamedCount>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct KnownCount {
     /// The failure's whole signature.
     signature: String,
@@ -38,7 +39,8 @@ struct KnownCount {
     runs: u64,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct NamedCount {
     /// A process, or what has happened to one.
     name: String,

@@ -1,6 +1,5 @@
 //! The longest time without a successful write, of a run or of a sweep.
 
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::text::span;
@@ -8,7 +7,8 @@ use squall_engine::internal::tally::Tally;
 use squall_run::run::outage::Outage;
 
 /// The longest outage of one run.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RunOutage {
     /// How long clients tried to write without any success, in nanoseconds.
     ns: u64,
@@ -34,7 +34,8 @@ impl RunOutage {
 }
 
 /// The longest outage of any run in a sweep.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SweepOutage {
     /// The scenario of that run.
     scenario: String,

@@ -1,6 +1,5 @@
 //! The result of shrinking, by itself or as a part of a sweep's.
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
 use squall_base::text::style::{BAD, DIM, GOOD};
@@ -18,7 +17,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The result of shrinking a sweep's failure.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ShrinkSummary {
     /// The path of the shrunk capsule.
     pub capsule: PathBuf,

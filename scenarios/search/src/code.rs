@@ -1,7 +1,6 @@
 //! Names the code that made some runs, since a seed repeats only with the same code.
 
 use crate::commit;
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::{TOOL, plain, program};
 use squall_scenario::scenario::{Scenario, SettingValue};
@@ -16,7 +15,8 @@ use xxhash_rust::xxh3::Xxh3Default;
 pub(crate) const PROGRAM_HASH: &str = "sha256";
 
 /// The code that made some runs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Code {
     /// Git's commit in the directory in which the runs began, with `+` if tracked files were modified; null outside a
     /// repository.

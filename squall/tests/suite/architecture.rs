@@ -198,6 +198,22 @@ fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argu
 }
 
 #[test]
+fn a_build_without_the_command_line_compiles_no_search_story_or_readings() {
+    let with = compiled_for("-p squall -e normal");
+    let without = compiled_for("-p squall --no-default-features -e normal");
+    for name in ["squall-search", "squall-story", "checker-readings"] {
+        assert!(with.contains(name) && !without.contains(name), "{name}");
+    }
+}
+
+#[test]
+fn a_new_crate_compiles_no_schema_generator() {
+    let crates = compiled_for("-p my-store -e normal,dev");
+    assert!(crates.contains("squall-report"), "{crates:?}");
+    assert!(!crates.contains("schemars"), "derive schemas only for tests");
+}
+
+#[test]
 fn adding_proptest_changes_no_feature_of_a_crate_under_squall() {
     let with_features = |arguments: &str| -> BTreeSet<String> {
         let tree = cargo(&format!(

@@ -1,35 +1,17 @@
 //! The JSON output of `squall check`.
 
-use crate::check::findings::FindingsResult;
-use crate::check::isolation::{AnomalyPart, CountPart, IsolationResult};
+use crate::check::isolation::{AnomalyPart, CountPart};
 use crate::check::{Checked, LeftOut, NotePart, TestDirectory};
-use crate::schema;
 use checker::history::{Clock, Disturbance};
 use checker::internal::linearizability::count_keys;
 use checker::linearizability::{Attempt, Method, OperationLine, Refusal, Report};
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::TOOL;
 use squall_base::text::layout::Layout;
 
-/// Returns the JSON Schema that covers all of the command's output documents.
-pub fn verdict_schema() -> serde_json::Value {
-    /// The output of `squall check --format json`. The `schema` key identifies the variant.
-    #[derive(JsonSchema)]
-    #[schemars(untagged)]
-    #[expect(dead_code, reason = "only its schema is used")]
-    enum CheckVerdict {
-        Linearizability(Box<CheckResult>),
-        Isolation(IsolationResult),
-        Sequential(SequentialResult),
-        Witness(VerifyResult),
-        Findings(FindingsResult),
-    }
-    schema::schema_of::<CheckVerdict>()
-}
-
 /// The JSON output of `squall check --consistency sequential`.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SequentialResult {
     /// `squall-sequential/1`.
     pub schema: &'static str,
@@ -76,7 +58,8 @@ impl SequentialResult {
 }
 
 /// The JSON output of `squall check --verify`.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct VerifyResult {
     /// `squall-verify/1`.
     pub schema: &'static str,
@@ -116,7 +99,8 @@ impl VerifyResult {
 }
 
 /// The JSON output of `squall check`.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CheckResult {
     /// `squall-check/1`.
     pub schema: &'static str,
@@ -175,7 +159,8 @@ pub struct CheckResult {
 }
 
 /// A machine-readable refusal.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RefusalPart {
     /// The reason in a sentence or two.
     sentence: String,
@@ -202,7 +187,8 @@ pub struct RefusalPart {
     legal_prefix: Vec<usize>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct OperationPart {
     operation: usize,
     client: u32,
@@ -212,7 +198,8 @@ struct OperationPart {
     returned: Option<u64>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct DisturbancePart {
     name: String,
     from: u64,
@@ -220,7 +207,8 @@ struct DisturbancePart {
     until: Option<u64>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct AttemptPart {
     /// The last operations of the order.
     last: Vec<usize>,

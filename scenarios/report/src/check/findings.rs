@@ -2,14 +2,14 @@
 
 use crate::check::{Checked, LeftOut, NotePart};
 use checker::findings::{Finding, Report};
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::TOOL;
 use squall_base::text::layout::Layout;
 use std::collections::BTreeMap;
 
 /// The JSON output of `squall check --consistency eventual`, and of `squall check` for sends and polls.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FindingsResult {
     /// `squall-findings/1`.
     schema: &'static str,
@@ -38,7 +38,8 @@ pub struct FindingsResult {
 }
 
 /// All occurrences of one kind of anomaly.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct FindingPart {
     /// A stable name, such as `lost`, `stale` or `duplicated`.
     name: &'static str,

@@ -2,14 +2,14 @@
 
 use crate::check::{Checked, LeftOut, NotePart};
 use checker::transactions::{Anomaly, AnomalyCount, IsolationReport, IsolationVerdict};
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::TOOL;
 use squall_base::text::indented;
 use squall_base::text::table::Table;
 
 /// The JSON output of `squall check --consistency` with an isolation level.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct IsolationResult {
     /// `squall-isolation/1`.
     schema: &'static str,
@@ -46,7 +46,8 @@ pub struct IsolationResult {
 }
 
 /// How often one kind of anomaly occurs.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CountPart {
     /// The name in the literature.
     name: &'static str,
@@ -59,7 +60,8 @@ pub struct CountPart {
 }
 
 /// An anomaly that an isolation level forbids.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct AnomalyPart {
     /// The name in the literature: `G0`, `G1a`, `G-single` and so on.
     name: &'static str,

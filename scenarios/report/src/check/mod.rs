@@ -6,7 +6,6 @@ pub mod isolation;
 
 use checker::history::{History, Import, Note};
 use checker::internal::recorded::test_directory::FoundHistory;
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::plural;
@@ -112,7 +111,8 @@ impl Checked<'_> {
 }
 
 /// One thing that was guessed about the history, or not read.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NotePart {
     /// What it is about, such as `model`, `keys`, `order`, `times`, `initial value` or `unknown fields`. The text of
     /// `command` is a command line that states every guess.
@@ -124,7 +124,8 @@ pub struct NotePart {
 }
 
 /// The contents of a test directory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TestDirectory {
     /// The files that make up the history.
     pub files: Vec<PathBuf>,
@@ -180,7 +181,8 @@ impl From<FoundHistory> for TestDirectory {
 }
 
 /// Counts of the items in a file that were not checked.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LeftOut {
     /// Operations that failed.
     pub failed_operations: usize,

@@ -10,7 +10,6 @@ use crate::sweep::circumstances::Circumstances;
 use crate::sweep::figures::RunFigures;
 use crate::sweep::thin::ScenarioGaps;
 use crate::unchecked::Unchecked;
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::{TOOL, plain};
@@ -33,18 +32,19 @@ use std::time::Duration;
 
 /// The JSON output of `squall sweep`. Everything except `time` is independent of the number of threads, unless a time
 /// limit or an interruption ended the sweep.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SweepResult {
     /// `squall-sweep/1`.
     schema: &'static str,
     /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
     /// The code that made the runs. A seed repeats only with the same.
-    #[schemars(with = "Option<Code>")]
+    #[cfg_attr(test, schemars(with = "Option<Code>"))]
     pub(super) code: Code,
     /// In a merged sweep, the build that made the runs, if it is not the one that wrote this.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
+    #[cfg_attr(test, schemars(skip))]
     run_by: Option<String>,
     /// `pass`, `fail`, `interrupted`, or `incomplete` if the sweep is inconclusive: a run had no verdict, parts are
     /// missing or unfinished, or something was never exercised.
@@ -79,7 +79,7 @@ pub struct SweepResult {
     pub(super) incidents: Incidents,
     /// The properties that at least one scenario left out.
     #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
-    #[schemars(with = "Vec<String>")]
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
     pub(super) unchecked: Unchecked,
     /// The levels of isolation that transactions were held to, if the workload has any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -113,7 +113,7 @@ pub struct SweepResult {
     pub(super) known: Vec<FailureGroup>,
     /// What became of the failures that were retried.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<serde_json::Value>")]
+    #[cfg_attr(test, schemars(with = "Vec<serde_json::Value>"))]
     pub(super) retried: Vec<RetryResult>,
     /// Failures beyond the run at which `--max-fail` ended the sweep, reported before that cutoff was known. These
     /// depend on the machine.
@@ -123,7 +123,7 @@ pub struct SweepResult {
     pub(super) thin_coverage: Vec<ScenarioGaps>,
     /// What the system's own workload measures in the first seed of each scenario without faults.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schemars(skip)]
+    #[cfg_attr(test, schemars(skip))]
     pub(super) figures: Vec<RunFigures>,
     /// The time spent.
     pub(super) time: Cost,
@@ -148,7 +148,8 @@ pub struct SweepResult {
 }
 
 /// The statistics of one scenario or of the whole sweep.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct ScenarioRow {
     /// The scenario's name, or `total`.
     pub(super) name: String,
@@ -200,7 +201,8 @@ pub(super) struct ScenarioRow {
 }
 
 /// Failures of one signature.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FailureGroup {
     /// The signature that the failures share.
     pub(super) signature: String,
@@ -239,7 +241,8 @@ pub struct FailureGroup {
 }
 
 /// One of the lines from which a signature was made.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct VariantRow {
     /// The line, with its numbers.
     pub(super) line: String,
@@ -252,7 +255,8 @@ pub(super) struct VariantRow {
 }
 
 /// The seeds of one scenario that failed with one signature.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct ScenarioSeeds {
     /// The scenario's name.
     pub(super) scenario: String,
@@ -261,7 +265,8 @@ pub(super) struct ScenarioSeeds {
 }
 
 /// A failure in a run beyond the sweep's `--max-fail` cutoff.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Beyond {
     /// The violated property and its location.
     pub(super) signature: String,
@@ -272,12 +277,13 @@ pub(super) struct Beyond {
     /// The command line that replays the run.
     pub(super) replay: Option<String>,
     /// The replay arguments in structured form.
-    #[schemars(skip)]
+    #[cfg_attr(test, schemars(skip))]
     run: ReplaySpec,
 }
 
 /// The time spent on a sweep.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Cost {
     /// The number of threads, or of merged parts.
     pub(super) jobs: usize,

@@ -1,7 +1,6 @@
 //! Reports thin coverage: expected faults and situations that did not occur, in too few runs for that to be
 //! significant.
 
-use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, indented, wrapped};
@@ -18,7 +17,8 @@ const FEW: usize = 2;
 const NAMES_MAX: usize = 12;
 
 /// The expected items that did not occur in one scenario's runs.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct ScenarioGaps {
     /// The scenario's name.
     scenario: String,
@@ -28,7 +28,8 @@ pub(super) struct ScenarioGaps {
     missing: Vec<Missing>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct Missing {
     /// A fault class, a situation, or the number of a `[[fault]]`.
     what: String,

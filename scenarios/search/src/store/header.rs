@@ -13,7 +13,6 @@ use crate::subject::{self, Subject, format_limits};
 use crate::sweep::isolate::Limits;
 use crate::sweep::schedule::{EARLY_SEEDS, look_up_shares};
 use crate::sweep::{Seeds, SweepState};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::names::is_conformance;
 use squall_base::shell::quote;
@@ -29,7 +28,8 @@ use xxhash_rust::xxh3::xxh3_64;
 const SCHEMA: &str = "squall-journal/1";
 
 /// The first line of a journal, which defines the sweep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Header {
     /// `squall-journal/1`.
     schema: String,
@@ -86,7 +86,8 @@ pub struct SweepRules {
 }
 
 /// A scenario of a sweep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct JournalScenario {
     /// The built-in name or path, as given on the command line.
     name: String,

@@ -1,14 +1,14 @@
 //! The failed runs of a sweep that share a signature. Each run takes 16 bytes.
 
 use super::variants::{Variant, Variants};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_engine::internal::account::Omission;
 use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
 /// The failures that share a signature.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Group {
     /// The first failure. Later ones differ in run-specific numbers.
     pub failure: Failure,

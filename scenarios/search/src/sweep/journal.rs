@@ -9,7 +9,6 @@
 
 use super::variants::Variant;
 use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail, named_counts};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
 use squall_engine::internal::pairs::Pairs;
@@ -19,7 +18,8 @@ use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
 /// One line of a journal.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Record {
     /// The results of a range of consecutive jobs.
@@ -72,7 +72,8 @@ impl Record {
 }
 
 /// The time that a sweep took since it was started or resumed.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Took {
     /// Wall time, in milliseconds.
     pub wall_ms: u64,
@@ -83,7 +84,8 @@ pub struct Took {
 }
 
 /// The results of a range of consecutive jobs.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Progressed {
     /// The first job in the range.
     from: u64,
@@ -167,7 +169,8 @@ impl UnsavedProgress {
 }
 
 /// The result of a job that finished out of order.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Early {
     /// The job number.
     index: u64,
@@ -197,7 +200,8 @@ impl Early {
 }
 
 /// The serialized form of a [`Tally`]. Counters are keyed by name, and zeros are omitted.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Counted {
     runs: u64,
     failed: u64,

@@ -16,7 +16,6 @@ use isolate::Isolation;
 use job_queue::JobQueue;
 use journal::{Record, Took};
 use schedule::Schedule;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
 use squall_base::signatures::covers;
@@ -50,7 +49,8 @@ pub use group::Group;
 pub use variants::Variant;
 
 /// Which seeds a sweep runs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Seeds {
     /// `count` consecutive seeds starting at `first`, wrapping on 64-bit overflow.

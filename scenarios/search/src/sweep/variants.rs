@@ -4,7 +4,6 @@
 //! two bugs. So a sweep keeps the first run for each small number that follows each word. That does not depend on the
 //! order in which runs are added, so shards and resumed sweeps agree.
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_engine::checker::internal::sort;
 use squall_run::verdict::Failure;
@@ -19,7 +18,8 @@ const SHOWN_MAX: usize = 8;
 const LINE_CHARS_MAX: usize = 300;
 
 /// The first run in whose failure a number follows a word.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Variant {
     pub(super) signature: String,
     word: String,

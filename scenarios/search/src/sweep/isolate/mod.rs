@@ -13,7 +13,6 @@ use super::jobs::Jobs;
 use super::journal::Early;
 use super::{JobOutcome, Sweep, SweepState};
 use process::{Worker, WorkerExit};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_run::verdict::Failure;
 use squall_run::watchdog::{self, PoolOptions, Position, WatchedRun};
@@ -32,7 +31,8 @@ pub use squall_base::names::PROCESS;
 pub const NOT_STARTED: &str = "not-started";
 
 /// The resource limits for one run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Limits {
     /// The CPU time limit for a run. It may sleep for ten times this. Both double for a run that is executed twice.
     pub time: Duration,
