@@ -7,7 +7,6 @@ use crate::store::failures::folder_name;
 use crate::store::header::{hash, identify_code};
 use crate::subject::{self, Loader, Subject};
 use crate::sweep::isolate::{GivenLimits, Limits, PROCESS};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use squall_base::seed::{format_seed, parse_seed};
@@ -25,7 +24,8 @@ use toml::Table;
 const SCHEMA: &str = "squall-failure/1";
 
 /// The arguments that reproduce a failure's run, apart from its seed.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReplaySpec {
     /// The scenario's built-in name or path, as given on the command line.
     pub scenario: String,
