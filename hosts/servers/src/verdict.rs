@@ -157,7 +157,7 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
         let torn: Vec<String> = volume.list_torn().iter().map(|path| plain::line(path).into()).collect();
         add_lines(
             &mut failure.details,
-            &format!("A write was torn in these files of {node}"),
+            &format!("A write was torn, or left only zeros, in these files of {node}"),
             &torn,
         );
     }

@@ -71,5 +71,8 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
         drafts,
     };
     let copy = |group: &Group| stored::copy_failure(&shards, group, &args.out, global);
-    Ok(ended.publish(global, &copy, |result| result.with_conformance(samples)))
+    let seeds = headers().map(|header| &header.seeds);
+    Ok(ended.publish(global, &copy, |result| {
+        result.with_seeds(seeds).with_conformance(samples)
+    }))
 }

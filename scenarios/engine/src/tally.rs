@@ -1,5 +1,6 @@
 //! Totals over many runs of one scenario.
 
+use crate::account::bound_calls;
 use crate::pairs::Pairs;
 use simulator::Exposure;
 use squall_run::run::RunReport;
@@ -109,6 +110,7 @@ impl Tally {
         self.longest_outage = outages.max_by_key(|(outage, seed)| (outage.lasted, Reverse(*seed), *outage));
         self.exposure.merge(&other.exposure);
         self.activity.merge(&other.activity);
+        bound_calls(&mut self.activity);
         self.situations.merge(&other.situations);
         for (slowest, other) in self.slowest.iter_mut().zip(other.slowest) {
             *slowest = (*slowest).max(other);

@@ -9,14 +9,15 @@ use std::fmt::Write as _;
 /// The stylesheet of the report pages.
 pub(crate) const STYLE: &str = include_str!("page.css");
 
-/// Three heat maps: features against each other, against fault classes and against situations.
-pub(crate) fn pair_map(pairs: &Pairs) -> String {
-    let tables = Kind::ALL.map(|kind| pair_table(pairs, kind)).concat();
+/// Three heat maps: features against each other, against fault classes and against those situations that
+/// `applies` accepts.
+pub(crate) fn pair_map(pairs: &Pairs, applies: &dyn Fn(&str) -> bool) -> String {
+    let tables = Kind::ALL.map(|kind| pair_table(pairs, kind, applies)).concat();
     if tables.is_empty() {
         return tables;
     }
     format!(
-        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a changed setting, or a kind of cluster, operator or client. \
+        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a changed setting, or a kind of cluster or workload. \
          Only what occurred in some run is shown.</p>\n\
          <p class=\"soft key\">Runs with both, per million:<span class=\"h1\"></span>any<span class=\"h2\"></span>100\
          <span class=\"h3\"></span>1,000<span class=\"h4\"></span>10,000<span class=\"h5\"></span>100,000\
@@ -25,23 +26,26 @@ pub(crate) fn pair_map(pairs: &Pairs) -> String {
 }
 
 /// A row for each feature, and a column for each name of `kind`.
-fn pair_table(pairs: &Pairs, kind: Kind) -> String {
-    let all = pairs.pairs(kind).count();
+fn pair_table(pairs: &Pairs, kind: Kind, applies: &dyn Fn(&str) -> bool) -> String {
+    let is_shown = |name: &str| kind != Kind::Situation || applies(name);
+    let columns: Vec<&str> = pairs.names(kind).filter(|name| is_shown(name)).collect();
+    let shown = || pairs.pairs(kind).filter(|([_, other], _)| is_shown(other));
+    let all = shown().count();
     if all == 0 {
         return String::new();
     }
-    let reached = pairs.pairs(kind).filter(|(_, runs)| *runs > 0).count();
+    let reached = shown().filter(|(_, runs)| *runs > 0).count();
     let mut page = format!(
         "<div class=\"wide\"><table class=\"heat\"><thead><tr><th>with {}:<br>{} of {} pairs</th>",
         kind.plural(),
         grouped(reached as u64),
         grouped(all as u64)
     );
-    page.extend(pairs.names(kind).map(|column| format!("<th>{}</th>", escape(column))));
+    page.extend(columns.iter().map(|column| format!("<th>{}</th>", escape(column))));
     page += "</tr></thead>\n";
     for feature in pairs.names(Kind::Feature) {
         let _ = write!(page, "<tr><th>{}</th>", escape(feature));
-        page.extend(pairs.names(kind).map(|other| pair_cell(pairs, feature, kind, other)));
+        page.extend(columns.iter().map(|other| pair_cell(pairs, feature, kind, other)));
         page += "</tr>\n";
     }
     page + "</table></div>\n"
@@ -59,6 +63,15 @@ fn pair_cell(pairs: &Pairs, feature: &str, kind: Kind, other: &str) -> String {
         _ => format!("h{}", pairs.per_million(runs).clamp(10, 100_000).ilog10()),
     };
     format!("<td class=\"{class}\" title=\"{title}: in {runs} of {all} runs\"></td>")
+}
+
+/// Renders a list of names, each with its meaning.
+pub(crate) fn describe_names<'a>(names: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+    let mut html = "<ul class=\"names\">\n".to_owned();
+    for (name, about) in names {
+        let _ = writeln!(html, "<li><code>{}</code> {}</li>", escape(name), escape(about));
+    }
+    html + "</ul>"
 }
 
 /// Escapes untrusted text for HTML or SVG.

@@ -9,6 +9,7 @@
 
 pub mod artifacts;
 pub mod bugs;
+mod calls;
 pub mod campaign;
 pub mod check;
 pub mod ci;
@@ -28,6 +29,7 @@ pub mod pairs;
 pub mod retried;
 pub mod run;
 pub mod schema;
+mod scope;
 pub mod shrink;
 pub mod sweep;
 pub mod unchecked;

@@ -91,7 +91,10 @@ fn lasting(printed: &str) -> String {
             r"(simulated|operations?|probes\)|attempts|states) in [\d.,]+ \w+",
             "$1 in …",
         ),
-        (r"[\d.,]+ runs per CPU second", "… runs per CPU second"),
+        (
+            r"[\d.,]+ (runs per CPU second|CPU seconds per run)",
+            "… runs per CPU second",
+        ),
         (r"[\d,]+ bytes", "… bytes"),
     ];
     VARYING.iter().fold(printed.to_owned(), |text, (pattern, lasting)| {

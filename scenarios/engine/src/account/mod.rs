@@ -10,12 +10,15 @@
 //! or so many that the other kinds of operation would have succeeded 14 times. A `cas` that was answered with a
 //! mismatch takes 900 mismatches.
 
+mod calls;
 mod faults;
 mod progress;
 mod servers;
 mod sizes;
 
-pub use faults::list_unapplied_faults;
+pub use calls::CALLS_MAX;
+pub(crate) use calls::bound_calls;
+pub use faults::{list_idle_faults, list_unapplied_faults, list_untested_faults};
 pub use progress::ProgressCount;
 #[doc(hidden)]
 pub use servers::{Extent, describe_timed_runs, describe_timer, list_doubts};

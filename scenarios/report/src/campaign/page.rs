@@ -229,7 +229,7 @@ fn render_page(standing: &CampaignReport, ledger: &Ledger, folder: &Path) -> Cam
     html += &standing.nights(ledger);
     let mut pairs = Pairs::default();
     ledger.nights.iter().for_each(|past| pairs.merge(&past.total().pairs));
-    html += &pair_map(&pairs);
+    html += &pair_map(&pairs, &|_| true);
     html += "</html>\n";
     CampaignPage {
         html,
@@ -337,7 +337,10 @@ impl CampaignReport {
             let rate = night.runs_per_1000_cpu_seconds;
             let rate = rate.map_or_else(
                 || "–".to_owned(),
-                |rate| format!("{}.{}", grouped(rate / 1000), rate % 1000 / 100),
+                |rate| match rate {
+                    ..1_000 => format!("0.{rate:03}"),
+                    _ => format!("{}.{}", grouped(rate / 1000), rate % 1000 / 100),
+                },
             );
             let took = span(u128::from(ledger.nights[night.night - 1].wall_ms) * 1_000_000);
             let _ = writeln!(

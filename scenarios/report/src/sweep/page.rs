@@ -2,13 +2,14 @@
 //! requests.
 
 use crate::counts::Counts;
-use crate::html::{STYLE, escape, pair_map};
+use crate::html::{STYLE, describe_names, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
+use crate::sweep::{call_table, recovery};
+use simulator::FaultClass;
 use squall_base::text::style::strip_str;
-use squall_base::text::{grouped, span};
+use squall_base::text::{counted, grouped, span};
 use squall_engine::internal::judge::Judgement;
-use squall_engine::internal::tally::{RECOVERY_BOUNDS, Recoveries};
-use squall_run::recovery::Milestone;
+use squall_run::situations::Situation;
 use squall_search::store::failures;
 use squall_story::view::hash_of;
 use std::fmt::Write as _;
@@ -55,6 +56,8 @@ impl SweepResult {
                 .iter()
                 .map(|missing| format!("<p class=\"bad\">Missing: {}</p>\n", escape(missing))),
         );
+        let fewest_runs = self.scenarios.iter().map(|row| row.runs).min();
+        page += &self.setup.render(fewest_runs.unwrap_or(0));
         page += &self.numbers();
         for (label, items) in self.describe_account() {
             page += &format!("<p class=\"soft\">{label}: {}</p>\n", escape(&items.join(", ")));
@@ -67,13 +70,12 @@ impl SweepResult {
             .map_or_else(String::new, |risk| format!("<p class=\"soft\">{risk}</p>\n"));
         page += &self.failed(out);
         page += &self.known(out);
-        page += &self.recovered();
+        page.extend(self.calls.as_ref().map(call_table::render));
+        page += &recovery::render(&self.total.recoveries, self.scope, self.recovery_unit);
         page += &self.compared();
-        page += &self.heat("Fault classes", "fired", |row| (&row.runs_with_fault, &row.faults));
-        page += &self.heat("Situations", "was reached", |row| {
-            (&row.runs_with_situation, &row.situations)
-        });
-        page + &pair_map(&self.pairs) + "</html>\n"
+        page += &self.faults();
+        page += &self.situations();
+        page + &pair_map(&self.pairs, &|name| self.scope.has_situation(name)) + "</html>\n"
     }
 
     fn numbers(&self) -> String {
@@ -84,8 +86,8 @@ impl SweepResult {
             ("run twice and compared", grouped(total.verified)),
             ("events", grouped(total.events)),
             ("simulated", span(u128::from(total.simulated_ms) * 1_000_000)),
-            ("client operations", grouped(total.operations)),
         ];
+        let operations = total.operations.map(|count| ("client operations", grouped(count)));
         let took = [
             (
                 if self.is_merged { "longest shard" } else { "took" },
@@ -95,7 +97,7 @@ impl SweepResult {
         ];
         let took = took.into_iter().filter(|_| time.is_whole);
         let mut page = "<dl>".to_owned();
-        for (name, number) in numbers.into_iter().chain(took) {
+        for (name, number) in numbers.into_iter().chain(operations).chain(took) {
             let _ = write!(page, "<div><dt>{name}</dt><dd>{number}</dd></div>");
         }
         page + "</dl>\n"
@@ -122,63 +124,94 @@ impl SweepResult {
         page + &left_out(self.known.len(), FAILURES_MAX, "failures")
     }
 
-    /// Renders a histogram of recovery times for each milestone.
-    fn recovered(&self) -> String {
-        let all = &self.total.recoveries;
-        if all.iter().flatten().all(|runs| *runs == 0) {
+    /// Renders the situations that no run has reached, and then the others, each with its meaning.
+    fn situations(&self) -> String {
+        let all = &self.total.runs_with_situation.0;
+        if all.is_empty() {
             return String::new();
         }
-        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the number of timeouts (<code>cluster.election</code>) needed to reach each \
-                        milestone.</p>\n<div class=\"charts\">"
-            .to_owned();
-        for (milestone, runs) in Milestone::ALL.into_iter().zip(all) {
-            let _ = write!(page, "<div><p>{}</p>{}</div>", milestone.about(), chart(runs));
+        let describe = |name: &'static str| (name, Situation::from_name(name).map_or("", Situation::about));
+        let list = |is_reached: bool| {
+            let chosen = all.iter().filter(|(_, runs)| (*runs > 0) == is_reached);
+            describe_names(chosen.map(|(name, _)| describe(name)))
+        };
+        let reached = all.iter().filter(|(_, runs)| *runs > 0).count();
+        let mut page = format!("<h2>Situations</h2>\n<p>{reached} of {} reached.</p>\n", all.len());
+        if reached < all.len() {
+            let _ = writeln!(
+                page,
+                "<details open><summary class=\"bad\">Never reached: {}</summary>{}</details>",
+                all.len() - reached,
+                list(false)
+            );
         }
-        page + "</div>\n"
+        if reached > 0 {
+            let _ = writeln!(
+                page,
+                "<details><summary>Reached: {reached}</summary>{}</details>",
+                list(true)
+            );
+        }
+        page + &self.heat("was reached", |row| (&row.runs_with_situation, &row.situations))
+    }
+
+    /// Renders the classes of faults that have fired or were due, each with its meaning.
+    fn faults(&self) -> String {
+        let mut page = String::new();
+        for (heading, open, has_fired) in [("Never fired", " open", false), ("Fired", "", true)] {
+            let mut classes = FaultClass::ALL.to_vec();
+            classes.retain(|class| match self.total.faults.get(class.name()) {
+                0 => !has_fired && self.due.contains(class.name()),
+                _ => has_fired,
+            });
+            if !classes.is_empty() {
+                let names = describe_names(classes.iter().map(|class| (class.name(), class.about())));
+                let count = classes.len();
+                let _ = writeln!(
+                    page,
+                    "<details{open}><summary>{heading}: {count}</summary>{names}</details>"
+                );
+            }
+        }
+        page += &self.heat("fired", |row| (&row.runs_with_fault, &row.faults));
+        if page.is_empty() {
+            return page;
+        }
+        format!("<h2>Fault classes</h2>\n{page}")
     }
 
     fn compared(&self) -> String {
-        let head = [
-            "runs",
-            "failed",
-            "events",
-            "simulated",
-            "operations",
-            "of unknown outcome",
-            "slowest recovery",
-        ];
+        let mut head = vec!["runs", "failed", "events", "simulated"];
+        if self.scope.has_clients {
+            head.extend(["operations", "of unknown outcome"]);
+        }
+        head.push("slowest recovery");
         let mut page = "<h2>Scenarios</h2>\n<div class=\"wide\"><table><thead><tr><th>scenario</th>".to_owned();
-        page.extend(head.map(|name| format!("<th>{name}</th>")));
+        page.extend(head.iter().map(|name| format!("<th>{name}</th>")));
         page += "</tr></thead>\n";
         for row in self.scenarios.iter().take(ROWS_MAX) {
-            let slowest = match row.slowest_recovery.last() {
+            let slowest = match row.slowest {
                 0 => "–".to_owned(),
-                timeouts => grouped(timeouts),
+                thousandths => self.recovery_unit.describe(thousandths),
             };
-            let cells = [
+            let mut cells = vec![
                 grouped(row.runs),
                 grouped(row.failed),
                 grouped(row.events),
                 span(u128::from(row.simulated_ms) * 1_000_000),
-                grouped(row.operations),
-                grouped(row.unknown_outcomes),
-                slowest,
             ];
+            cells.extend(row.operations.into_iter().chain(row.unknown_outcomes).map(grouped));
+            cells.push(slowest);
             let mood = if row.failed > 0 { " class=\"bad\"" } else { "" };
             let _ = write!(page, "<tr><th{mood}>{}</th>", escape(&row.name));
-            page.extend(cells.map(|cell| format!("<td>{cell}</td>")));
+            page.extend(cells.iter().map(|cell| format!("<td>{cell}</td>")));
             page += "</tr>\n";
         }
         page + "</table></div>\n" + &left_out(self.scenarios.len(), ROWS_MAX, "scenarios")
     }
 
     /// Renders a heat map by scenario. For each item, `counts` returns the number of runs with it and its total count.
-    fn heat<'a>(
-        &'a self,
-        title: &str,
-        verb: &str,
-        counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts),
-    ) -> String {
+    fn heat<'a>(&'a self, verb: &str, counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts)) -> String {
         let all = &counts(&self.total).0.0;
         let is_told = |name: &str, runs: u64| {
             runs > 0
@@ -193,7 +226,7 @@ impl SweepResult {
             return String::new();
         }
         let mut page = format!(
-            "<h2>{title}</h2>\n<p class=\"soft key\">The share of a scenario's runs in which each {verb}:{SHADES}\
+            "<p class=\"soft key\">The share of a scenario's runs in which each {verb}:{SHADES}\
              <span class=\"never\"></span>expected, but never seen</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
         );
         page.extend(columns.iter().map(|name| format!("<th>{}</th>", escape(name))));
@@ -204,13 +237,14 @@ impl SweepResult {
             for &name in &columns {
                 let (with, times) = (runs.get(name), times.get(name));
                 let must = row.runs > 0 && row.musts.iter().any(|must| must == name);
+                let (name, all) = (escape(name), counted(row.runs, "run"));
                 page += &match (with, must) {
                     (0, false) => "<td></td>".to_owned(),
-                    (0, true) => format!("<td class=\"never\" title=\"{name}: never in {} runs\"></td>", row.runs),
+                    (0, true) => format!("<td class=\"never\" title=\"{name}: never in {all}\"></td>"),
                     _ => format!(
-                        "<td class=\"h{}\" title=\"{name}: in {with} of {} runs, {times} times\"></td>",
+                        "<td class=\"h{}\" title=\"{name}: in {with} of {all}, {}\"></td>",
                         shade(with, row.runs),
-                        row.runs
+                        counted(times, "time")
                     ),
                 };
             }
@@ -299,37 +333,6 @@ fn story(path: &Path) -> Option<String> {
     Some(String::from_utf8_lossy(&story).into_owned())
 }
 
-/// Renders one bar per recovery bound.
-fn chart(runs: &Recoveries) -> String {
-    const WIDTH: usize = 34;
-    const HEIGHT: u64 = 60;
-    let most = runs.iter().copied().max().unwrap_or(0).max(1);
-    let mut svg = format!(
-        "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"runs by timeouts\">",
-        runs.len() * WIDTH,
-        HEIGHT + 16
-    );
-    for (place, &count) in runs.iter().enumerate() {
-        // Round up so that a single run is visible.
-        let height = (count * HEIGHT).div_ceil(most);
-        let (x, y) = (place * WIDTH, HEIGHT - height);
-        let within = RECOVERY_BOUNDS
-            .get(place)
-            .map_or_else(|| "more".to_owned(), |bound| format!("≤{bound}"));
-        let _ = write!(
-            svg,
-            "<rect x=\"{}\" y=\"{y}\" width=\"{}\" height=\"{height}\"><title>{within}: {} runs</title></rect>\
-             <text x=\"{}\" y=\"{}\" text-anchor=\"middle\">{within}</text>",
-            x + 1,
-            WIDTH - 2,
-            grouped(count),
-            x + WIDTH / 2,
-            HEIGHT + 12
-        );
-    }
-    svg + "</svg>"
-}
-
 /// Returns a shade from 1 (any run at all) to 5 (nearly all runs).
 fn shade(with: u64, runs: u64) -> usize {
     const FROM_PERCENT: [u64; 4] = [5, 25, 60, 95];
@@ -354,7 +357,7 @@ mod tests {
     use super::*;
     use squall_base::text::layout::Layout;
     use squall_engine::internal::tally::Tally;
-    use squall_run::situations::{Situation, Situations};
+    use squall_run::situations::Situations;
     use squall_search::subject::Loader;
     use squall_search::sweep::SweepReport;
 
@@ -400,14 +403,5 @@ mod tests {
     fn a_shade_grows_with_the_share_of_runs() {
         assert_eq!([1, 5, 25, 60, 95, 100].map(|with| shade(with, 100)), [1, 2, 3, 4, 5, 5]);
         assert_eq!(shade(1, 1_000_000), 1);
-    }
-
-    #[test]
-    fn a_chart_shows_a_single_run_beside_many() {
-        let mut runs = Recoveries::default();
-        (runs[0], runs[3]) = (100_000, 1);
-        let svg = chart(&runs);
-        assert!(svg.contains("height=\"60\"><title>≤1: 100,000 runs"), "{svg}");
-        assert!(svg.contains("height=\"1\"><title>≤8: 1 runs"), "{svg}");
     }
 }

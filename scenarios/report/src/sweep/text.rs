@@ -50,7 +50,7 @@ impl SweepResult {
         for missing in &self.missing {
             let _ = writeln!(text, "missing: {missing}");
         }
-        text + &layout.fit(&self.verdict_line(), INDENT) + &layout.fit(&self.summary(layout), 12)
+        text + &layout.fit(&self.verdict_line(), INDENT) + &layout.fit(&self.summary(all, layout), 12)
     }
 
     /// Renders the verdict, with the reason unless the sweep passed.
@@ -151,7 +151,7 @@ impl SweepResult {
     }
 
     /// Renders the summary of all runs.
-    fn summary(&self, layout: Layout) -> String {
+    fn summary(&self, all: bool, layout: Layout) -> String {
         let (total, time) = (&self.total, &self.time);
         if total.runs == 0 {
             return String::new();
@@ -165,7 +165,7 @@ impl SweepResult {
                 true => span(u128::from(time.cpu_ms) * 1_000_000) + " of CPU time",
                 false => span(u128::from(time.wall_ms) * 1_000_000),
             };
-            let rate = format!("{}.{} runs per CPU second", grouped(rate / 1000), rate % 1000 / 100);
+            let rate = describe_rate(rate, time.cpu_ms / (total.runs + total.verified));
             vec![format!("{simulated} simulated in {took}"), events, rate]
         } else {
             vec![format!("{simulated} simulated"), events]
@@ -188,6 +188,9 @@ impl SweepResult {
                 .filter(|(name, runs)| *runs == 0 && self.due.contains(name));
             items.extend(name_idle_classes(&idle.map(|(name, _)| *name).collect::<Vec<_>>()));
             text += &layout.label("faults", &items);
+        }
+        if let Some(calls) = &self.calls {
+            text += &calls.text(all, "see report.html", layout);
         }
         for (label, items) in self.describe_account() {
             text += &layout.label(label, &items);
@@ -260,7 +263,9 @@ impl SweepResult {
             }
             lines.push(("unchecked", unchecked));
         }
-        if self.total.operations == 0 && self.operation_kinds.is_empty() {
+        // The tests of a system file take the place of clients.
+        let has_only_tests = self.scope.has_processes && !self.scope.has_clients;
+        if self.total.operations.unwrap_or(0) == 0 && self.operation_kinds.is_empty() && !has_only_tests {
             lines.push(("clients", vec!["none, so no history was checked".to_owned()]));
         }
         lines.retain(|(_, items)| !items.is_empty());
@@ -317,18 +322,9 @@ impl SweepResult {
     }
 
     fn runs_table(&self) -> String {
-        let head = [
-            "#",
-            "scenario",
-            "runs",
-            "failed",
-            "twice",
-            "events",
-            "simulated",
-            "operations",
-            "unknown",
-        ];
-        let mut table = Table::new(2, head);
+        let head = ["#", "scenario", "runs", "failed", "twice", "events", "simulated"];
+        let of_clients = ["operations", "unknown"].into_iter().filter(|_| self.scope.has_clients);
+        let mut table = Table::new(2, head.into_iter().chain(of_clients));
         let total = (self.scenarios.len() > 1).then_some(&self.total);
         for (number, row) in self.scenarios.iter().chain(total).enumerate() {
             let number = if number < self.scenarios.len() {
@@ -339,18 +335,9 @@ impl SweepResult {
             let counts = [row.runs, row.failed, row.verified, row.events].map(grouped);
             let [runs, failed, verified, events] = counts;
             let simulated = span(u128::from(row.simulated_ms) * 1_000_000);
-            let [operations, unknown] = [row.operations, row.unknown_outcomes].map(grouped);
-            table.row([
-                number,
-                row.name.clone(),
-                runs,
-                failed,
-                verified,
-                events,
-                simulated,
-                operations,
-                unknown,
-            ]);
+            let of_clients = row.operations.into_iter().chain(row.unknown_outcomes);
+            let cells = [number, row.name.clone(), runs, failed, verified, events, simulated];
+            table.row(cells.into_iter().chain(of_clients.map(grouped)));
         }
         table.text()
     }
@@ -452,6 +439,15 @@ impl FailureGroup {
     }
 }
 
+/// Describes the speed of a sweep by whichever of its two measures is above 1.
+fn describe_rate(runs_per_1000_seconds: u64, ms_per_run: u64) -> String {
+    let (thousandths, unit) = match runs_per_1000_seconds {
+        ..1_000 => (ms_per_run, "CPU seconds per run"),
+        rate => (rate, "runs per CPU second"),
+    };
+    format!("{}.{} {unit}", grouped(thousandths / 1000), thousandths % 1000 / 100)
+}
+
 /// Describes how many items occurred, and the one that occurred in the fewest runs.
 fn coverage_summary(runs: &Counts, of: &str) -> Vec<String> {
     let all: Vec<_> = runs.0.iter().filter(|(_, runs)| *runs > 0).collect();
@@ -474,4 +470,15 @@ fn name_idle_classes(names: &[&str]) -> Option<String> {
 
 fn counted_as(count: u64, one: &str, many: &str) -> String {
     format!("{} {}", grouped(count), if count == 1 { one } else { many })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::describe_rate;
+
+    #[test]
+    fn a_slow_sweep_gives_the_time_of_a_run() {
+        assert_eq!(describe_rate(40, 25_000), "25.0 CPU seconds per run");
+        assert_eq!(describe_rate(2_500, 400), "2.5 runs per CPU second");
+    }
 }

@@ -58,6 +58,11 @@ pub trait OwnWorkload: Send + Sync {
         false
     }
 
+    /// Returns whether `workload.keys` means anything for it.
+    fn has_keys(&self) -> bool {
+        !self.carries_commands()
+    }
+
     /// Returns whether a client tries an operation again under the same sequence number, as the built-in ones do.
     fn retries(&self) -> bool {
         false

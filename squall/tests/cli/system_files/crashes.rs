@@ -150,7 +150,10 @@ fn a_report_names_the_file_that_was_torn() {
     ));
     let lab = Lab::new(&format!("system.durable = true\n{process}{TEST}"));
     let called = lab.squall("run crashes --seed 0 --set disk.torn=100% --set disk.lost=0% --set disk.kill=0%");
-    called.assert_ends(100, &["A write was torn in these files of n0: log"]);
+    called.assert_ends(
+        100,
+        &["A write was torn, or left only zeros, in these files of n0: log"],
+    );
 }
 
 #[test]
