@@ -71,16 +71,20 @@ impl Serialize for Counts {
 /// The time to each recovery milestone in election timeouts, rounded up; 0 if it was not reached.
 #[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
 pub struct Recovered {
-    elect: u64,
-    converge: u64,
-    serve: u64,
-    durable: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    elect: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    converge: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    serve: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    durable: Option<u64>,
 }
 
 impl Recovered {
-    /// Converts from thousandths of an election timeout.
-    pub fn of(thousandths: [u64; 4]) -> Self {
-        let [elect, converge, serve, durable] = thousandths.map(|of| of.div_ceil(1_000));
+    /// Converts from thousandths of an election timeout. `None` stands for a milestone that the system lacks.
+    pub fn of(thousandths: [Option<u64>; 4]) -> Self {
+        let [elect, converge, serve, durable] = thousandths.map(|of| Some(of?.div_ceil(1_000)));
         Self {
             elect,
             converge,
@@ -91,6 +95,7 @@ impl Recovered {
 
     /// Returns the time of the last milestone reached, in election timeouts, or 0 if none was.
     pub fn last(&self) -> u64 {
-        self.elect.max(self.converge).max(self.serve).max(self.durable)
+        let last = self.elect.max(self.converge).max(self.serve).max(self.durable);
+        last.unwrap_or(0)
     }
 }

@@ -62,8 +62,8 @@ impl SweepOutage {
     /// Returns the parts of a line.
     pub(crate) fn words(&self) -> Vec<String> {
         vec![
-            format!("{} without a successful write:", span(self.outage.ns.into())),
-            format!("{}, seed {}", self.scenario, self.seed),
+            format!("{} without a successful write", span(self.outage.ns.into())),
+            format!("in {} with seed {}", self.scenario, self.seed),
         ]
     }
 }

@@ -1,10 +1,12 @@
 //! The result of one run: as JSON, whose keys are stable, as text, and as a CI suite.
 
+use crate::calls::Calls;
 use crate::ci::{Case, CaseFailure, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::headline::{headline, headline_of};
 use crate::incidents::{Incidents, render_warnings};
 use crate::outage::RunOutage;
+use crate::scope::Scope;
 use crate::unchecked::Unchecked;
 use serde::Serialize;
 use serde_json::Value;
@@ -89,10 +91,12 @@ pub struct RunResult {
     pub events: u64,
     /// True time at the end.
     pub end_ns: u64,
-    /// Operations that clients started.
-    pub operations: usize,
+    /// Operations that clients started; absent if the system has no clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub operations: Option<usize>,
     /// The number of operations with an unknown outcome.
-    pub unknown_outcomes: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unknown_outcomes: Option<usize>,
     /// Log entries committed.
     pub committed: u64,
     /// What the system's own workload measures, such as messages and latencies.
@@ -106,9 +110,8 @@ pub struct RunResult {
     tests: Vec<String>,
     #[serde(skip)]
     has_own_workload: bool,
-    /// Whether the clients send the user's own commands, for which `workload.keys` means nothing.
     #[serde(skip)]
-    has_own_commands: bool,
+    scope: Scope,
     /// The options with which `check` judges the history of an own workload.
     #[serde(skip)]
     check_options: Option<String>,
@@ -129,6 +132,9 @@ pub struct RunResult {
     pub faults: Counts,
     /// Planned faults that found no target.
     pub faults_skipped: u64,
+    /// The calls of real programs, with their answers and their faults.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    calls: Option<Calls>,
     /// How often each situation was reached.
     pub situations: Counts,
     /// The digest of all events.
@@ -176,6 +182,9 @@ impl RunResult {
             None
         };
         let own = find_own_workload(&subject.scenario);
+        let scope = Scope::of([&subject.scenario]);
+        let expected_situations = subject.scenario.expect.reach.iter().map(|it| it.name.clone());
+        let expected_situations: Vec<String> = expected_situations.collect();
         // A run that ends early has tested less for that reason.
         let doubts = match report.failure {
             None => list_doubts(&report.activity, Extent::Run),
@@ -196,7 +205,11 @@ impl RunResult {
             doubts,
             incidents: Incidents::of(&report.activity),
             deviations: Vec::new(),
-            draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
+            draw_json: draw_json(
+                &report.draw,
+                report.resolved.as_deref().unwrap_or(&subject.scenario),
+                scope,
+            ),
             draw: report.draw,
             // A system with a workload of its own may or may not keep a log.
             is_log: !registry::of(&subject.scenario).log_properties.is_empty()
@@ -209,17 +222,17 @@ impl RunResult {
                 .map_or_else(Vec::new, |drawn| swarm::difference(&subject.scenario, drawn)),
             events: report.events,
             end_ns: report.end.0,
-            operations: report.operations,
-            unknown_outcomes: report.unknown_outcomes,
+            operations: scope.has_clients.then_some(report.operations),
+            unknown_outcomes: scope.has_clients.then_some(report.unknown_outcomes),
             committed: report.committed,
             assertions: count_assertions(&report.activity),
             tests: describe_tests(report),
             has_own_workload: own.is_some()
                 || !squall_run::binding::traits_of(subject.scenario.known.system).uses_models,
-            has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
+            scope,
             check_options: own.as_ref().and_then(|own| own.check_options()),
             figures: own.and_then(|own| report.measure(&*own)),
-            recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
+            recovery: scope.filter_recovery(report.recovered.map(Option::unwrap_or_default)),
             outage: report.outage.map(RunOutage::new),
             progress_tested: ProgressCount::of(&report.activity).map(|count| count.tested > 0),
             catch_up_tested: ProgressCount::of_catching_up(&report.activity).map(|count| count.tested > 0),
@@ -227,9 +240,10 @@ impl RunResult {
                 .list(&report.activity)
                 .map(|(node, _)| node.to_owned())
                 .collect(),
-            faults: Counts::of_faults_in_run(report),
+            faults: scope.filter_faults(Counts::of_faults_in_run(report)),
             faults_skipped: report.exposure.skipped(),
-            situations: Counts::of_situations(&report.situations),
+            calls: Calls::of(&report.activity),
+            situations: scope.filter_situations(Counts::of_situations(&report.situations), &expected_situations),
             digest: report.digest.to_string(),
             digest_note: None,
             trace: None,
@@ -342,23 +356,18 @@ impl RunResult {
 
     /// Renders the text after the verdict. With `all`, includes zero counters.
     pub fn rest(&self, all: bool, layout: Layout) -> String {
-        let mut text = layout.label(
-            "drawn",
-            &drawn(&self.draw, self.has_own_workload, self.has_own_commands),
-        );
+        let mut text = layout.label("drawn", &drawn(&self.draw, self.has_own_workload, self.scope));
         if !self.swarm.is_empty() {
             text += &layout.label(if self.is_swarm { "swarm" } else { "settings" }, &self.swarm);
         }
-        let operations = format!(
-            "{} ({} of unknown outcome)",
-            counted(self.operations as u64, "operation"),
-            grouped(self.unknown_outcomes as u64)
-        );
         let mut ran = vec![
             counted(self.events, "event"),
             format!("{} simulated", span(self.end_ns.into())),
-            operations,
         ];
+        if let (Some(all), Some(unknown)) = (self.operations, self.unknown_outcomes) {
+            let all = counted(all as u64, "operation");
+            ran.push(format!("{all} ({} of unknown outcome)", grouped(unknown as u64)));
+        }
         if self.is_log {
             let noun = if self.committed == 1 { "entry" } else { "entries" };
             ran.push(format!("{} {noun} committed", grouped(self.committed)));
@@ -405,6 +414,9 @@ impl RunResult {
         for deviation in &self.deviations {
             let lines = wrapped(&deviation.to_string(), layout.width - 12);
             text += &layout.label("scripted", &[lines.join(&format!("\n{:12}", ""))]);
+        }
+        if let Some(calls) = &self.calls {
+            text += &calls.text(all, "see --verbose", layout);
         }
         text += &layout.label("situations", &self.situations.words(all));
         let digest = std::iter::once(self.digest.clone()).chain(self.digest_note.map(|note| format!("({note})")));
@@ -490,22 +502,30 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
 }
 
 /// Returns the drawn parameters as JSON, with the system's settings in scenario file syntax.
-fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
+fn draw_json(draw: &Parameters, scenario: &Scenario, scope: Scope) -> Value {
     let mut told = serde_json::to_value(draw).expect("numbers and words have a JSON form");
     told["settings"] = scenario.settings_json().collect::<serde_json::Map<_, _>>().into();
+    if let Some(told) = told.as_object_mut() {
+        told.retain(|key, _| match key.as_str() {
+            "clients" | "sticky" | "operations" | "value_bytes" => scope.has_clients,
+            "keys" => scope.has_keys,
+            _ => true,
+        });
+    }
     told
 }
 
-fn drawn(draw: &Parameters, has_own_workload: bool, has_own_commands: bool) -> Vec<String> {
+fn drawn(draw: &Parameters, has_own_workload: bool, scope: Scope) -> Vec<String> {
     let spares = match draw.spares {
         0 => String::new(),
         spares => format!(" and {}", counted(spares.into(), "spare")),
     };
-    let mut phrases = vec![
-        counted(draw.nodes.into(), "node") + &spares,
-        counted(draw.clients.into(), "client") + if draw.sticky { " (sticky)" } else { "" },
-    ];
-    if !has_own_commands {
+    let mut phrases = vec![counted(draw.nodes.into(), "node") + &spares];
+    if !scope.has_clients {
+        return phrases;
+    }
+    phrases.push(counted(draw.clients.into(), "client") + if draw.sticky { " (sticky)" } else { "" });
+    if scope.has_keys {
         phrases.push(counted(draw.keys.into(), "key"));
     }
     if !has_own_workload {

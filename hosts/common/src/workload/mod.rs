@@ -116,6 +116,13 @@ impl OwnWorkload for Workload {
         self.settings.service == Service::LinKv
     }
 
+    fn has_keys(&self) -> bool {
+        matches!(
+            self.settings.service,
+            Service::LinKv | Service::TxnRegister | Service::TxnList | Service::Kafka
+        )
+    }
+
     fn can_chain(&self) -> bool {
         self.settings.service == Service::LinKv && self.settings.has_cas
     }

@@ -219,7 +219,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         drafts,
     };
     Ok(ended.publish(global, &|_| None, |result| {
-        let result = result.with_figures(&subjects, first_seed);
+        let result = result.with_figures(&subjects, first_seed).with_seeds([&header.seeds]);
         result.with_conformance([header.own_sample()])
     }))
 }

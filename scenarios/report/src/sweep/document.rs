@@ -1,13 +1,17 @@
 //! The final result of a sweep as a JSON document.
 
 use crate::artifacts::PageStory;
+use crate::calls::Calls;
 use crate::counts::{Counts, Recovered};
 use crate::cut::UnfinishedRow;
 use crate::incidents::Incidents;
 use crate::outage::SweepOutage;
+use crate::scope::Scope;
 use crate::shrink::ShrinkSummary;
 use crate::sweep::circumstances::Circumstances;
 use crate::sweep::figures::RunFigures;
+use crate::sweep::recovery::Unit;
+use crate::sweep::setup::Setup;
 use crate::sweep::thin::ScenarioGaps;
 use crate::unchecked::Unchecked;
 use schemars::JsonSchema;
@@ -19,6 +23,7 @@ use squall_engine::internal::expectation::{self, Goal};
 use squall_engine::internal::judge::{Judgement, Policy, judge, list_omissions};
 use squall_engine::internal::pairs::Pairs;
 use squall_engine::internal::tally::{Recoveries, Tally};
+use squall_run::recovery::Milestone;
 use squall_run::verdict::Failure;
 use squall_scenario::scenario::Scenario;
 use squall_search::campaign::KnownFailure;
@@ -102,6 +107,9 @@ pub struct SweepResult {
     /// The kinds of fault that had no effect in any run.
     #[serde(default)]
     pub(super) not_applied: Vec<&'static str>,
+    /// The calls of real programs, with their answers and their faults, summed over all scenarios.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) calls: Option<Calls>,
     /// How many runs had each feature together with others, with fault classes and with situations.
     pub(super) pairs: Pairs,
     /// The results per scenario.
@@ -136,6 +144,15 @@ pub struct SweepResult {
     /// Whether the system is known to hold elections, so that their timeout is a measure of its recovery.
     #[serde(skip)]
     pub(super) has_elections: bool,
+    /// What the system has.
+    #[serde(skip)]
+    pub(super) scope: Scope,
+    /// What the sweep has set out to test.
+    #[serde(skip)]
+    pub(super) setup: Setup,
+    /// The unit for times of recovery.
+    #[serde(skip)]
+    pub(super) recovery_unit: Unit,
     /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
     #[serde(skip)]
     pub(super) is_merged: bool,
@@ -162,10 +179,12 @@ pub(super) struct ScenarioRow {
     pub(super) events: u64,
     /// Virtual time, in milliseconds.
     pub(super) simulated_ms: u64,
-    /// Operations that clients started.
-    pub(super) operations: u64,
+    /// Operations that clients started; absent if the system has no clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) operations: Option<u64>,
     /// The number of operations with an unknown outcome.
-    pub(super) unknown_outcomes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unknown_outcomes: Option<u64>,
     /// Log entries committed.
     pub(super) committed: u64,
     /// The sum of all run digests, each hashed with its seed. It is the same for equal builds, regardless of the number
@@ -173,6 +192,9 @@ pub(super) struct ScenarioRow {
     pub(super) digests: String,
     /// The longest time from the end of the faults to each `[recovery]` milestone, in election timeouts.
     pub(super) slowest_recovery: Recovered,
+    /// The longest of those, in thousandths.
+    #[serde(skip)]
+    pub(super) slowest: u64,
     /// For each milestone, the number of runs that reached it within 1, 2, 4, … 256 election timeouts, or later.
     pub(super) recoveries: [Recoveries; 4],
     /// The longest time without a successful write while clients were trying; absent if none tried.
@@ -335,8 +357,13 @@ impl SweepResult {
                 .map(|expected| expected.name.clone())
                 .collect()
         };
+        let scope = Scope::of(&swept);
+        let all_musts: Vec<String> = subjects.iter().flat_map(musts).collect();
+        let idle = account::list_idle_faults(&swept, &report.scenarios, &total);
+        // Such a fault is due even if its scenario expects nothing.
+        let idle_classes = idle.iter().filter_map(|kind| kind.describe().classes.first());
         let scenarios: Vec<ScenarioRow> = rows
-            .map(|(subject, tally)| ScenarioRow::new(subject.scenario.name.clone(), tally, musts(subject)))
+            .map(|(subject, tally)| ScenarioRow::new(subject.scenario.name.clone(), tally, musts(subject), scope))
             .collect();
         // The total's tally does not know the scenario of its outage.
         let outage = SweepOutage::find_longest(scenarios.iter().filter_map(|row| row.outage.as_ref()));
@@ -357,6 +384,9 @@ impl SweepResult {
             has_elections: subjects
                 .iter()
                 .all(|subject| subject.scenario.known.properties.contains(&"election-safety")),
+            scope,
+            setup: Setup::new(&swept, scope),
+            recovery_unit: Unit::of(&swept, scope),
             interrupted_saving: false,
             unfinished: circumstances.unfinished,
             missing,
@@ -379,7 +409,8 @@ impl SweepResult {
             scenario_times: report.scenario_times.clone(),
             operation_kinds: account::count_operations(&total),
             assertions: account::count_assertions(&total.activity),
-            not_applied: account::list_unapplied_faults(&total),
+            not_applied: account::list_untested_faults(&idle, &total),
+            calls: Calls::of(&total.activity),
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
             thin_coverage: ScenarioGaps::of(report, subjects.iter().map(|subject| &subject.scenario)),
@@ -387,10 +418,11 @@ impl SweepResult {
             due: subjects
                 .iter()
                 .flat_map(|subject| classes_due(&subject.scenario))
+                .chain(idle_classes.map(|class| class.name()))
                 .collect(),
             total: ScenarioRow {
                 outage,
-                ..ScenarioRow::new("total".to_owned(), &total, Vec::new())
+                ..ScenarioRow::new("total".to_owned(), &total, all_musts, scope)
             },
         }
     }
@@ -506,7 +538,11 @@ impl ScenarioSeeds {
 }
 
 impl ScenarioRow {
-    fn new(name: String, tally: &Tally, musts: Vec<String>) -> Self {
+    fn new(name: String, tally: &Tally, musts: Vec<String>, scope: Scope) -> Self {
+        let mut recoveries = tally.recoveries;
+        for milestone in Milestone::ALL.into_iter().filter(|it| !scope.has_milestone(*it)) {
+            recoveries[milestone as usize] = Recoveries::default();
+        }
         Self {
             outage: SweepOutage::of(&name, tally),
             progress: ProgressCount::of(&tally.activity),
@@ -517,17 +553,18 @@ impl ScenarioRow {
             verified: tally.verified,
             events: tally.events,
             simulated_ms: u64::try_from(tally.simulated_ns / 1_000_000).unwrap_or(u64::MAX),
-            operations: tally.operations,
-            unknown_outcomes: tally.unknown_outcomes,
+            operations: scope.has_clients.then_some(tally.operations),
+            unknown_outcomes: scope.has_clients.then_some(tally.unknown_outcomes),
             committed: tally.committed,
             digests: format!("{:#018x}", tally.digests),
-            slowest_recovery: Recovered::of(tally.slowest),
-            recoveries: tally.recoveries,
-            faults: Counts::of_faults(&tally.exposure),
+            slowest_recovery: scope.filter_recovery(tally.slowest),
+            slowest: tally.slowest.into_iter().max().unwrap_or(0),
+            recoveries,
+            faults: scope.filter_faults(Counts::of_faults(&tally.exposure)),
             faults_skipped: tally.exposure.skipped(),
-            runs_with_fault: Counts::of_faults(&tally.runs_with_fault),
-            situations: Counts::of_situations(&tally.situations),
-            runs_with_situation: Counts::of_situations(&tally.runs_with_situation),
+            runs_with_fault: scope.filter_faults(Counts::of_faults(&tally.runs_with_fault)),
+            situations: scope.filter_situations(Counts::of_situations(&tally.situations), &musts),
+            runs_with_situation: scope.filter_situations(Counts::of_situations(&tally.runs_with_situation), &musts),
             musts,
         }
     }

@@ -173,6 +173,10 @@ impl<S: Runnable> Run<'_, S> {
             FaultKind::DiskMisdirect { .. } => {
                 "never fired: its node made no write that could go astray before `time.chaos` ended".to_owned()
             }
+            FaultKind::DiskFull { .. } => "had no effect: no write or sync of its node needed more space".to_owned(),
+            FaultKind::DiskError { .. } | FaultKind::DiskStall { .. } => {
+                "had no effect: its node made no sync while it lasted".to_owned()
+            }
             _ if matches!(planned[0].shows_as, EffectEvidence::Link(_)) => {
                 "met no message: none was sent there, or another fault had already stopped it".to_owned()
             }

@@ -1,5 +1,6 @@
 //! Servers from a system file, and nodes with `--native`. Most tests run `store.c`, and so need only a C compiler.
 
+mod accounts;
 mod after;
 mod assertions;
 mod basis;
