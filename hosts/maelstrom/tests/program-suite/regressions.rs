@@ -90,6 +90,23 @@ fn a_corpus_catches_a_bug_that_returns_with_another_timeout() {
 }
 
 #[test]
+fn a_corpus_catches_a_bug_that_needs_a_timeout_to_win_a_near_tie() {
+    let lab = Lab::new();
+    lab.write("fixed.toml", SLOW.replace("10ms..100ms", "99.99ms"));
+    let squall = |line: &str| lab.squall(&format!("{line} {NODE}"));
+    write_counter(&lab, false, 190);
+    squall("run fixed.toml -w g-counter --seed 0 --capsule bug.json").exits(exit::SAFETY);
+    write_counter(&lab, true, 190);
+    squall("corpus add bug.json --expect-pass").exits(0);
+    // Now the acknowledgement is 20 microseconds ahead of the timer, in every seed.
+    write_counter(&lab, false, 200);
+    squall("replay bug.json --expect pass").exits(0);
+    squall("corpus verify")
+        .exits(exit::SAFETY)
+        .says("in a run near the capsule");
+}
+
+#[test]
 fn a_failure_stays_open_when_an_edit_makes_its_seed_pass() {
     let lab = Lab::new();
     lab.write("slow.toml", SLOW);

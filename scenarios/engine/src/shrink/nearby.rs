@@ -3,12 +3,13 @@
 //! Shrinking leaves no slack in a capsule. Its faults last just long enough for the code's timeouts, it has just
 //! enough operations to fill a batch, and each recorded delay belongs to one message. A nearby run gives some of that
 //! slack back. It stretches or squeezes the times, draws its decisions anew, and may have a whole workload again.
+//! Its fixed delays may get a little jitter, for a failure that needs a tie to be broken in a certain way.
 //!
 //! Every nearby run is within the capsule's [`Limits`], so code that passes the original scenario passes these too.
 
 use super::change::{end_of, find_chaos_min, task_lists, trim_fault_phase};
 use super::jury::{Variant, evaluate, reads_back};
-use super::limits::{Limits, find_settle, restore_environment};
+use super::limits::{Limits, add_jitter, find_settle, restore_environment};
 use super::periods::sort_of_action;
 use super::remix::aim;
 use crate::capsule::Capsule;
@@ -231,6 +232,10 @@ impl Neighbourhood {
             for fault in &mut capsule.run_plan.faults {
                 let reach = self.limits.find_reach(sort_of_action(&fault.action));
                 aim(&mut fault.action, reach, random.below(3) > 0);
+            }
+            // Some runs keep their ties, since the failure may need two events at one instant.
+            if random.below(3) > 0 {
+                add_jitter(&mut capsule.scenario);
             }
         }
     }

@@ -12,7 +12,7 @@ use squall_engine::internal::shrink::edits::{Limits, sample_candidates};
 use squall_engine::internal::shrink::list_nearby;
 use squall_engine::run::{RunOptions, RunReport};
 use squall_engine::scenario::{Scenario, parse};
-use squall_scenario::scenario::{self, Form};
+use squall_scenario::scenario::{self, DurationRange, Form};
 use std::collections::BTreeMap;
 
 const MS: u64 = 1_000_000;
@@ -114,6 +114,9 @@ fn check_settings(given: &Scenario, candidate: &Scenario) {
             "workload.operations" => candidate.workload.operations.largest() < given.workload.operations.largest(),
             "workload.value_bytes" => candidate.workload.value_bytes.largest() < given.workload.value_bytes.largest(),
             "cluster.snapshot_threshold" | "cluster.snapshot_tail" => before["cluster.snapshot_threshold"] != "0",
+            "network.latency" => is_jitter(given.network.latency, candidate.network.latency),
+            "network.client_latency" => is_jitter(given.network.client_latency, candidate.network.client_latency),
+            "disk.sync" => is_jitter(given.disk.sync, candidate.disk.sync),
             "network.shape" => value == "uniform",
             "network.bandwidth" => value == "off",
             "disk.kill" | "disk.phantom" | "disk.lost" => false,
@@ -122,6 +125,12 @@ fn check_settings(given: &Scenario, candidate: &Scenario) {
         };
         assert!(is_harmless, "{path} was {:?} and is {value}", before.get(path));
     }
+}
+
+/// Returns whether a fixed delay has come to vary by at most a thousandth.
+fn is_jitter(given: DurationRange, candidate: DurationRange) -> bool {
+    let is_near = |ns: u64| ns.abs_diff(given.min_ns) * 1_000 <= given.min_ns;
+    given.min_ns == given.max_ns && is_near(candidate.min_ns) && is_near(candidate.max_ns)
 }
 
 /// Asserts that no fault has had an effect that the scenario's rates rule out.
@@ -145,7 +154,9 @@ fn check_effects(scenario: &Scenario, report: &RunReport, plan: &RunPlan) {
         match (subject.topic, subject.scope) {
             (Topic::Fate, DecisionScope::Link(..)) => kills += 1,
             (Topic::Delay, DecisionScope::Link(Endpoint::Node(_), Endpoint::Node(_))) if network.tail_ppm == 0 => {
-                assert!(value <= network.latency.max_ns, "a delay of {value} ns");
+                let DurationRange { min_ns, max_ns } = network.latency;
+                let jitter = if min_ns == max_ns { max_ns / 1_000 } else { 0 };
+                assert!(value <= max_ns + jitter, "a delay of {value} ns");
             }
             _ => {}
         }

@@ -5,6 +5,7 @@ use squall_engine::internal::capsule::{Capsule, Outcome, compare};
 use squall_engine::internal::shrink::list_nearby;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
+use std::collections::BTreeSet;
 
 /// Makes the election timeout longer by a half.
 fn slow_down(scenario: &mut Scenario) {
@@ -55,4 +56,18 @@ fn the_runs_are_the_same_each_time_and_fewer_near_a_long_capsule() {
     assert_eq!(list(&capsule), list(&capsule));
     capsule.outcome.signature = Some("threshold/availability".to_owned());
     assert_eq!(list(&capsule), []);
+}
+
+#[test]
+fn a_fixed_latency_is_a_little_shorter_and_longer_in_some_runs_and_exact_in_others() {
+    const LATENCY_NS: u64 = 10_000_000;
+    let original = load_builtin("calm", &[("time.chaos", "500ms"), ("network.latency", "10ms")]);
+    let capsule = Capsule::of_seed("calm", &original, 0, None).unwrap();
+    for original in [Some(&original), None] {
+        let fresh = list_nearby(&capsule, original).filter(|run| run.seed.is_some());
+        let latencies = fresh.map(|run| run.capsule.scenario.network.latency);
+        let ranges = BTreeSet::from_iter(latencies.map(|latency| (latency.min_ns, latency.max_ns)));
+        let jittered = (LATENCY_NS - 10_000, LATENCY_NS + 10_000);
+        assert_eq!(ranges, BTreeSet::from([jittered, (LATENCY_NS, LATENCY_NS)]));
+    }
 }

@@ -7,14 +7,15 @@
 //!
 //! Not limited: faults may be fewer, shorter, sooner and closer together than the scenario would draw them, and so may
 //! operations. A fault of several actions, such as a partition in three, may lose some of them. The cluster may be
-//! smaller. A fault that has hit a backup stays on its node, even if an edit makes that node the primary.
+//! smaller. A fault that has hit a backup stays on its node, even if an edit makes that node the primary. A
+//! fixed delay may vary by a thousandth.
 
 mod allowance;
 mod outages;
 mod settings;
 
 pub(super) use allowance::Reach;
-pub(super) use settings::{find_settle, restore_environment};
+pub(super) use settings::{add_jitter, find_settle, restore_environment};
 
 use super::change::end_of;
 use super::periods::{Period, Sort, find_end, list_periods};

@@ -5,10 +5,14 @@
 
 use simulator::Ratio;
 use squall_run::binding::traits_of;
-use squall_scenario::scenario::{Choice, NodeOverrides, Scenario, SettingValue, Shape, log, raise_progress_bound};
+use squall_scenario::scenario::{
+    Choice, DurationRange, NodeOverrides, Scenario, SettingValue, Shape, log, raise_progress_bound,
+};
 
 /// The longest `time.settle` that a scenario can have.
 const SETTLE_MAX: u64 = 600_000_000_000;
+/// A fixed delay may vary by one part in so many. That decides a tie, and is far too little to be a fault.
+const JITTER_PARTS: u64 = 1_000;
 
 /// The scenarios whose settings a candidate may have.
 #[derive(Clone, Debug)]
@@ -38,6 +42,7 @@ impl SettingLimits {
         take_smaller_sizes(&mut expected, candidate);
         take_absent_faults(&mut expected, candidate);
         take_sooner_snapshots(&mut expected, candidate);
+        take_jitter(&mut expected, candidate);
         if let Some(original) = &self.original {
             take_listed_values(&mut expected, candidate, original);
         }
@@ -75,6 +80,41 @@ pub(in crate::shrink) fn restore_environment(scenario: &mut Scenario, drawn: &Sc
     scenario.network = drawn.network;
     scenario.disk = drawn.disk;
     scenario.clock = drawn.clock;
+}
+
+/// Lets each fixed delay of the network and the disk vary a little, in both directions. Links stay in order.
+///
+/// With fixed delays, an answer may arrive at the very instant of its timeout, in every run. A nanosecond of rounding
+/// then decides which comes first, and no seed changes that.
+pub(in crate::shrink) fn add_jitter(scenario: &mut Scenario) {
+    let Scenario { network, disk, .. } = scenario;
+    for delay in [&mut network.latency, &mut network.client_latency, &mut disk.sync] {
+        *delay = with_jitter(*delay);
+    }
+}
+
+fn with_jitter(delay: DurationRange) -> DurationRange {
+    if delay.min_ns != delay.max_ns {
+        return delay;
+    }
+    let jitter = delay.min_ns / JITTER_PARTS;
+    DurationRange {
+        min_ns: delay.min_ns - jitter,
+        max_ns: delay.max_ns + jitter,
+    }
+}
+
+/// Takes over the delays that [`add_jitter`] has changed.
+fn take_jitter(expected: &mut Scenario, candidate: &Scenario) {
+    for (delay, own) in [
+        (&mut expected.network.latency, candidate.network.latency),
+        (&mut expected.network.client_latency, candidate.network.client_latency),
+        (&mut expected.disk.sync, candidate.disk.sync),
+    ] {
+        if own == with_jitter(*delay) {
+            *delay = own;
+        }
+    }
 }
 
 fn take_smaller_sizes(expected: &mut Scenario, candidate: &Scenario) {
