@@ -89,12 +89,39 @@ impl<'a> Findings<'a> {
         self.out.join("findings")
     }
 
+    /// Returns the file that has the record of this finding already, or else a new one.
     fn path_of(self, record: &Record) -> PathBuf {
-        self.folder().join(record.name() + ".json")
+        let own = self.folder().join(record.name() + ".json");
+        if own.exists() {
+            return own;
+        }
+        // The name is a hash of the scenario's text, so another release has given the same finding another name.
+        // Whatever cannot be read here is reported by `list`.
+        let mut paths = self.list_paths(&record.name_prefix()).unwrap_or_default().into_iter();
+        let stored = paths.find(|path| read_record(path).is_ok_and(|stored| record.repeats(&stored)));
+        stored.unwrap_or(own)
+    }
+
+    /// Lists the files of the records whose names begin with `prefix`, in the order of their names.
+    fn list_paths(self, prefix: &str) -> Result<Vec<PathBuf>, FileError> {
+        let mut paths = Vec::new();
+        match fs::read_dir(self.folder()) {
+            Ok(entries) => paths.extend(entries.flatten().map(|entry| entry.path())),
+            Err(_) if !self.folder().is_dir() => {}
+            Err(error) => return Err(FileError::unreadable(&self.folder(), error)),
+        }
+        paths.retain(|path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            // A hidden file is one that is being written.
+            let is_record = !name.starts_with('.') && !name.ends_with(CAPSULE_ENDING) && name.ends_with(".json");
+            is_record && name.starts_with(prefix)
+        });
+        sort::ascending(&mut paths);
+        Ok(paths)
     }
 
     fn capsule_of(self, record: &Record) -> PathBuf {
-        self.folder().join(record.name() + CAPSULE_ENDING)
+        capsule_beside(&self.path_of(record))
     }
 
     fn mark_of(self, record: &Record) -> PathBuf {
@@ -203,20 +230,8 @@ impl<'a> Findings<'a> {
     /// # Errors
     /// Fails if a record is damaged: to skip it would be to take it for fixed.
     pub fn list(self) -> Result<Vec<StoredFinding>, LoadError> {
-        let mut paths = Vec::new();
-        match fs::read_dir(self.folder()) {
-            Ok(entries) => paths.extend(entries.flatten().map(|entry| entry.path())),
-            Err(_) if !self.folder().is_dir() => {}
-            Err(error) => return Err(FileError::unreadable(&self.folder(), error).into()),
-        }
-        sort::ascending(&mut paths);
         let mut findings = Vec::new();
-        for path in paths {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            // A hidden file is one that is being written.
-            if name.starts_with('.') || name.ends_with(CAPSULE_ENDING) || !name.ends_with(".json") {
-                continue;
-            }
+        for path in self.list_paths("")? {
             let capsule = capsule_beside(&path);
             findings.push(StoredFinding {
                 record: read_record(&path)?,
@@ -230,8 +245,11 @@ impl<'a> Findings<'a> {
             return Err(error);
         }
         for (record, capsule) in earlier {
+            if self.mark_of(&record).exists() {
+                continue;
+            }
             let path = self.path_of(&record);
-            if !self.mark_of(&record).exists() && !path.exists() {
+            if !path.exists() {
                 findings.push(StoredFinding { record, path, capsule });
             }
         }

@@ -219,12 +219,45 @@ impl Record {
         parse_seed(&self.seed).expect("it was checked when it was read")
     }
 
-    /// Returns the stem of the record's files. It is the same whenever the same arguments and the same scenario find
-    /// the same failure, so a sweep that is repeated leaves no second record, even after an edit of the code.
+    /// Returns the stem of the files of a new record. It is the same whenever this build finds the same failure with
+    /// the same arguments and the same scenario, so commands that run at once write one file.
     pub(super) fn name(&self) -> String {
         let scenario = self.toml.as_deref().map(read_settings);
         let identity = json!([self.run, self.seed, scenario]).to_string();
-        format!("{}-{}", folder_name(&self.signature), &hash(identity.as_bytes())[..12])
+        self.name_prefix() + &hash(identity.as_bytes())[..12]
+    }
+
+    /// Returns how the names of all records with this signature begin, whichever release has written them.
+    pub(super) fn name_prefix(&self) -> String {
+        folder_name(&self.signature) + "-"
+    }
+
+    /// Returns whether this is the failure of the `stored` record, found again with the same arguments and the same
+    /// scenario. The code may have changed, and so may the release of Squall and the way it writes a scenario.
+    pub(super) fn repeats(&self, stored: &Self) -> bool {
+        if self.signature != stored.signature || self.run != stored.run || self.seed != stored.seed {
+            return false;
+        }
+        let Some(then) = &stored.toml else {
+            // It has only the scenario's name, which is the same.
+            return true;
+        };
+        let Some(now) = self.toml.as_deref().map(read_settings) else {
+            return false;
+        };
+        if read_settings(then) == now {
+            return true;
+        }
+        let Ok(system) = self.run.find_system(registry::default()) else {
+            return false;
+        };
+        // A key that the old text lacks has its former value in a retry, and today's default in a new sweep.
+        let retried = scenario::parse_stored(&self.run.scenario, then, &self.run.set, &system.known);
+        let swept = scenario::parse(&self.run.scenario, then, &self.run.set, &system.known);
+        [retried, swept].into_iter().flatten().any(|mut scenario| {
+            system_text::replace_by_hash(&mut scenario);
+            read_settings(&scenario.to_toml()) == now
+        })
     }
 
     /// Returns whether the scenario was recorded, and is not the `current` one.

@@ -234,7 +234,6 @@ impl Findings<'_> {
         if let Some(mut capsule) = finding.capsule.clone()
             && capsule.mark_fixed().is_ok()
         {
-            // Not `attach`: a release may have named the record's files in another way.
             let path = capsule_beside(&stored.path);
             attempt(self.notices, || self.write(&path, &capsule.to_json()));
         }

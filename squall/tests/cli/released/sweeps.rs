@@ -54,6 +54,46 @@ fn a_stored_finding_is_retried_from_its_own_record() {
     }
 }
 
+/// Lists the names of the records in the directory `sweep`.
+fn list_records(stored: &Stored) -> Vec<String> {
+    let entries = fs::read_dir(stored.0.join("sweep/findings")).unwrap();
+    let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let records = names.filter(|name| name.ends_with(".json") && !name.ends_with(".capsule.json"));
+    records.collect()
+}
+
+const SWEEP_AGAIN: &str = "sweep scenarios/small.toml --seeds 0..1 --bug E1 --set workload.keys=[1,2] --out sweep";
+
+#[test]
+fn a_stored_failure_that_is_found_again_keeps_its_one_record() {
+    // Its scenario has today's defaults in the first sweep, and the former ones in the second.
+    for copy in [Stored::copy, Stored::copy_with_old_options] {
+        let stored = copy(FIFTH);
+        let before = list_records(&stored);
+        let path = format!("sweep/findings/{}", before[0]);
+        // A command line of these tests has no word with a space.
+        stored.edit(&path, "[1, 2]\"", "[1,2]\"");
+        stored.edit(&path, "\"open\": true", "\"open\": false");
+        for _ in 0..2 {
+            stored.run(SWEEP_AGAIN, 100);
+            assert_eq!(list_records(&stored), before);
+        }
+        assert_eq!(stored.read_json(&path)["open"], true);
+    }
+}
+
+#[test]
+fn the_same_seed_of_an_edited_scenario_gets_a_record_of_its_own() {
+    let stored = Stored::copy(FIFTH);
+    let path = format!("sweep/findings/{}", list_records(&stored)[0]);
+    stored.edit(&path, "[1, 2]\"", "[1,2]\"");
+    stored.edit(&path, "max_unapplied = 4096", "max_unapplied = 100");
+    let before = stored.read(&path);
+    stored.run(SWEEP_AGAIN, 100);
+    assert_eq!(list_records(&stored).len(), 2);
+    assert_eq!(stored.read(&path), before);
+}
+
 #[test]
 fn results_that_do_not_say_what_ran_are_refused() {
     let stored = Stored::copy(super::FIRST);
