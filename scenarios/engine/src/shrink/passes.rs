@@ -80,6 +80,7 @@ pub(super) const PASSES: &[Pass] = &[
     own("clients", cuts::fewer_clients, 30),
     own("decisions", cuts::without_any_decision, 60),
     own("operations", cuts::fewer_operations, 30),
+    own("time", cuts::shorter, 10),
     own("time", cuts::sooner, 10),
     Pass {
         label: "remixes",
@@ -88,6 +89,7 @@ pub(super) const PASSES: &[Pass] = &[
         patience: 60,
     },
     fresh("nodes", cuts::three_nodes, 40),
+    fresh("nodes", cuts::fewer_nodes, 6),
     fresh("time", cuts::sooner, 10),
     fresh("quiet", cuts::quieter, 5),
     fresh("snapshots", cuts::sooner_snapshots, 20),
