@@ -12,7 +12,8 @@ use squall_run::run::activity::Activity;
 use std::collections::BTreeMap;
 
 /// The calls that real programs have made during the faults.
-#[derive(Debug, Serialize, schemars::JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Calls {
     /// The pairs of a call and a fault that have struck in some run.
     pub pairs_tried: u64,
@@ -25,7 +26,8 @@ pub(crate) struct Calls {
 }
 
 /// One kind of change to a file, or of request.
-#[derive(Debug, Serialize, schemars::JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct CallCounts {
     /// Such as `api → db: COMMIT`.
     pub name: String,
