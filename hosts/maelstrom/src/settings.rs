@@ -8,7 +8,7 @@ use squall_base::{names, plain};
 use squall_engine::internal::machine::{self, Identity};
 use squall_hosting::settings::SOAK;
 use squall_hosting::workload::settings::{
-    CAS, COMMITS, CONVERGE, ISOLATION, RATE, read_number, read_optional, read_word,
+    CAS, COMMITS, CONVERGE, CURRENT_READS, ISOLATION, RATE, read_number, read_optional, read_word,
 };
 use squall_hosting::workload::{self, DURABLE, Durability, Service};
 use squall_run::binding::{self, Origin};
@@ -92,7 +92,7 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed()
 }
 
-pub(crate) const ALL: [Setting; 25] = [
+pub(crate) const ALL: [Setting; 26] = [
     PROGRAM,
     NATIVE,
     UNCONFINED,
@@ -101,6 +101,7 @@ pub(crate) const ALL: [Setting; 25] = [
     ISOLATION,
     TOPOLOGY,
     CONVERGE,
+    CURRENT_READS,
     MEMORY,
     WORK,
     DURABLE,

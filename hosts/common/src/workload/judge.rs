@@ -1,7 +1,7 @@
 //! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
 
 use super::history::Exchange;
-use super::{Service, Workload, levels, list_items};
+use super::{Service, Workload, current, levels, list_items};
 use checker::eventual;
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
@@ -19,6 +19,12 @@ const STEPS_MAX: u64 = 2_000_000;
 
 /// The most adds that a counter's history may have for a failure to point at them.
 const ADDS_SHOWN: usize = 6;
+
+/// The rule of `system.current_reads`.
+pub(super) const STALE_READ: &str = "stale-read";
+
+/// The findings that blame a read which is then stale too.
+const WORSE_THAN_STALE: [&str; 4] = ["lost", "diverged", "wrong-final-read", "impossible-read"];
 
 /// What is wrong with a history, or why it was not decided.
 struct Finding {
@@ -57,6 +63,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         Service::UniqueIds => Vec::from_iter(find_repeated_id(&read_exchanges(records))),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
         Service::Kafka => judge_kafka(records, history),
+        _ if workload.settings.has_current_reads => judge_current(service, records, history),
         _ => judge_eventual(service, records, history),
     };
     // A violation outweighs a check that is undecided.
@@ -77,7 +84,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
 fn to_failure(workload: &Workload, records: &[&OperationRecord], mut finding: Finding) -> Failure {
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
     // A slow program and a wrong one look the same at the last reads, and only the user knows which it is.
-    if ["diverged", "wrong-final-read", "unseen"].contains(&finding.rule) {
+    if ["diverged", "wrong-final-read", "unseen"].contains(&finding.rule) && !workload.settings.has_current_reads {
         finding.details += &format!(
             "The nodes had {} ms to converge. If yours need longer, raise `system.converge`.\n",
             squall_base::counts::grouped(workload.settings.wait().0 / 1_000_000)
@@ -111,7 +118,6 @@ fn judge_kafka(records: &[&OperationRecord], history: &History) -> Vec<Finding> 
     findings
 }
 
-/// Checks that a set or a counter has converged by the final reads.
 /// Returns the element, as JSON, that the failure `unexpected` of a set is about.
 pub(super) fn find_unexpected_element(history: &History) -> Option<String> {
     let report = eventual::check(history, Some("set"), None, Some(&history.import().final_reads)).ok()?;
@@ -119,6 +125,25 @@ pub(super) fn find_unexpected_element(history: &History) -> Option<String> {
     Some(history.value(element).to_string())
 }
 
+/// Checks every read of a set or a counter.
+fn judge_current(service: Service, records: &[&OperationRecord], history: &History) -> Vec<Finding> {
+    let mut findings = judge_eventual(service, records, history);
+    if history.import().final_reads.is_empty() {
+        // The checker has taken the last read for a final one. What that lacks may have come back later.
+        findings.retain(|finding| finding.rule != "lost");
+    }
+    if !findings.iter().any(|finding| WORSE_THAN_STALE.contains(&finding.rule))
+        && let Some(stale) = current::find_stale_read(service, records, history)
+    {
+        findings.push(Finding {
+            details: "`system.current_reads` lets no read lag.\n".to_owned(),
+            ..Finding::new(STALE_READ, stale.message, stale.shown_by)
+        });
+    }
+    findings
+}
+
+/// Checks that a set or a counter has converged by the final reads.
 fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Vec<Finding> {
     let model = if service.is_set() { "set" } else { "counter" };
     let checked = eventual::check(history, Some(model), None, Some(&history.import().final_reads));

@@ -10,6 +10,7 @@
 //! counter. That can cost a write while the faults last. So after such a restart, only the life that follows the faults
 //! and the last restart is checked.
 
+use super::judge::STALE_READ;
 use super::refusals::{Item, list_seen, list_written, to_item};
 use super::{Durability, Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
 use serde_json::Value;
@@ -113,7 +114,9 @@ fn find_invention(service: Service, records: &[OperationRecord], judge: Judge<'_
     if service.is_counter() {
         // Each total must be the sum of some of the adds.
         let doubt_add = |record: &OperationRecord| if is_read(record) { record.clone() } else { doubt(record) };
-        return judge(&Vec::from_iter(records.iter().map(doubt_add))).filter(is_violation);
+        // A total that is lower than one before it may be a loss.
+        let is_invention = |it: &Failure| is_violation(it) && it.rule() != STALE_READ;
+        return judge(&Vec::from_iter(records.iter().map(doubt_add))).filter(is_invention);
     }
     // The event in which each value was first sent to be written.
     let mut first_writes: BTreeMap<Item, u64> = BTreeMap::new();
@@ -181,11 +184,13 @@ fn check_lives(
     let last_reads_begin = records.iter().find(is_last_read).map(|record| record.call);
     for (start, end) in list_lives(workload, restarts) {
         let has_last_reads = end.is_none() && start < last_reads_begin;
-        // Until the last reads, a set or a counter may lag by any amount.
-        if has_last_reads || !(service.is_set() || service.is_counter()) {
+        // Until the last reads, a set or a counter may lag by any amount, unless its reads must be current.
+        let can_converge = has_last_reads || !(service.is_set() || service.is_counter());
+        if can_converge || workload.settings.has_current_reads {
             let life = Life::new(service, records, start, end);
             let counts = |it: &Failure| {
-                it.is_undecided() || is_violation(it) && (has_last_reads || !OF_LAST_POLLS.contains(&it.rule()))
+                it.is_undecided() && can_converge
+                    || is_violation(it) && (has_last_reads || !OF_LAST_POLLS.contains(&it.rule()))
             };
             if let Some(mut failure) = judge(&life.list_operations()).filter(counts) {
                 failure.details = format!("{}\n{}", life.describe(), failure.details);

@@ -1,11 +1,13 @@
 //! Maelstrom's workloads: `script` draws the requests and reads the replies, `history` and `judge` check what the
 //! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's. `settings` chooses one of
 //! the workloads in `service`, `levels` maps the consistency models, and `protocol` has what clients and nodes share.
-//! `durability` has what a system claims to keep over a restart, and `losses` what a restart then excuses.
+//! `durability` has what a system claims to keep over a restart, and `losses` what a restart then excuses. `current`
+//! holds every read of a set or a counter to what was known before it.
 //!
 //! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
 //! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
 
+mod current;
 mod durability;
 pub mod figures;
 mod history;
@@ -144,6 +146,11 @@ impl OwnWorkload for Workload {
             Service::Echo | Service::UniqueIds => return None,
             Service::Kafka => return Some("--model kafka".to_owned()),
             Service::LinKv => return Some("--model kv".to_owned()),
+            // The checker has no level for current reads. This is the nearest, and fails whenever the run does.
+            service if self.settings.has_current_reads => {
+                let model = if service.is_set() { "set" } else { "counter" };
+                return Some(format!("--model {model}"));
+            }
             Service::Broadcast | Service::GSet | Service::GCounter | Service::PnCounter => "eventual",
             Service::TxnRegister | Service::TxnList => self.settings.isolation.parse::<Level>().ok()?.name(),
         };
@@ -187,10 +194,9 @@ impl OwnWorkload for Workload {
         refusals::explain(self, records, find_code, failure);
     }
 
-    /// Sets, counters and logs are judged by what their last reads return.
+    /// Sets, counters and logs are judged by what their last reads return, unless every read counts.
     fn needs_whole_run(&self) -> bool {
-        let service = self.settings.service;
-        service.is_set() || service.is_counter() || service == Service::Kafka
+        self.settings.service.is_eventual() && !self.settings.has_current_reads
     }
 
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures> {

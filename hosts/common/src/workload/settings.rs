@@ -31,6 +31,13 @@ pub const CONVERGE: Setting = Setting::duration(
     "how long sets, counters and logs have after the faults, before the final reads",
 )
 .fixed();
+/// Whether no read of a set or a counter may lag.
+pub const CURRENT_READS: Setting = Setting::flag(
+    "current_reads",
+    false,
+    "whether every read of a set or a counter must have all that was confirmed or read before it began",
+)
+.fixed();
 /// Whether `lin-kv` uses compare-and-set.
 pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set").fixed();
 /// Whether `kafka` commits offsets.
@@ -46,7 +53,7 @@ pub const RATE: Setting = Setting::count(
 .fixed();
 
 /// The keys that a system file has. Its clients have no rate.
-pub const FOR_CLIENTS: [Setting; 6] = [WORKLOAD, ISOLATION, CONVERGE, DURABLE, CAS, COMMITS];
+pub const FOR_CLIENTS: [Setting; 7] = [WORKLOAD, ISOLATION, CONVERGE, CURRENT_READS, DURABLE, CAS, COMMITS];
 
 /// The workload of one scenario.
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +64,8 @@ pub struct Settings {
     pub(super) isolation: &'static str,
     pub(super) has_cas: bool,
     pub(super) has_commits: bool,
+    /// Only a set or a counter has this.
+    pub(super) has_current_reads: bool,
     /// When the last fault ends.
     pub faults_end: Time,
     /// Whether every node has a client of its own.
@@ -129,6 +138,8 @@ impl Settings {
             isolation,
             has_cas: scenario.setting(&CAS) == SettingValue::Flag(true),
             has_commits: scenario.setting(&COMMITS) == SettingValue::Flag(true),
+            has_current_reads: (service.is_set() || service.is_counter())
+                && scenario.setting(&CURRENT_READS) == SettingValue::Flag(true),
             faults_end: Time(scenario.time.chaos_ns),
             has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
             rate: read_optional(scenario, &RATE),

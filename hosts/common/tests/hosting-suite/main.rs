@@ -1,5 +1,7 @@
 //! The tests of `squall-hosting`. None starts a process.
 
+#[cfg(feature = "workloads")]
+mod current_reads;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 mod endings;
 mod panics;

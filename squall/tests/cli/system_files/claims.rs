@@ -175,6 +175,23 @@ fn a_maelstrom_node_is_held_to_the_same_rules() {
 }
 
 #[test]
+fn current_reads_fail_a_read_that_lags_and_so_does_the_check_of_its_history() {
+    let lab = Lab::new("");
+    let calm = "run calm --seed 0 --set time.chaos=1s --history h.jsonl";
+    let current = format!("{calm} --set system.current_reads=true");
+    for (workload, model) in [("g-set", "--model set"), ("g-counter", "--model counter")] {
+        let check = format!("check h.jsonl {model}");
+        describe(&lab, "lags", workload);
+        lab.squall(calm).assert_ends(0, &[]);
+        lab.squall(&current).assert_ends(100, &["/stale-read", model]);
+        lab.call(&check).assert_ends(100, &[]);
+        describe(&lab, "memory", workload);
+        lab.squall(&current).assert_ends(0, &[]);
+        lab.call(&check).assert_ends(0, &[]);
+    }
+}
+
+#[test]
 fn the_first_run_of_kills_waits_for_a_late_crash() {
     let lab = Lab::new("");
     describe(&lab, "dies", "lin-kv");

@@ -11,6 +11,7 @@ The ways:
   drops      keeps nothing, and after a restart confirms writes without making them
   read-only  keeps nothing, and after a restart refuses all writes
   sulks      syncs each change, and refuses all writes after an error of its disk
+  lags       keeps nothing, and reads nothing while it has between three and five adds
   dies       keeps nothing, and aborts 55 s after a restart
 """
 
@@ -47,6 +48,8 @@ def apply(state, request, invents):
         return {"value": -7 if invents else state.get(key)}
     elif kind == "read":
         added = state.get("added", [])
+        if WAY == "lags" and 3 <= len(added) <= 5:
+            added = []
         return {"value": sum(added) + 10**6 * invents if sys.argv[2] == "g-counter" else added + extra}
     elif kind == "cas" and state.get(key) != request["from"]:
         return {"type": "error", "code": 22}
