@@ -23,6 +23,12 @@ pub trait Supervisor {
     /// Returns whether a process has been started again, and may yet get ready.
     fn has_starting_process(&self) -> bool;
 
+    /// Returns whether the node has a process that no fault may stop or pause, such as a mock. A crash of the node then
+    /// kills only its other processes, and the other faults of a whole machine pass it by.
+    fn has_fixture(&self) -> bool {
+        false
+    }
+
     /// Takes an order, which is carried out in the node's next event.
     fn take(&self, order: Order);
 }

@@ -9,6 +9,7 @@
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
 //! | `identifiers` | a path or a key without its numbers |
+//! | `fixtures` | the faults that a scenario may not aim at a fixture |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
 //! | `basis`, `endings`, `contacts` | what a pass rests on, the failures of programs, and who calls whom |
@@ -49,6 +50,7 @@ cfg_select! {
         mod dump;
         mod endings;
         mod file;
+        mod fixtures;
         mod functions;
         mod identifiers;
         mod loose_json;

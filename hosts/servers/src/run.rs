@@ -254,6 +254,10 @@ impl HostedCluster for Run {
         servers.as_ref().is_some_and(Servers::lacks_own_process)
     }
 
+    fn has_fixture(&self, node: NodeId) -> bool {
+        self.setup.file.find_fixture(node).is_some()
+    }
+
     fn list_restarts(&self) -> Vec<Restart> {
         self.setup.restarts.borrow().clone()
     }

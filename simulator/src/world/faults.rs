@@ -130,8 +130,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let order = supervised::to_order(action);
         // Without a supervisor, an upgrade restarts the whole node. The other orders have no meaning then.
         let own_order = order.filter(|order| !matches!(order, Order::Upgrade { .. }));
-        let node = match action.target().map(|target| self.resolve(target, own_order)) {
+        let node = match action.target().map(|target| self.resolve(target, action, own_order)) {
             Some(None) => return self.skip(action, None, SkipReason::NoTarget),
+            Some(Some(node)) if self.is_spared(node, action) => {
+                return self.skip(action, Some(node), SkipReason::NoTarget);
+            }
             Some(Some(node)) => Some(node),
             None => None,
         };
@@ -171,7 +174,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Resolves a target to a node. For an `order`, only the nodes on which it would hit something count.
-    fn resolve(&mut self, target: Target, order: Option<Order>) -> Option<NodeId> {
+    fn resolve(&mut self, target: Target, action: &FaultAction, order: Option<Order>) -> Option<NodeId> {
         if let Target::Node(node) = target {
             return Some(node);
         }
@@ -180,6 +183,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             world.process(node).is_some_and(P::is_primary) || world.kernel.presumed_primary == Some(node)
         };
         let mut all: Vec<NodeId> = self.nodes().filter(|node| live(self, *node)).collect();
+        all.retain(|node| !self.is_spared(*node, action));
         if let Some(order) = order {
             all.retain(|node| self.has_victim(*node, &order));
         }

@@ -113,6 +113,9 @@ pub trait HostedCluster: 'static {
     /// As `Supervisor::lacks_own_process`, for a node.
     fn lacks_own_process(&self, node: NodeId) -> bool;
 
+    /// As `Supervisor::has_fixture`, for a node.
+    fn has_fixture(&self, node: NodeId) -> bool;
+
     /// Returns the ends of single processes on all nodes.
     fn list_restarts(&self) -> Vec<Restart>;
 

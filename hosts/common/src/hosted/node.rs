@@ -127,6 +127,10 @@ impl<C: HostedCluster> Supervisor for Node<C> {
         self.cluster.has_starting_process(self.id)
     }
 
+    fn has_fixture(&self) -> bool {
+        self.cluster.has_fixture(self.id)
+    }
+
     fn take(&self, order: Order) {
         self.cluster.take_order(self.id, order);
     }

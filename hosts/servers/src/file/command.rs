@@ -269,7 +269,8 @@ impl Command {
 }
 
 fn is_dependency(section: &Section<'_>) -> bool {
-    section.table.get("dependency") == Some(&Value::Boolean(true))
+    let is_set = |key: &&str| section.table.get(*key) == Some(&Value::Boolean(true));
+    ["dependency", "fixture"].iter().any(is_set)
 }
 
 fn list_sdk_variables() -> [(String, String); 2] {

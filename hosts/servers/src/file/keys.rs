@@ -177,6 +177,12 @@ const PROCESS: &[Key] = &[
         "true",
         "whether the process is not under test, as a database that the application uses",
     ),
+    optional(
+        "fixture",
+        Form::Flag,
+        "true",
+        "whether the process is a dependency that is never stopped, paused or crashed, as a mock",
+    ),
     pattern("leader", "a line that says that its node has become the leader"),
     pattern("follower", "a line that says that its node has become a follower"),
     optional(

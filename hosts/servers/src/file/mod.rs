@@ -80,6 +80,8 @@ pub(crate) struct Process {
     pub is_supervised: bool,
     /// Whether it is not under test.
     pub is_dependency: bool,
+    /// Whether only its links and its calls fail. It is a dependency too.
+    pub is_fixture: bool,
     pub leader: Option<Regex>,
     pub follower: Option<Regex>,
     pub situations: situations::Situations,
@@ -130,6 +132,15 @@ impl File {
     pub(crate) fn list_processes(&self, node: NodeId) -> impl Iterator<Item = (usize, &Process)> {
         let all = self.processes.iter().enumerate();
         all.filter(move |(_, process)| process.nodes.contains(&node))
+    }
+
+    /// Returns the first fixture of a node.
+    pub(crate) fn find_fixture(&self, node: NodeId) -> Option<&Process> {
+        self.list_processes(node).map(|(_, it)| it).find(|it| it.is_fixture)
+    }
+
+    pub(crate) fn has_only_fixtures(&self, node: NodeId) -> bool {
+        self.find_fixture(node).is_some() && self.list_processes(node).all(|(_, it)| it.is_fixture)
     }
 
     /// Returns the situations of all processes. Several may have the same.

@@ -239,6 +239,19 @@ fn read_process(section: &Section<'_>, file: &File, layout: &mut Layout) -> Resu
         let what = format!("a node has two processes called \"{name}\"");
         return section.refuse("name", what, "give them other names, or other `nodes`");
     }
+    let is_fixture = section.flag("fixture");
+    if is_fixture && section.table.contains_key("upgrade") {
+        let what = "a fixture is never stopped, so it cannot be upgraded".to_owned();
+        return section.refuse(
+            "upgrade",
+            what,
+            "remove this key, or write `dependency` in place of `fixture`",
+        );
+    }
+    if is_fixture && section.table.contains_key("dependency") && !section.flag("dependency") {
+        let what = "a fixture is always a dependency".to_owned();
+        return section.refuse("dependency", what, "remove this key, or `fixture`");
+    }
     let ready = match section.find_pattern("ready")? {
         None => Readiness::Listens,
         Some(pattern) if pattern.as_str().is_empty() => Readiness::AtOnce,
@@ -259,7 +272,8 @@ fn read_process(section: &Section<'_>, file: &File, layout: &mut Layout) -> Resu
         ready,
         after: Vec::new(),
         is_supervised: section.flag("supervised"),
-        is_dependency: section.flag("dependency"),
+        is_dependency: is_fixture || section.flag("dependency"),
+        is_fixture,
         leader: section.find_pattern("leader")?,
         follower: section.find_pattern("follower")?,
         situations: situations::read(section, file)?,

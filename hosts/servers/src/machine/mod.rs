@@ -183,7 +183,8 @@ impl Machine {
         if cluster.scenario.expect.is_generic && !is_durable(cluster.scenario) {
             self.kernel.free_lingering_ports();
         }
-        if races::are_drawn(self.setup.file, cluster.scenario) {
+        let has_only_fixtures = self.me.node().is_some_and(|it| self.setup.file.has_only_fixtures(it));
+        if races::are_drawn(self.setup.file, cluster.scenario) && !has_only_fixtures {
             races::begin(&mut self.kernel, cluster.scenario, self.setup.file.nodes);
         }
         self.watch_functions();

@@ -27,10 +27,11 @@ impl Planner<'_> {
     /// A sweep of real servers has few seeds, and some of them have a single stop. So the first victim is not drawn:
     /// consecutive seeds take the processes in turn. Dependencies come first, since all others must cope with them.
     fn choose_process(&mut self, processes: &[HostedProcess]) -> Option<usize> {
-        let count = processes.len().max(1) as u64;
+        let victims = (0..processes.len()).filter(|position| !processes[*position].is_fixture);
+        let count = victims.clone().count().max(1) as u64;
         let number = self.first_victim.take().unwrap_or_else(|| self.stream.below(count));
-        let dependencies = (0..processes.len()).filter(|position| processes[*position].is_dependency);
-        let others = (0..processes.len()).filter(|position| !processes[*position].is_dependency);
+        let dependencies = victims.clone().filter(|position| processes[*position].is_dependency);
+        let others = victims.filter(|position| !processes[*position].is_dependency);
         dependencies.chain(others).nth((number % count) as usize)
     }
 

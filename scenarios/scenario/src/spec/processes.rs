@@ -11,6 +11,8 @@ pub struct HostedProcess {
     pub nodes: &'static [NodeId],
     /// Whether it is not under test.
     pub is_dependency: bool,
+    /// Whether no fault stops it. It is a dependency too.
+    pub is_fixture: bool,
     /// Whether it has a second command, without which an upgrade leaves it alone.
     pub has_upgrade: bool,
     /// The names of the situations that its threads can reach.

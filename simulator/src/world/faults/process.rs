@@ -120,6 +120,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Crashes a node with a supervisor. If the page cache is to survive, so does the machine: only its processes die.
+    /// A machine with a fixture always survives.
     fn crash_machine(
         &mut self,
         node: NodeId,
@@ -127,7 +128,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         restart_after: Option<Duration>,
         action: &FaultAction,
     ) -> Step {
-        let keeps_cache = self.kernel.decide_to_keep_cache(node, ending);
+        let keeps_cache = self.has_fixture(node) || self.kernel.decide_to_keep_cache(node, ending);
         let kill = Order::Stop(Stop::of_all(Target::Node(node), StopSignal::Kill, restart_after));
         if keeps_cache && self.has_victim(node, &kill) {
             self.stop_processes(node, kill)

@@ -2,13 +2,13 @@
 
 use super::describe;
 use crate::client::ClientOf;
-use crate::disk::FaultAim;
-use crate::exposure::FaultClass;
+use crate::disk::{DiskFault, FaultAim};
+use crate::exposure::{Domain, FaultClass};
 use crate::fault::{FaultAction, Target};
 use crate::id::NodeId;
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
-use crate::supervisor::{Order, Supervisor, ThreadHold};
+use crate::supervisor::{Order, Stop, StopSignal, Supervisor, ThreadHold};
 use crate::world::World;
 
 /// Returns what an action would ask of a supervisor, if it ends processes or holds a thread.
@@ -35,6 +35,29 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     pub(super) fn lacks_own_process(&self, node: NodeId) -> bool {
         self.supervisor(node).is_some_and(Supervisor::lacks_own_process)
+    }
+
+    pub(super) fn has_fixture(&self, node: NodeId) -> bool {
+        self.supervisor(node).is_some_and(Supervisor::has_fixture)
+    }
+
+    /// Returns whether an action must pass a node by, for the sake of a fixture on it.
+    pub(super) fn is_spared(&self, node: NodeId, action: &FaultAction) -> bool {
+        // The supervisor keeps its orders away from a fixture.
+        if !self.has_fixture(node) || to_order(action).is_some() {
+            return false;
+        }
+        let kill = Order::Stop(Stop::of_all(Target::Node(node), StopSignal::Kill, None));
+        match action {
+            FaultAction::Restart { .. } | FaultAction::Resume { .. } => false,
+            FaultAction::Disk {
+                fault: DiskFault::Stall { .. },
+                ..
+            } => true,
+            // These reach only the other processes, and their files.
+            FaultAction::Crash { .. } | FaultAction::Disk { .. } => !self.has_victim(node, &kill),
+            _ => action.describe().domain != Domain::Network,
+        }
     }
 
     /// Returns whether an order would hit a process of this node. A paused machine carries out nothing.

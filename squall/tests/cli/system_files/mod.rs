@@ -19,6 +19,7 @@ mod ext4;
 mod failed_boots;
 mod failpoints;
 mod failures;
+mod fixtures;
 mod images;
 mod isolation;
 mod kinds;
