@@ -1,8 +1,8 @@
 //! `system.current_reads`: a read of a set or a counter has all that was known before it began.
 //!
-//! A write is *known* once it is confirmed, or once a read that has shown it has ended. A write of unknown outcome binds
-//! nothing until then, and refused ones are not in the history. That a read has nothing which was not begun before its
-//! end holds under eventual consistency too, so the checker's rule for that is not repeated here.
+//! A write is *known* once it is confirmed, or once a read that has shown it has ended. A write of unknown outcome
+//! binds nothing until then, and refused ones are not in the history. That a read has nothing which was not begun
+//! before its end holds under eventual consistency too, so the checker's rule for that is not repeated here.
 //!
 //! This is weaker than linearizability: reads that overlap need not agree on an order of the writes that they overlap.
 
