@@ -6,7 +6,7 @@ use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
 use crate::variants::{Variant, Variants};
-use crate::{binding, dump, scenarios, secrets, settings};
+use crate::{binding, dump, fixtures, scenarios, secrets, settings};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
@@ -125,6 +125,7 @@ fn list_processes(file: &'static File) -> Vec<HostedProcess> {
         name: &process.name,
         nodes: &process.nodes,
         is_dependency: process.is_dependency,
+        is_fixture: process.is_fixture,
         has_upgrade: process.upgrade.is_some(),
         situations: Vec::from_iter(process.situations.iter().map(|situation| situation.name)).leak(),
     };
@@ -156,7 +157,12 @@ the usual causes:
         if origin == Origin::Scenario {
             self.variants.record_in(scenario);
         }
-        binding::bind(&self.variants.find(scenario)?.file, scenario, origin)
+        let Variant { file, catalogue, .. } = self.variants.find(scenario)?;
+        if origin == Origin::Scenario {
+            let is_builtin = catalogue.fitted.iter().any(|(name, _)| *name == scenario.name);
+            fixtures::check(file, scenario, is_builtin)?;
+        }
+        binding::bind(file, scenario, origin)
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {

@@ -247,6 +247,9 @@ impl Call<'_> {
     pub(super) fn can_get(&self, effect: CallEffect) -> bool {
         use CallEffect as E;
         use FileOperation as F;
+        if self.caller.process.is_some_and(|it| it.is_fixture) && crate::fixtures::harms_caller(effect) {
+            return false;
+        }
         match self.action {
             Action::File { operation, .. } => match effect {
                 E::Hold | E::IoError => true,
@@ -265,7 +268,7 @@ impl Call<'_> {
                 _ if turn == Turn::Unasked => false,
                 E::LoseReply | E::LateReply => true,
                 E::KillAfterReply => self.caller.process.is_some(),
-                E::KillCallee | E::KillCalleeAfterReply => callee.process.is_some(),
+                E::KillCallee | E::KillCalleeAfterReply => callee.process.is_some_and(|it| !it.is_fixture),
                 E::TooManyRequests | E::Unavailable | E::InternalError | E::GatewayTimeout => {
                     request.is_some_and(|request| request.is_http)
                 }

@@ -271,7 +271,7 @@ impl Episodes<'_> {
     pub(super) fn stop_each_process(&mut self) {
         self.scenario.faults.clear();
         let interval = self.scenario.time.chaos_ns / (self.file.processes.len() as u64 + 1);
-        for (number, process) in (1..).zip(&self.file.processes) {
+        for (number, process) in (1..).zip(&self.file.processes).filter(|(_, it)| !it.is_fixture) {
             let mut target = Signalling::new(Target::Any, StopSignal::Term);
             target.process = Some(&process.name);
             self.add(
@@ -287,7 +287,7 @@ impl Episodes<'_> {
     pub(super) fn stop_in_background(&mut self, turn: u64) {
         let chaos = self.scenario.time.chaos_ns;
         let outage = exactly(self.count_elections(150).min(round(chaos / 8)));
-        let processes = self.file.processes.iter().cycle();
+        let processes = self.file.processes.iter().filter(|it| !it.is_fixture).cycle();
         let victims = processes.skip((turn % self.file.processes.len() as u64) as usize);
         for ((tenths, lasts), process) in [(5, outage), (7, OUTAGE_SHORT), (8, OUTAGE_SHORT)]
             .into_iter()

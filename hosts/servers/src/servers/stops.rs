@@ -225,7 +225,7 @@ fn find_grace_period(machine: &Machine, context: &dyn MachineContext) -> Duratio
 
 impl Slot {
     fn is_hit_by(&self, order: &Order, machine: &Machine) -> bool {
-        if !machine.is_running(self.job) {
+        if self.process.is_fixture || !machine.is_running(self.job) {
             return false;
         }
         match order {

@@ -30,7 +30,8 @@ impl Servers {
             else {
                 continue;
             };
-            if effect == CallEffect::PowerCut {
+            // The machine of a fixture keeps its power.
+            if effect == CallEffect::PowerCut && self.machine.setup.file.find_fixture(self.moment.node).is_none() {
                 return context.cut_power(downtime);
             }
             let (_, exposure) = context.call_faults();
