@@ -19,6 +19,8 @@ pub(crate) struct Party {
     /// `None` for a client or a test.
     pub process: Option<&'static Process>,
     pub stage: Stage,
+    /// Whether its machine has a fixture, and so keeps its power.
+    pub is_beside_fixture: bool,
 }
 
 /// Where a job stands in its life. A change of a file in a recovery is not the same call as one in service.
@@ -252,7 +254,8 @@ impl Call<'_> {
         match self.action {
             Action::File { operation, .. } => match effect {
                 E::Hold | E::IoError => true,
-                E::Kill | E::PowerCut | E::Delay => self.is_change(),
+                E::Kill | E::Delay => self.is_change(),
+                E::PowerCut => self.is_change() && !self.caller.is_beside_fixture,
                 E::NoSpace => self.is_change() && !matches!(operation, F::Truncate | F::Sync | F::Remove),
                 E::ShortWrite => matches!(operation, F::Write { len: 2.. }),
                 E::TooManyFiles => matches!(operation, F::Open | F::Create),

@@ -284,8 +284,12 @@ impl Owner for EventOwner<'_> {
 
     fn intercept(&mut self, id: JobId, access: Access<'_>) -> Option<Interference> {
         let at = self.me;
+        let is_beside_fixture = at
+            .node()
+            .is_some_and(|node| self.setup.file.find_fixture(node).is_some());
         let job = self.job(id);
         let party = Party {
+            is_beside_fixture,
             at,
             job: id,
             name: job.name,

@@ -30,8 +30,7 @@ impl Servers {
             else {
                 continue;
             };
-            // The machine of a fixture keeps its power.
-            if effect == CallEffect::PowerCut && self.machine.setup.file.find_fixture(self.moment.node).is_none() {
+            if effect == CallEffect::PowerCut {
                 return context.cut_power(downtime);
             }
             let (_, exposure) = context.call_faults();
