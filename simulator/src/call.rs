@@ -7,6 +7,7 @@ use crate::fault::{FaultAction, PlannedFault};
 use crate::id::NodeId;
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// Defines each effect from its variant, its word in scenarios and reports, and a one-line description.
 macro_rules! effects {
@@ -72,6 +73,16 @@ impl CallEffect {
             Self::Kill | Self::PowerCut | Self::KillAfterReply | Self::KillCallee | Self::KillCalleeAfterReply
         )
     }
+
+    /// Returns whether it is the callee that it ends.
+    pub const fn kills_callee(self) -> bool {
+        matches!(self, Self::KillCallee | Self::KillCalleeAfterReply)
+    }
+
+    /// Returns whether it lasts for some time: a hold, a delay, or the outage after a kill.
+    pub const fn has_length(self) -> bool {
+        self.kills() || matches!(self, Self::Hold | Self::Delay | Self::LateReply)
+    }
 }
 
 /// One effect on one call, which is known by its name. It hits the first such call from the time of the fault on.
@@ -92,6 +103,22 @@ pub struct Strike {
     /// The length of a hold, a delay or an outage. Other effects have none.
     #[serde(default)]
     pub lasts: Duration,
+    /// How long it waited for its call when it was recorded. This has no effect on a run, and is for the shrinker.
+    #[serde(default)]
+    pub waited: Duration,
+}
+
+impl fmt::Display for Strike {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "at `{}`", self.call)?;
+        if let Some(node) = self.node {
+            write!(f, " on {node}")?;
+        }
+        if self.skip > 0 {
+            write!(f, ", after {} more", self.skip)?;
+        }
+        write!(f, ", {}", self.effect.about())
+    }
 }
 
 /// The keys of the fault `call` that select calls. One that is missing selects all.
@@ -113,6 +140,8 @@ pub struct CallPattern {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CallOrder {
+    /// The position of its `[[fault]]` in the scenario.
+    pub fault: usize,
     /// The calls that it is for.
     pub pattern: CallPattern,
     /// What becomes of the next of them. With `None`, each of them gets each effect in turn, until the faults end.
@@ -147,6 +176,11 @@ pub struct CallFaults {
 }
 
 impl CallFaults {
+    /// Returns whether the `[[fault]]` at this position has led to a strike.
+    pub fn has_struck(&self, fault: usize) -> bool {
+        self.orders.iter().any(|it| it.order.fault == fault && it.has_struck)
+    }
+
     /// Keeps an action if it is one of these, and returns whether it is.
     pub(crate) fn adopt(&mut self, since: Time, action: &FaultAction) -> bool {
         match action {

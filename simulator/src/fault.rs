@@ -555,6 +555,7 @@ impl FaultAction {
     pub fn node(&self) -> Option<NodeId> {
         match self {
             with_node!(node) => Some(*node),
+            Self::Call(strike) => strike.node,
             _ => None,
         }
     }
@@ -564,6 +565,7 @@ impl FaultAction {
     pub fn node_mut(&mut self) -> Option<&mut NodeId> {
         match self {
             with_node!(node) => Some(node),
+            Self::Call(strike) => strike.node.as_mut(),
             _ => None,
         }
     }

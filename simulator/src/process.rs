@@ -226,6 +226,7 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.fired_crash.get_or_insert(FiredCrash {
             node: self.node,
             restart_after: Some(restart_after),
+            is_strike: true,
         });
     }
 

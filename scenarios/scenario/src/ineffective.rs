@@ -133,7 +133,9 @@ fn cuts_links(kind: &FaultKind) -> bool {
 
 /// Returns whether the fault terminates a process, directly or through its disk.
 fn ends_processes(kind: &FaultKind) -> bool {
-    kind.restarts_nodes() || kind.describe().domain == Domain::Disk
+    kind.restarts_nodes()
+        || kind.describe().domain == Domain::Disk
+        || matches!(kind, FaultKind::Call { effect: None, .. })
 }
 
 fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {

@@ -213,3 +213,12 @@ fn a_hold_of_a_thread_has_a_kind_of_its_own_in_json() {
     assert_eq!(serde_json::to_string(&action).unwrap(), json);
     assert!(serde_json::from_str::<FaultAction>(&json.replace("resume", "restart")).is_err());
 }
+
+#[test]
+fn a_strike_names_its_call_and_is_checked_for_its_node() {
+    let json = r#"{"kind":"call","call":"db: sync log","node":1,"do":"EIO"}"#;
+    let action: FaultAction = serde_json::from_str(json).unwrap();
+    assert_eq!((action.kind(), action.check(2, 0)), ("call", Ok(())));
+    assert!(action.check(1, 0).is_err());
+    assert!(serde_json::from_str::<FaultAction>(&json.replace("EIO", "EPERM")).is_err());
+}

@@ -35,6 +35,8 @@ impl ArmedCrash {
 pub(crate) struct FiredCrash {
     pub node: NodeId,
     pub restart_after: Option<Duration>,
+    /// Whether a strike at a call has asked for it. It is then a power cut, whatever `disk.kill` says.
+    pub is_strike: bool,
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
@@ -61,8 +63,11 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.nodes[node.index()].armed_crash = None;
         self.armed_crashes -= 1;
         self.exposure.add(FaultClass::DiskCrash);
-        let restart_after = crash.restart_after;
-        self.fired_crash = Some(FiredCrash { node, restart_after });
+        self.fired_crash = Some(FiredCrash {
+            node,
+            restart_after: crash.restart_after,
+            is_strike: false,
+        });
         Some(crash)
     }
 }

@@ -221,6 +221,10 @@ world! {
         target: String = "The fault's target.",
         resume_after: u64 = "The hold in nanoseconds.",
     }
+    /// A fault `call` that was triggered during the run begins to wait for its call.
+    "squall:await-call" {
+        action: Value = "The fault.",
+    }
     /// The stopped processes of a node are to be started early.
     "squall:stops-end" {}
     /// A paused node resumes.

@@ -68,7 +68,7 @@ fn every_kind_is_read_written_and_planned_as_it_is_described() {
         let description = blank.describe();
         let scenario = match blank {
             // Only the scenario of a system file may say these.
-            FaultKind::Stop { .. } | FaultKind::HoldThread { .. } => {
+            FaultKind::Stop { .. } | FaultKind::HoldThread { .. } | FaultKind::Call { .. } => {
                 let mut scenario = load(&FaultKind::ALL[0]);
                 scenario.faults[0].kind = *blank;
                 scenario

@@ -20,7 +20,7 @@ fn the_table_of_faults_is_the_kept_one() {
     );
 }
 
-/// Returns the name of a test in `simulator/src/world/tests` that demonstrates the class.
+/// Returns the name of a test, mostly in `simulator/src/world/tests`, that demonstrates the class.
 const fn shown_by(class: FaultClass) -> &'static str {
     match class {
         FaultClass::Loss => "loss_loses",
@@ -69,6 +69,7 @@ const fn shown_by(class: FaultClass) -> &'static str {
         }
         FaultClass::ImpairedLink => "latency_is_added_for_a_while_and_what_is_late_comes_when_it_ends",
         FaultClass::SlowApply => "work_is_done_in_order_and_takes_time_until_the_faults_end",
+        FaultClass::Call => "a_program_gets_each_error_of_a_file_once",
         _ => panic!("name the test that shows the new class"),
     }
 }
@@ -89,6 +90,7 @@ fn every_class_is_shown_by_a_test_that_exists() {
         include_str!("../../../simulator/src/world/tests/links.rs"),
         include_str!("../../../simulator/src/world/tests/storage.rs"),
         include_str!("../../../simulator/src/world/tests/timing.rs"),
+        include_str!("../cli/system_files/scripted_calls.rs"),
     ];
     let is_there = |name: &str| sources.iter().any(|source| source.contains(&format!("fn {name}()")));
     let named = FaultClass::ALL.into_iter().map(shown_by).chain(OFF);
@@ -109,7 +111,8 @@ fn a_sweep_of_the_swarm_fails_when_any_class_of_faults_never_fires() {
         .flatten()
         .map(|expected| expected.name)
         .collect();
-    let all: BTreeSet<String> = FaultClass::ALL.iter().map(|class| class.name().to_owned()).collect();
+    let mut all: BTreeSet<String> = FaultClass::ALL.iter().map(|class| class.name().to_owned()).collect();
+    assert!(all.remove("call"), "only a system file has it, in `calls`");
     let silent: Vec<_> = all.difference(&expected).collect();
     assert!(silent.is_empty(), "missing from swarm's `[expect] fired`: {silent:?}");
 }
@@ -176,6 +179,7 @@ fn the_swarm_knows_every_kind_of_fault() {
         kinds.remove("hold-thread"),
         "only a system file has it, in `situations`"
     );
+    assert!(kinds.remove("call"), "only a system file has it, in `calls`");
     let never: Vec<_> = kinds.difference(&drawn).collect();
     assert!(never.is_empty(), "no seed of the swarm draws {never:?}");
     assert!(CLASSES.len() > 50, "{}", CLASSES.len());

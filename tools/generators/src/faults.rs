@@ -16,7 +16,7 @@ pub fn file() -> String {
         In brackets are the keys of a `[[fault]]`, or a setting's kind of value, with their defaults.\n\
         `squall list settings` describes each in full.\n\n\
         A sweep is inconclusive if a class that its scenario names in `[expect] fired` never fires. The scenario\n\
-        `swarm` names them all. This page is generated from the code.\n\n\
+        `swarm` names all but `call`, which only a system file has. This page is generated from the code.\n\n\
         | class | what is counted | what sets it off |\n|---|---|---|\n"
         .to_owned();
     let schema = squall_scenario::scenario::keys(&raft_kv::known());

@@ -2,7 +2,7 @@
 //!
 //! A pattern may have the values of one call, as a trace shows them, or be copied from the table of a report.
 
-use super::call::{Action, Call, name_operation};
+use super::call::{Action, Call, Names, name_operation};
 use crate::identifiers::generalize_path;
 use crate::packets;
 use simulator::internal::call::CallPattern;
@@ -15,6 +15,9 @@ pub(super) fn is_for(pattern: &CallPattern, call: &Call<'_>) -> bool {
     }
     if to.is_some() && to.as_deref() != call.callee().map(|callee| callee.name) {
         return false;
+    }
+    if path.is_none() && text.as_ref().is_some_and(|text| is_name_of(text, call)) {
+        return true;
     }
     match call.action {
         Action::File {
@@ -34,6 +37,16 @@ pub(super) fn is_for(pattern: &CallPattern, call: &Call<'_>) -> bool {
             .as_ref()
             .is_none_or(|text| has_part(call.describe_message(), text) || has_part(&packets::read(bytes), text)),
     }
+}
+
+/// Returns whether a text is the whole name of a call, as a report has it.
+fn is_name_of(text: &str, call: &Call<'_>) -> bool {
+    // This saves naming each call for a pattern that is no name.
+    if !text.starts_with(call.caller.name) {
+        return false;
+    }
+    let Names { own, of_group, of_rest } = call.name();
+    [own, of_group, of_rest].iter().any(|name| name == text)
 }
 
 /// Returns whether a text is the word for an operation, perhaps followed by a part of the path.

@@ -17,9 +17,10 @@ pub use probability::{ACCIDENT, runs_needed};
 pub use tags::tags;
 
 use crate::tally::Tally;
+use squall_run::nemesis::explain_unmatched;
 use squall_run::situations::Situation;
 use squall_run::verdict::{Failure, FailureKind};
-use squall_scenario::scenario::{self, Ineffective, Rate, Scenario, Verdict, idle_after_runs, numbered};
+use squall_scenario::scenario::{self, Fires, Ineffective, Rate, Scenario, Verdict, When, idle_after_runs, numbered};
 
 /// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
 ///
@@ -104,7 +105,9 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
             continue;
         }
         let enough = runs_needed(rate);
-        if tally.runs < enough {
+        if let Some(finding) = find_unmatched_call(scenario, what, tally, enough) {
+            coverage.findings.push(finding);
+        } else if tally.runs < enough {
             // So few runs may have missed the goal by chance. It is noted, but is no finding.
             coverage.thin.push(MissedGoal {
                 what: name,
@@ -142,6 +145,26 @@ pub fn key_of(failure: &Failure) -> Option<String> {
         }),
         _ => None,
     }
+}
+
+/// Returns the finding for a fault `call` that has struck in no run, if the goal is one. Its pattern is most likely
+/// wrong, so it gets `enough` runs only if it has a rate of its own, or waits for a situation first.
+fn find_unmatched_call(scenario: &Scenario, what: Goal, tally: &Tally, enough: u64) -> Option<Failure> {
+    let Goal::Fault(number) = what else { return None };
+    let fault = &scenario.faults[number];
+    let may_be_rare = fault.fires != Fires::Derived || matches!(fault.when, When::Reached(_));
+    if may_be_rare && tally.runs < enough {
+        return None;
+    }
+    let why = explain_unmatched(&fault.kind, &tally.activity)?;
+    let message = format!(
+        "in scenario `{}`, {} (kind = \"call\") struck in no run: {why}. Change its pattern, or give the call's rate \
+         if it is rare, as in fires = \"1/100\"",
+        scenario.name,
+        numbered("fault", number)
+    );
+    let place = format!("fault-{number}-call");
+    Some(Failure::new(FailureKind::Inconclusive, UNFIRED, &place, message))
 }
 
 /// Returns the finding for a goal that none of `runs` has met, although it should at this `rate`.

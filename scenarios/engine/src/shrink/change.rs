@@ -4,6 +4,7 @@
 //! which are the outcomes of random draws such as a message's delay. The scenario leaves nothing to a seed, so
 //! `Parameters::new` gives the same sizes for seed 0 as for any other.
 
+use super::periods::find_onset;
 use crate::capsule::{Capsule, ends_a_fault};
 use simulator::{ClientId, CutId, DecisionScope, Duration, Endpoint, FaultAction, NodeId, Subject};
 use squall_run::operation::Operation;
@@ -17,6 +18,9 @@ pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_N
 
 /// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
 pub(super) const MILLISECOND: u64 = 1_000_000;
+
+/// How much later than recorded a strike may hit, beyond half of its time, and still be within the fault phase.
+const STRIKE_SLACK: u64 = 1_000 * MILLISECOND;
 
 /// Makes a candidate from a capsule, or returns `None` if it does not apply. A pass lists many edits and often tries
 /// only the first, so the copy is made as late as that.
@@ -47,8 +51,22 @@ pub(super) fn edits_of(candidates: Vec<Capsule>) -> Vec<Edit> {
 pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> Capsule {
     let mut changed = capsule.clone();
     change(&mut changed);
+    let least = find_end_of_strikes(&changed).min(capsule.scenario.time.chaos_ns);
+    changed.scenario.time.chaos_ns = changed.scenario.time.chaos_ns.max(least);
     raise_progress_bound(&mut changed.scenario);
     changed
+}
+
+/// Returns until when the fault phase must last for the strikes at calls, or 0 if there are none.
+///
+/// A strike hits only during the faults. If those ended right after it, a program that has got a little slower would
+/// never meet the strike, and would pass with its bug.
+fn find_end_of_strikes(capsule: &Capsule) -> u64 {
+    let chaos = capsule.scenario.time.chaos_ns;
+    let faults = capsule.run_plan.faults.iter();
+    let strikes = faults.filter(|fault| matches!(fault.action, FaultAction::Call(_)) && fault.at.0 <= chaos);
+    let last = strikes.map(find_onset).max();
+    last.map_or(0, |last| last.saturating_add(last / 2 + STRIKE_SLACK))
 }
 
 /// Returns a time shortly after the end of the run.
@@ -59,7 +77,9 @@ pub(super) fn end_of(capsule: &Capsule) -> u64 {
 /// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
 /// that pass finish sooner.
 pub(super) fn trim_fault_phase(capsule: &mut Capsule) {
-    let end = end_of(capsule).max(find_chaos_min(capsule));
+    let end = end_of(capsule)
+        .max(find_chaos_min(capsule))
+        .max(find_end_of_strikes(capsule));
     let chaos = end.min(capsule.scenario.time.chaos_ns);
     capsule.scenario.end_faults_at(chaos);
 }

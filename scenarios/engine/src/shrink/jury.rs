@@ -9,8 +9,8 @@
 use super::change::{end_of, trim_fault_phase};
 use super::cost::{self, Measure};
 use super::limits::Limits;
-use crate::capsule::{Capsule, Marks, Recorded, Size, space_marks};
-use simulator::DecisionSource;
+use crate::capsule::{Capsule, Marks, Recorded, ScheduledFault, Size, space_marks};
+use simulator::{DecisionSource, FaultAction};
 use squall_run::run::{RunOptions, SizeLimit};
 use squall_run::timetable::Timetable;
 use squall_scenario::scenario::{self, Scenario};
@@ -92,8 +92,10 @@ pub(super) fn evaluate(variant: Variant, limit: Option<SizeLimit>) -> Result<Fai
     };
     let end = report.end.0.min(variant.capsule.scenario.time.chaos_ns);
     let due = variant.capsule.run_plan.faults.iter().filter(|fault| fault.at.0 <= end);
+    // A strike is no event, so it does not matter from when it has waited.
+    let is_event = |fault: &&ScheduledFault| !matches!(fault.action, FaultAction::Call(_));
     Ok(FailingRun {
-        is_exact: due.eq(&run_plan.faults),
+        is_exact: due.filter(is_event).eq(run_plan.faults.iter().filter(is_event)),
         timetable: Arc::new(std::mem::take(&mut report.timetable)),
         capsule: Capsule {
             run_plan: *run_plan,

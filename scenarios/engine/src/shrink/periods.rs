@@ -1,14 +1,19 @@
 //! Reads a run plan as periods: when each fault begins, how long it is in force, and what it hits.
 //!
 //! A plan says this in three ways. A fault may carry its duration, a later action may end it, and the end of the fault
-//! phase ends all that are left.
+//! phase ends all that are left. A strike at a call begins when it hit in the recorded run, however long it had waited.
 
-use crate::capsule::{Capsule, ends_a_fault};
+use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
+use checker::internal::sort;
 use simulator::{Endpoint, FaultAction, NodeId};
 use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// A sort of fault, such as `crash`. Faults of one sort differ only in their time, their length and their target.
 pub(super) type Sort = &'static str;
+
+/// The sorts of the strikes at calls: those that end a process, and all others.
+pub(super) const KILL_AT_CALL: Sort = "kill-at-call";
+const AT_CALL: Sort = "call";
 
 /// The time for which one fault is in force. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug)]
@@ -29,6 +34,18 @@ impl Period {
     pub(super) fn length(&self) -> u64 {
         self.until - self.from
     }
+
+    pub(super) fn is_strike(&self) -> bool {
+        matches!(self.sort, KILL_AT_CALL | AT_CALL)
+    }
+}
+
+/// Returns the time at which a fault takes effect, in nanoseconds.
+pub(super) fn find_onset(fault: &ScheduledFault) -> u64 {
+    match &fault.action {
+        FaultAction::Call(strike) => fault.at.0.saturating_add(strike.waited.0),
+        _ => fault.at.0,
+    }
 }
 
 /// Lists the periods of the faults that begin before `horizon`, in order, and cuts them off there. The end of the
@@ -40,10 +57,10 @@ pub(super) fn list_periods(capsule: &Capsule, horizon: u64) -> Vec<Period> {
     for (index, fault) in faults.iter().enumerate() {
         // A drift without a duration is a clock's usual rate, which `[clock]` has drawn.
         let is_usual_rate = matches!(fault.action, FaultAction::ClockDrift { lasts: None, .. });
-        if ends_a_fault(&fault.action) || is_usual_rate || fault.at.0 > horizon {
+        let from = find_onset(fault);
+        if ends_a_fault(&fault.action) || is_usual_rate || from > horizon {
             continue;
         }
-        let from = fault.at.0;
         let mut until = horizon.min(from.saturating_add(find_own_length(&fault.action)));
         if let Some(end) = find_end(&fault.action) {
             let mut meanwhile = faults[index..].iter().take_while(|later| later.at.0 < until);
@@ -54,13 +71,22 @@ pub(super) fn list_periods(capsule: &Capsule, horizon: u64) -> Vec<Period> {
         periods.push(Period {
             index,
             sort: sort_of_action(&fault.action),
-            node: fault.action.node(),
+            node: find_victim(&fault.action),
             from,
             until,
             is_down: fault.action.describe().takes_node_down,
         });
     }
+    sort::by_any_key(&mut periods, |period| period.from);
     periods
+}
+
+fn find_victim(action: &FaultAction) -> Option<NodeId> {
+    match action {
+        // A strike knows only the node of the caller.
+        FaultAction::Call(strike) if strike.effect.kills_callee() => None,
+        _ => action.node(),
+    }
 }
 
 /// Returns the nanoseconds after which a fault ends by itself, or `u64::MAX` if it does not.
@@ -72,6 +98,7 @@ fn find_own_length(action: &FaultAction) -> u64 {
             restart_after: lasts, ..
         } => lasts.0,
         FaultAction::HoldThread(hold) => hold.resume_after.map_or(u64::MAX, |lasts| lasts.0),
+        FaultAction::Call(ref strike) => strike.lasts.0,
         _ => match action.length() {
             Some(span) => span.0,
             None if find_end(action).is_some() || action.describe().takes_node_down => u64::MAX,
@@ -89,6 +116,7 @@ pub(super) fn sort_of_action(action: &FaultAction) -> Sort {
     let is_client = |party: &Endpoint| party.node().is_none();
     match action {
         FaultAction::Cut { from, .. } if from.iter().all(is_client) => "cut-clients",
+        FaultAction::Call(strike) if strike.effect.kills() => KILL_AT_CALL,
         _ => action.describe().sort,
     }
 }
@@ -100,6 +128,7 @@ pub(super) fn is_source_of(scenario: &Scenario, index: usize, sort: Sort) -> boo
         FaultKind::RollingRestart { .. } if scenario.known.processes.is_some() => sort == "stop",
         FaultKind::Partition { clients, .. } => sort == "cut" || *clients && sort == "cut-clients",
         FaultKind::Impair { .. } if kind.target().is_some() => sort == "impair-around",
+        FaultKind::Call { .. } => matches!(sort, KILL_AT_CALL | AT_CALL),
         _ => sort == kind.describe().sort.unwrap_or(kind.name()),
     }
 }

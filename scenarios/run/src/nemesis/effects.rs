@@ -1,8 +1,8 @@
 //! Tracks which `[[fault]]` sections had an effect in a run.
 //!
 //! Planning or even applying a fault is not enough: a cut must stop a message, and a crash at a disk operation must
-//! reach that operation. Cuts, holds and impairments are tracked individually by ID. For other kinds, we only know
-//! which injections were applicable and whether the run counted any effect of their class.
+//! reach that operation. Cuts, holds and impairments are tracked individually by ID, and a `call` by its position. For
+//! other kinds, we only know which injections were applicable and whether the run counted any effect of their class.
 
 use litemap::LiteMap;
 use simulator::{ClientOf, CutId, FaultAction, FaultClass, Process, SkipReason, World};
@@ -24,6 +24,8 @@ pub enum EffectEvidence {
     AtOnce,
     /// The cut, hold or impairment with this ID hit a message.
     Link(CutId),
+    /// The fault has struck a call.
+    Strike,
     /// The run counted a fault of one of these classes.
     Class(&'static [FaultClass]),
 }
@@ -32,6 +34,7 @@ impl EffectEvidence {
     /// Returns the evidence required for `action`.
     pub fn of(action: &FaultAction) -> Self {
         match (action.link_id(), action.describe().evidence) {
+            _ if matches!(action, FaultAction::AwaitCall(_)) => Self::Strike,
             (Some(id), _) => Self::Link(id),
             (None, []) => Self::AtOnce,
             (None, classes) => Self::Class(classes),
@@ -71,6 +74,7 @@ impl FaultEffects {
             had[*fault] |= match shows_as {
                 EffectEvidence::AtOnce => true,
                 EffectEvidence::Link(id) => world.is_effective(*id),
+                EffectEvidence::Strike => world.call_faults().has_struck(*fault),
                 EffectEvidence::Class(classes) => classes.iter().any(|class| world.exposure().count(*class) > 0),
             };
         }

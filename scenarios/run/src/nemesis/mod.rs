@@ -18,6 +18,7 @@ mod process;
 mod shape;
 mod stop;
 mod trigger;
+mod unmatched;
 mod until;
 
 pub(crate) use cues::{CueWatcher, Sign};
@@ -25,6 +26,7 @@ pub(crate) use disk::find_aims;
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub(crate) use leader::LeaderGuess;
 pub use trigger::{PendingAction, Triggers};
+pub use unmatched::explain_unmatched;
 
 use checker::internal::sort;
 use lasting::Lasting;

@@ -37,6 +37,7 @@ impl Planner<'_> {
                 lasts,
             } => {
                 let order = CallOrder {
+                    fault: self.origin.unwrap_or_default(),
                     pattern: CallPattern {
                         from: from.map(str::to_owned),
                         to: to.map(str::to_owned),

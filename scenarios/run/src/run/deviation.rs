@@ -1,13 +1,13 @@
 //! The scripted events of a run that did not happen once and at their time, each with the reason.
 //!
-//! A scripted event is a fault or an operator's command to which the scenario gives a fixed time.
+//! A scripted event is a fault or an operator's command to which the scenario gives a fixed time, or a fault `call`.
 //!
 //! A crash is skipped if its node is down or `max_down` is reached, and a pause or a freeze if its node already has
 //! one. A disk stall or a drift replaces an earlier one. A command is retried until it is acknowledged or the faults
 //! end. A fault without a `target` may hit a spare that has not joined. It then has no effect, and is not reported.
 
 use super::Run;
-use crate::nemesis::{EffectEvidence, FaultOrigin};
+use crate::nemesis::{EffectEvidence, FaultOrigin, explain_unmatched};
 use crate::system::Runnable;
 use serde::Serialize;
 use simulator::{Duration, NodeId, SkipReason};
@@ -37,9 +37,8 @@ impl<S: Runnable> Run<'_, S> {
     pub(super) fn list_deviations(&self) -> Vec<Deviation> {
         let mut deviations = Vec::new();
         for index in 0..self.scenario.faults.len() {
-            if let Some(deviation) = self.find_skips(index).or_else(|| self.find_shortfall(index)) {
-                deviations.push(deviation);
-            }
+            let deviation = self.find_skips(index).or_else(|| self.find_shortfall(index));
+            deviations.extend(deviation.or_else(|| self.find_unmatched(index)));
         }
         // Each scripted command has an operator of its own, in the scenario's order.
         let operators = self
@@ -155,6 +154,7 @@ impl<S: Runnable> Run<'_, S> {
             // Applying such an action is its effect.
             EffectEvidence::AtOnce => false,
             EffectEvidence::Link(id) => !self.world.is_effective(id),
+            EffectEvidence::Strike => !self.world.call_faults().has_struck(index),
             EffectEvidence::Class(classes) => classes.iter().all(|class| self.world.exposure().count(*class) == 0),
         };
         let outcome = match fault.kind {
@@ -182,6 +182,28 @@ impl<S: Runnable> Run<'_, S> {
             path: format!("fault.{index}"),
             event: format!("{} at {}", fault.kind.name(), Duration(ns)),
             outcome,
+        })
+    }
+
+    /// Returns the deviation of the fault number `index` if it has waited for a call until the faults ended.
+    fn find_unmatched(&self, index: usize) -> Option<Deviation> {
+        let fault = &self.scenario.faults[index];
+        let calls = self.world.call_faults();
+        let since = calls.orders.iter().find(|it| it.order.fault == index)?.since;
+        if calls.has_struck(index) || self.world.now() < self.faults_end || fault.fires == Fires::Off {
+            return None;
+        }
+        let event = match since.0 {
+            0 => "call".to_owned(),
+            ns => format!("call from {} on", Duration(ns)),
+        };
+        Some(Deviation {
+            path: format!("fault.{index}"),
+            event,
+            outcome: format!(
+                "never struck: {}",
+                explain_unmatched(&fault.kind, &self.count_activity())?
+            ),
         })
     }
 }

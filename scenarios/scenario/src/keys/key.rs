@@ -6,7 +6,7 @@ use crate::keys::form::{Accepts, Form, SchemaKey, count_form, quantity_form};
 use crate::keys::pass::{Keys, Pass};
 use crate::spec::range::{Choice, DurationRange, NO_TIME, OffsetRange};
 use crate::spec::rate::{Expected, read_expected};
-use crate::syntax::document::TomlNode;
+use crate::syntax::document::{TomlNode, TomlValue};
 use crate::syntax::error::{Result, SourceMark};
 use crate::syntax::quantity::{self, DURATION, Family, RATIO, SIZE};
 use crate::syntax::section::ReadValue;
@@ -217,7 +217,13 @@ impl Key<'_, '_> {
         match self.pass() {
             Pass::Read => {
                 *field = self.read(default, &|node, path| {
-                    let word = value::text(node, path, &format!("\"{}\"", names[0]))?;
+                    let word = match node.value {
+                        // A word such as a status of HTTP needs no quotes.
+                        TomlValue::Integer(number) if names.iter().any(|name| name.parse::<u32>().is_ok()) => {
+                            &number.to_string()
+                        }
+                        _ => value::text(node, path, &format!("\"{}\"", names[0]))?,
+                    };
                     match names.iter().find(|name| **name == word) {
                         Some(name) => Ok(*name),
                         None => Err(unknown_word(node.mark, path, word, names)),

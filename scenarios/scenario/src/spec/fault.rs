@@ -213,7 +213,11 @@ impl FaultKind {
 
     /// Returns whether the fault ends processes and starts them again.
     pub fn restarts_nodes(&self) -> bool {
-        matches!(self.describe().hazard, Some(Hazard::Restart | Hazard::Wipe))
+        match self {
+            // Without `do`, it keeps to the system's claims by itself.
+            Self::Call { effect, .. } => effect.is_some_and(simulator::internal::call::CallEffect::kills),
+            _ => matches!(self.describe().hazard, Some(Hazard::Restart | Hazard::Wipe)),
+        }
     }
 
     /// Returns whether the fault breaks any bound on the drift of clocks.

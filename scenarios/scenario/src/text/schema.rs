@@ -21,7 +21,15 @@ impl Form {
     fn schema(&self) -> Value {
         match self {
             Self::Text => json!({ "type": "string" }),
-            Self::Word(words) => json!({ "enum": words }),
+            Self::Word(words) => {
+                let mut values = Vec::from_iter(words.iter().map(|word| Value::from(*word)));
+                values.extend(
+                    words
+                        .iter()
+                        .filter_map(|word| word.parse::<u32>().ok().map(Value::from)),
+                );
+                json!({ "enum": values })
+            }
             Self::WordOr(words, example) => {
                 json!({ "type": "string", "description": self.described(), "examples": words.iter().chain([example]).collect::<Vec<_>>() })
             }

@@ -2,11 +2,13 @@
 //!
 //! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
-use super::{Row, place};
+use super::{Row, place, strikes};
 use crate::chronicle::{Chronicle, Event};
 use crate::lookup::LookupMap;
 use serde_json::Value;
+use simulator::internal::call::CallEffect;
 use simulator::{Duration, Endpoint, HoldFilter, Impairment, Latency, TraceEvent};
+use squall_base::names::CALL_STRUCK;
 use squall_base::ranges::ranged;
 
 /// The interval during which a fault is active.
@@ -118,7 +120,8 @@ fn read_id(event: &Event) -> u64 {
 
 /// Returns whether an event is an action of the fault plan that took place. Those at time 0 only set the world up.
 fn is_fault_action(event: &Event) -> bool {
-    event.t > 0 && event.kind != "skip" && event.cause().is_none() && event.fields.text("action").is_some()
+    let is_idle = matches!(&*event.kind, "skip" | strikes::AWAIT_CALL);
+    event.t > 0 && !is_idle && event.cause().is_none() && event.fields.text("action").is_some()
 }
 
 /// Returns all faults, ordered by start, by pairing the events that begin and end them.
@@ -154,6 +157,11 @@ pub fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
             bands.push(begin_band(chronicle, &event.restore(), row));
         } else if event.kind == HOLD_THREAD {
             bands.push(span_thread_hold(chronicle, event, row));
+        } else if let Some(effect) = strikes::read_effect(event) {
+            // A power cut has the band of its crash.
+            if effect != CallEffect::PowerCut {
+                bands.push(span_strike(chronicle, event, row));
+            }
         } else if ended.is_none() && is_fault_action(event) {
             // Any other fault, such as the jump of a clock, is over at once.
             bands.push(Band {
@@ -182,6 +190,15 @@ fn span_thread_hold(chronicle: &Chronicle, hold: &Event, row: Row) -> Band {
     band
 }
 
+fn span_strike(chronicle: &Chronicle, strike: &Event, row: Row) -> Band {
+    let mut band = begin_band(chronicle, &strike.restore(), row);
+    if let Some((end, at)) = strikes::find_end(chronicle, row) {
+        band.end = Some(end);
+        band.to = at;
+    }
+    band
+}
+
 /// Ends the bands with these `indices` by the event in `row`, whose time is `at`.
 fn end_bands(bands: &mut [Band], indices: &[usize], row: Row, at: u64) {
     for &index in indices {
@@ -206,6 +223,7 @@ fn begin_band(chronicle: &Chronicle, event: &TraceEvent, row: Row) -> Band {
         "clock" => (describe_clock(event), own_lane),
         STOP => (describe_stop(event), own_lane),
         HOLD_THREAD => (format!("{} thread held", name_node(event)), own_lane),
+        CALL_STRUCK => (describe_strike(event), own_lane),
         kind @ ("crash" | "pause") => (format!("{} {kind}", name_node(event)), own_lane),
         kind => {
             let action = event.fields.get("action").and_then(Value::as_str).unwrap_or(kind);
@@ -249,6 +267,12 @@ fn describe_stop(event: &TraceEvent) -> String {
         _ => "stopped",
     };
     format!("{} {} {what}", name_node(event), name_stopped(event).join(", "))
+}
+
+fn describe_strike(event: &TraceEvent) -> String {
+    let place = place(event).map_or_else(String::new, |place| place.to_string());
+    let [effect, call] = ["do", "call"].map(|field| event.fields.text(field).unwrap_or_default());
+    format!("{place} {effect} at `{call}`")
 }
 
 /// Describes the jump of a clock, or the change of its rate.

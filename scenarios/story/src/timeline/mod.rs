@@ -9,6 +9,7 @@ pub mod first_schema;
 pub mod operations;
 mod shown;
 pub mod state;
+pub(crate) mod strikes;
 
 pub use crate::chronicle::basics::{Row, cut_short, place, seconds};
 

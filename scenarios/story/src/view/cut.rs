@@ -77,7 +77,8 @@ fn flag_kept(important: &[bool], end: Row, stretch: usize) -> Vec<bool> {
 
 /// Flags the events that are kept however far they are from the failure.
 fn flag_important(contents: &Contents<'_>) -> Vec<bool> {
-    const KINDS: [&str; 21] = [
+    const KINDS: [&str; 22] = [
+        squall_base::names::CALL_STRUCK,
         "squall:hold-thread",
         "thread-held",
         "squall:stop",

@@ -17,7 +17,8 @@ pub(super) const DETAIL_MAX: usize = 16 << 10;
 const NAMES_MAX: usize = 1000;
 
 /// The event fields that hold nanoseconds, as (kind, field).
-const TIMES: [(&str, &str); 7] = [
+const TIMES: [(&str, &str); 8] = [
+    (squall_base::names::CALL_STRUCK, "nanoseconds"),
     ("violation", "at"),
     ("timer", "local"),
     ("crash", "restart_after"),

@@ -33,11 +33,19 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Kills a process whose armed crash has fired. This runs before any other event.
     #[cold]
-    pub(in crate::world) fn cut_power(&mut self, FiredCrash { node, restart_after }: FiredCrash) -> Step {
+    pub(in crate::world) fn cut_power(&mut self, crash: FiredCrash) -> Step {
+        let FiredCrash {
+            node, restart_after, ..
+        } = crash;
+        let (action, ending) = if crash.is_strike {
+            ("call", Ending::Decided { keeps_cache: false })
+        } else {
+            ("crash-at-disk", Ending::Crash)
+        };
         self.kernel.exposure.add(FaultClass::Crash);
         self.fold(Entry::PowerCut, Some(node));
-        let fields = || object(&[("action", &"crash-at-disk"), ("restart_after", &restart_after)]);
-        let step = self.stop(node, Ending::Crash, restart_after, fields);
+        let fields = || object(&[("action", &action), ("restart_after", &restart_after)]);
+        let step = self.stop(node, ending, restart_after, fields);
         self.kernel.current = 0;
         step
     }

@@ -160,8 +160,8 @@ impl Writer<'_> {
     fn write_fault(&mut self) -> Part {
         let of_faults = self.generator.keys.iter().filter_map(SchemaKey::of_fault);
         let kinds: Vec<&str> = of_faults
-            // Only a system file has processes to stop, and threads to hold.
-            .filter(|(kind, key)| *key == "kind" && !["stop", "hold-thread"].contains(kind))
+            // Only a system file has processes to stop, threads to hold and calls to strike.
+            .filter(|(kind, key)| *key == "kind" && !["stop", "hold-thread", "call"].contains(kind))
             .map(|(kind, _)| kind)
             .collect();
         let kind = self.pick(&kinds);

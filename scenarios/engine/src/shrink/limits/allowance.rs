@@ -85,6 +85,8 @@ impl Allowance {
 /// Returns the longest time for which a fault is sure to be allowed.
 fn find_length_max(fault: &Fault) -> u64 {
     match fault.kind.lasts() {
+        // The host draws the length, and no edit changes that of a strike.
+        Some(lasts) if lasts.max_ns == 0 && matches!(fault.kind, FaultKind::Call { .. }) => u64::MAX,
         // How soon the situation that ends it is reached depends on the code.
         Some(lasts) if fault.until.is_none() => lasts.max_ns,
         _ => 0,

@@ -7,7 +7,7 @@
 
 use super::count_most_down;
 use crate::shrink::change::MILLISECOND;
-use crate::shrink::periods::Period;
+use crate::shrink::periods::{KILL_AT_CALL, Period};
 
 /// A rolling restart waits no longer for a server to get ready.
 const RECOVERY_MAX: u64 = 15_000 * MILLISECOND;
@@ -50,7 +50,9 @@ impl OutageLimit {
 
 /// Returns the most nodes that are down, have a stopped process or recover from either, at one time.
 fn count_most_out(periods: &[Period], recovery: u64) -> u16 {
-    let outages = periods.iter().filter(|period| period.is_down || period.sort == "stop");
+    let outages = periods
+        .iter()
+        .filter(|period| period.is_down || matches!(period.sort, "stop" | KILL_AT_CALL));
     let lengthened = outages.map(|period| Period {
         until: period.until.saturating_add(recovery),
         is_down: true,

@@ -124,6 +124,8 @@ pub(in crate::shrink) fn aimed_excerpts(evidence: &Evidence<'_>) -> Vec<Edit> {
         return Vec::new();
     }
     episodes.retain(|episode| episode.time.start + measure_wait(evidence, &episode.periods[0]) >= call.from);
+    // A strike at a call needs no aiming.
+    episodes.retain(|episode| !episode.periods[0].is_strike());
     let scenario = &evidence.capsule.scenario;
     let latency = scenario.network.client_latency.min_ns;
     let sync = scenario.disk.sync.max_ns;
@@ -209,7 +211,7 @@ fn list_excerpts(evidence: &Evidence<'_>) -> Vec<Excerpt> {
 }
 
 /// Returns the positions of the episodes, the likeliest cause of the failure first.
-fn rank_suspects(capsule: &Capsule, episodes: &[Episode], named: &[Call]) -> Vec<usize> {
+pub(super) fn rank_suspects(capsule: &Capsule, episodes: &[Episode], named: &[Call]) -> Vec<usize> {
     // Without any clue, the latest come first: a failure mostly shows soon after its cause.
     let mut nearest = Vec::from_iter((0..episodes.len()).rev());
     sort::by_any_key(&mut nearest, |index| measure_distance(&episodes[*index], named));

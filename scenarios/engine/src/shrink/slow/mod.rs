@@ -11,6 +11,7 @@
 //! |---|---|
 //! | `stretches`, `timeline` | keeping only some faults, operations and stretches of time |
 //! | `episodes` | a few faults with their operations, moved to the start |
+//! | `strikes` | a few strikes at calls, which wait from the start |
 //! | `holds`, `noise`, `operations`, `time` | the edits that remove those in place |
 
 pub(super) mod episodes;
@@ -18,6 +19,7 @@ pub(super) mod holds;
 pub(super) mod noise;
 pub(super) mod operations;
 mod stretches;
+pub(super) mod strikes;
 pub(super) mod time;
 mod timeline;
 

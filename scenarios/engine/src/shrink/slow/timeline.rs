@@ -4,8 +4,8 @@ use super::holds;
 use super::stretches::Stretches;
 use crate::capsule::{Capsule, ends_a_fault};
 use crate::shrink::change::{CHAOS_MIN, MILLISECOND};
-use crate::shrink::periods::{Period, find_end, list_periods};
-use simulator::Duration;
+use crate::shrink::periods::{Period, find_end, find_onset, list_periods};
+use simulator::{Duration, FaultAction};
 use squall_run::timetable::Call;
 
 /// Removes the faults that are not `kept`, with the actions that end them.
@@ -58,7 +58,11 @@ pub(super) fn keep_time(capsule: &mut Capsule, stretches: &Stretches, calls: &[C
     keep_operations(capsule, &kept);
     for fault in &mut capsule.run_plan.faults {
         let from = fault.at.0;
+        let onset = find_onset(fault);
         fault.at.0 = stretches.map(from);
+        if let FaultAction::Call(strike) = &mut fault.action {
+            strike.waited.0 = stretches.map(onset) - fault.at.0;
+        }
         if let Some(span) = fault.action.length_mut() {
             let moved = stretches.map(from.saturating_add(span.0)) - fault.at.0;
             span.0 = span.0.min(moved.max(MILLISECOND));

@@ -153,6 +153,7 @@ impl Info {
             client_connections: system.has_client_connections,
             has_files: system.traits.has_files,
             processes: system.traits.processes,
+            drivers: system.traits.drivers,
         };
         let mut scenarios = Vec::new();
         for (name, text) in list_scenarios(system) {

@@ -1,6 +1,6 @@
 //! Reads, writes and documents the keys that the description of a kind lists, each by its syntax.
 
-use crate::keys::fault::call::{declare_effect, declare_selector};
+use crate::keys::fault::call::{check_call, declare_effect, declare_selector};
 use crate::keys::fault::hold_thread::declare_thread;
 use crate::keys::fault::impair::{declare_impaired, declare_impairment};
 use crate::keys::fault::shared::{declare_target, declare_targets, declare_victims};
@@ -47,6 +47,7 @@ pub(super) fn declare_fields(keys: &mut Keys<'_>, kind: &mut FaultKind, when: Wh
             is_around_observed: true,
             ..
         } => check_around_observed(&section, &split, when),
+        FaultKind::Call { .. } => check_call(&section, *kind, &scenario.known),
         _ => Ok(()),
     }
 }

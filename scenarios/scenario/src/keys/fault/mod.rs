@@ -45,7 +45,7 @@ pub(crate) fn is_common(key: &str) -> bool {
 /// Declares all keys of a fault. It must be able to fire before `end_ns`.
 pub(crate) fn declare_fault(keys: &mut Keys<'_>, fault: &mut Fault, scenario: &Scenario, end_ns: u64) -> Result<()> {
     declare_kind(keys, &mut fault.kind, scenario)?;
-    declare_schedule(keys, &mut fault.when, &scenario.known, end_ns)?;
+    declare_schedule(keys, fault, &scenario.known, end_ns)?;
     declare_fields(keys, &mut fault.kind, fault.when, scenario)?;
     if let Some(section) = keys.reading()
         && fault.kind.target() == Some(Target::Observed)
@@ -140,8 +140,8 @@ pub(crate) fn describe_fault(kind: &FaultKind, scenario: &Scenario) -> Vec<Descr
     let mut fault = Fault::new(BLANK_AT, *kind);
     Keys::describe(&format!("fault.{}.", kind.name()), &mut |keys| {
         declare_fault(keys, &mut fault, scenario, u64::MAX)?;
-        for when in &mut [BLANK_EVERY, BLANK_WHEN] {
-            declare_schedule(keys, when, &scenario.known, u64::MAX)?;
+        for when in [BLANK_EVERY, BLANK_WHEN] {
+            declare_schedule(keys, &mut Fault::new(when, *kind), &scenario.known, u64::MAX)?;
         }
         Ok(())
     })

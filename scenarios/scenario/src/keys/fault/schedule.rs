@@ -1,9 +1,10 @@
 //! The keys that say when a fault fires (once, repeatedly or on a situation), and the situation that ends it.
 
+use crate::keys::fault::call::find_awaited_request;
 use crate::keys::pass::{Keys, Pass};
 use crate::keys::time::{in_time, soon};
 use crate::spec::cue::Cue;
-use crate::spec::fault::{Fault, Trigger, When};
+use crate::spec::fault::{Fault, FaultKind, Trigger, When};
 use crate::spec::known::KnownNames;
 use crate::spec::range::NO_TIME;
 use crate::syntax::error::{ReadError, Result, SourceMark};
@@ -24,11 +25,11 @@ pub(super) const BLANK_WHEN: When = When::Reached(Trigger {
 });
 
 /// Declares the keys of one schedule. The fault must be able to fire before `end_ns`.
-pub(super) fn declare_schedule(keys: &mut Keys<'_>, when: &mut When, known: &KnownNames, end_ns: u64) -> Result<()> {
+pub(super) fn declare_schedule(keys: &mut Keys<'_>, fault: &mut Fault, known: &KnownNames, end_ns: u64) -> Result<()> {
     if let Some(section) = keys.reading() {
-        *when = choose_schedule(&section)?;
+        fault.when = choose_schedule(&section, &fault.kind)?;
     }
-    match when {
+    match &mut fault.when {
         When::At { ns } => keys
             .key(
                 "at",
@@ -45,7 +46,7 @@ pub(super) fn declare_schedule(keys: &mut Keys<'_>, when: &mut When, known: &Kno
             .durations(pause, NO_TIME, MILLISECOND..=HOUR)?,
         When::Reached(trigger) => return declare_trigger(keys, trigger, known, end_ns),
     }
-    check_start(keys, *when, end_ns)
+    check_start(keys, fault.when, end_ns)
 }
 
 fn declare_trigger(keys: &mut Keys<'_>, trigger: &mut Trigger, known: &KnownNames, end_ns: u64) -> Result<()> {
@@ -73,7 +74,7 @@ fn declare_trigger(keys: &mut Keys<'_>, trigger: &mut Trigger, known: &KnownName
 }
 
 /// Returns the blank schedule for the one of `at`, `every` and `when` that a fault must have.
-fn choose_schedule(section: &Section<'_>) -> Result<When> {
+fn choose_schedule(section: &Section<'_>, kind: &FaultKind) -> Result<When> {
     if section.get("when").is_some() {
         if let Some(other) = ["at", "every"].into_iter().find(|key| section.get(key).is_some()) {
             return Err(ReadError::unfit(
@@ -108,6 +109,8 @@ fn choose_schedule(section: &Section<'_>) -> Result<When> {
             ),
             "keep `at` for a fault that fires once, or `every` for one that repeats",
         )),
+        // The call itself says when, so the fault waits for it from the start.
+        (None, None) if matches!(kind, FaultKind::Call { .. }) => Ok(BLANK_AT),
         (None, None) => Err(section.missing(
             "every",
             "every = \"2s..4s\" to fire repeatedly, at = \"3s\" for once, or when = \"leader-elected\" for each time",
@@ -213,5 +216,8 @@ fn find_awaited(mark: SourceMark, path: &str, word: &str, known: &KnownNames) ->
         names = Cue::list(known).map(Cue::name).collect();
     }
     let found = names.iter().copied().find(|name| *name == word);
-    found.ok_or_else(|| unknown_word(mark, path, word, &names))
+    found.ok_or_else(|| {
+        let of_request = find_awaited_request(mark, path, word, known, &names);
+        of_request.unwrap_or_else(|| unknown_word(mark, path, word, &names))
+    })
 }

@@ -47,6 +47,7 @@ pub(super) const KNOWN: KnownNames = KnownNames {
     client_connections: false,
     has_files: false,
     processes: None,
+    drivers: &[],
     properties: &["election-safety", "log-matching", "linearizable"],
     fault_classes: &[
         "loss",

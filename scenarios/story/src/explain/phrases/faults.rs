@@ -3,6 +3,7 @@
 use super::{FOREVER, span, text};
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::faults::{HOLD_THREAD, STOP, describe_hold, describe_impairment, label, name_stopped};
+use crate::timeline::strikes::AWAIT_CALL;
 use serde_json::Value;
 use simulator::TraceEvent;
 use squall_base::names::FUNCTION_ENTERED;
@@ -27,6 +28,7 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
             text(event, "process"),
             text(event, "function")
         ),
+        AWAIT_CALL => "a fault begins to wait for its call".to_owned(),
         "squall:stops-end" => "is told to start its stopped processes".to_owned(),
         "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),

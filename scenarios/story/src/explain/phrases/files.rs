@@ -13,7 +13,7 @@ const LISTED_MAX: usize = 10;
 const CHANGES_MANY: usize = 6;
 
 /// Shows a path, in quotes unless it is sure to read as one word.
-fn show_path(path: &str) -> String {
+pub(crate) fn show_path(path: &str) -> String {
     let left_out = path.chars().count().saturating_sub(PATH_MAX);
     let end: String = path.chars().skip(left_out).collect();
     let cut = if left_out > 0 { "…" } else { "" };

@@ -10,7 +10,7 @@ mod messages;
 mod services;
 
 pub(crate) use faults::{describe_disk_fault, rate};
-pub(crate) use files::{list_distinct, mention_zeros, name_file};
+pub(crate) use files::{list_distinct, mention_zeros, name_file, show_path};
 pub(crate) use messages::{SERIALS, name_message, name_type};
 pub(crate) use services::is_reply_of_service;
 

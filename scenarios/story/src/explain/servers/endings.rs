@@ -2,8 +2,8 @@
 
 use crate::explain::past::Past;
 use crate::explain::phrases;
-use crate::timeline::Row;
 use crate::timeline::faults::STOP;
+use crate::timeline::{Row, strikes};
 
 /// Returns the end of the faults, if it has come within `planned` nanoseconds after an event.
 pub(super) fn find_early_heal(past: Past<'_>, row: Row, planned: u64) -> Option<Row> {
@@ -33,7 +33,7 @@ pub(super) fn mention_end(past: Past<'_>, end: Row) -> &'static str {
     }
 }
 
-/// Returns the last crash or stop of the node at which the failure has happened, such as one that panics.
+/// Returns the last crash, stop or kill of the node at which the failure has happened, such as one that panics.
 pub(super) fn find_own_crash(past: Past<'_>) -> Option<Row> {
     let failure = past.scene.steps.root(past.focus);
     let node = past.node_of(failure)?;
@@ -43,7 +43,8 @@ pub(super) fn find_own_crash(past: Past<'_>) -> Option<Row> {
     if !past.is_failure() || !has_died {
         return None;
     }
-    (0..failure).rfind(|row| matches!(&*past.event(*row).kind, "crash" | STOP) && past.node_of(*row) == Some(node))
+    let is_outage = |row: Row| matches!(&*past.event(row).kind, "crash" | STOP) || strikes::is_kill(past.event(row));
+    (0..failure).rfind(|row| is_outage(*row) && past.node_of(*row) == Some(node))
 }
 
 /// Returns the state of a node for the table, if its machine is up but a process of it has ended and not started again.

@@ -1,14 +1,14 @@
 //! Tells the faults that real servers have met, the ends and starts of their processes, and their changes of roles.
 
 use super::holds::{self, HELD, OVERTAKES};
-use super::{DELAY, ESSENTIAL, FAULT, Fact, ROLE, Teller, deed, endings};
+use super::{DELAY, ESSENTIAL, FAULT, Fact, ROLE, Teller, crashes, deed, endings};
 use crate::explain::past::Past;
 use crate::explain::phrases;
 use crate::lookup::LookupMap;
-use crate::timeline::Row;
 use crate::timeline::faults::{self, Band};
+use crate::timeline::{Row, strikes};
 use checker::internal::sort;
-use squall_base::names::{DISTURBANCE, FUNCTION_ENTERED};
+use squall_base::names::{CALL_STRUCK, DISTURBANCE, FUNCTION_ENTERED};
 
 /// The kinds of events that rank with faults.
 const TROUBLES: [&str; 12] = [
@@ -27,6 +27,8 @@ const TROUBLES: [&str; 12] = [
 ];
 /// How much a trouble ranks behind for each nearer one with the same words, as in a loop of restarts.
 const REPEATED: u32 = 10;
+/// Up to this many strikes at calls are all leads, since a script has asked for them or shrinking has left them.
+const LEADING_STRIKES_MAX: usize = 3;
 
 pub(super) fn add_faults(teller: &mut Teller<'_>) {
     let past = teller.past;
@@ -49,14 +51,15 @@ pub(super) fn add_faults(teller: &mut Teller<'_>) {
     });
     let nearest = bands.iter().find(|band| !is_of_clients(past, band));
     let start_of_nearest = nearest.map(|band| band.from).filter(|_| teller.has_evidence);
+    let leading_strikes = list_leading_strikes(teller, &bands);
     let mut rank = FAULT;
     for band in bands {
         // A partition comes with a cut for each client, and these must not push out the faults of nodes.
         let is_of_clients = is_of_clients(past, &band);
-        let is_own_crash = Some(band.row) == teller.own_crash;
+        let is_cause = Some(band.row) == teller.own_crash || leading_strikes.contains(&band.row);
         let own = match band.row {
             // The table of the nodes names what is still in force, so the reader will look for its beginning.
-            _ if is_own_crash || band.is_in_force(past.focus) => ESSENTIAL,
+            _ if is_cause || band.is_in_force(past.focus) => ESSENTIAL,
             _ if is_of_clients => rank + DELAY,
             // What a crash has lost may be missed much later.
             row if has_lost_data(past, row) => rank.min(FAULT + rank / 4),
@@ -69,10 +72,14 @@ pub(super) fn add_faults(teller: &mut Teller<'_>) {
         };
         teller.facts.push(Fact {
             rank: own,
-            is_lead: is_own_crash || teller.has_evidence && rank == FAULT && !is_of_clients,
+            is_lead: is_cause || teller.has_evidence && rank == FAULT && !is_of_clients,
             ..deed(band.row, describe(past, band.row, &band))
         });
-        let end = band.end.filter(|end| *end != band.row && *end <= past.focus);
+        // Of the strikes, only a kill ends with an event of its own.
+        let has_own_end = band.kind != CALL_STRUCK || strikes::is_kill(past.event(band.row));
+        let end = band
+            .end
+            .filter(|end| has_own_end && *end != band.row && *end <= past.focus);
         for row in end.into_iter().chain(find_function_entry(past, band.row)) {
             teller.facts.push(Fact {
                 rank: own,
@@ -88,15 +95,23 @@ pub(super) fn add_faults(teller: &mut Teller<'_>) {
     }
 }
 
-fn is_in_force(teller: &Teller<'_>, band: &Band) -> bool {
-    teller.moments.iter().any(|time| (band.from..=band.to).contains(time))
+/// Returns the events of the strikes at calls that lead the story.
+fn list_leading_strikes(teller: &Teller<'_>, bands: &[Band]) -> Vec<Row> {
+    let timeline = teller.past.scene.timeline;
+    let is_strike = |band: &&Band| {
+        band.kind == CALL_STRUCK || band.kind == "crash" && strikes::find_power_cut(timeline, band.row).is_some()
+    };
+    let rows = Vec::from_iter(bands.iter().filter(is_strike).map(|band| band.row));
+    if rows.len() <= LEADING_STRIKES_MAX {
+        return rows;
+    }
+    // A process that dies has most likely died of its last strike, which may be an error and no kill.
+    let last = rows.into_iter().max();
+    Vec::from_iter(last.filter(|last| teller.own_crash.is_some_and(|crash| crash < *last)))
 }
 
-fn is_crash_at_disk(past: Past<'_>, row: Row) -> bool {
-    past.event(row)
-        .fields
-        .text("action")
-        .is_some_and(|it| it == "crash-at-disk")
+fn is_in_force(teller: &Teller<'_>, band: &Band) -> bool {
+    teller.moments.iter().any(|time| (band.from..=band.to).contains(time))
 }
 
 fn has_lost_data(past: Past<'_>, row: Row) -> bool {
@@ -105,7 +120,8 @@ fn has_lost_data(past: Past<'_>, row: Row) -> bool {
 }
 
 fn is_of_clients(past: Past<'_>, band: &Band) -> bool {
-    !band.lanes.is_empty() && band.lanes.iter().all(|lane| !past.nodes().contains(lane))
+    // A strike is told where it has its effect, which may be at a client.
+    band.kind != CALL_STRUCK && !band.lanes.is_empty() && band.lanes.iter().all(|lane| !past.nodes().contains(lane))
 }
 
 /// Returns the entry of a situation's function at which the fault in `row` has struck, if there is one.
@@ -119,16 +135,7 @@ fn find_function_entry(past: Past<'_>, row: Row) -> Option<Row> {
 fn describe(past: Past<'_>, row: Row, band: &Band) -> String {
     let steps = &past.scene.steps;
     match &*past.event(row).kind {
-        "crash" => {
-            let when = if is_crash_at_disk(past, row) {
-                " during a disk operation"
-            } else {
-                ""
-            };
-            let effects = steps.effects(row);
-            let colon = if effects.is_empty() { "" } else { ": " };
-            format!("its machine crashes{when}{colon}{}", effects.join(", and "))
-        }
+        "crash" => crashes::describe(past, row),
         // It has had files since before the trace began.
         "restart" => "restarts from its files".to_owned(),
         "cut" if row == band.row => format!("the network is cut {}", faults::name_cut(past.scene.timeline, row)),
@@ -170,7 +177,7 @@ pub(super) fn add_events(teller: &mut Teller<'_>, evidence: &[Row]) {
                 teller.facts.push(teller.describe_event(row));
             }
             kind if TROUBLES.contains(&kind) => troubles.push(teller.describe_event(row)),
-            "busy-ends" | HELD | OVERTAKES => {}
+            "busy-ends" | HELD | OVERTAKES | CALL_STRUCK => {}
             _ if event.is_own() && event.fields.text(DISTURBANCE).is_some() => delays.push(row),
             _ => {}
         }
@@ -227,9 +234,9 @@ fn is_end_at_sigkill(past: Past<'_>, row: Row) -> bool {
     let mut at_once = (0..row).rev().map(|it| past.event(it)).take_while(|it| it.t == end.t);
     end.kind == "process-ends"
         && at_once.any(|stop| {
-            stop.kind == faults::STOP
-                && stop.node == end.node
+            let is_sigkill = stop.kind == faults::STOP
                 && stop.fields.value("child").is_none()
-                && stop.fields.text("signal").is_some_and(|signal| signal == "KILL")
+                && stop.fields.text("signal").is_some_and(|signal| signal == "KILL");
+            stop.node == end.node && (is_sigkill || strikes::is_kill(stop))
         })
 }

@@ -9,6 +9,7 @@
 //! | `traffic`, `clues` | the requests with their answers, and the words of the failure |
 //! | `requests`, `quotes` | which requests matter, and their sentences |
 //! | `repeats` | what a failing program has received twice |
+//! | `crashes` | the sentence for a crash |
 //! | `endings` | faults that were cut short, and processes that are gone |
 //! | `operations`, `faults`, `holds`, `connections`, `lines` | the facts of each other sort |
 //!
@@ -26,6 +27,7 @@
 
 mod clues;
 mod connections;
+mod crashes;
 mod endings;
 mod faults;
 mod holds;

@@ -1,8 +1,8 @@
 // Draws faults as bands above the lanes: individually labelled if they all fit, otherwise one row per kind.
 
 const FAULT_ROW = 15, FAULT_TRACKS = 6;
-const BAND_COLOUR = { cut: "cut", crash: "dim", "squall:stop": "dim", pause: "accent", "squall:hold-thread": "accent", network: "cut", clock: "dim" };
-const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["stops", "squall:stop"], ["pauses", "pause"], ["other faults", ""]];
+const BAND_COLOUR = { cut: "cut", crash: "dim", "squall:stop": "dim", pause: "accent", "squall:hold-thread": "accent", "call-struck": "fail", network: "cut", clock: "dim" };
+const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["stops", "squall:stop"], ["pauses", "pause"], ["calls", "call-struck"], ["other faults", ""]];
 const bandRow = (band) => { const row = BAND_ROWS.findIndex(([, kind]) => kind === band.kind); return row < 0 ? BAND_ROWS.length - 1 : row; };
 
 /** The side of a cut's label that has only clients, as `describe_cut` in `timeline/faults.rs` writes it. */

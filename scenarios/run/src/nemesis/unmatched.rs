@@ -1,0 +1,63 @@
+//! Says why a fault `call` has struck nothing, and names the calls that it may have meant.
+
+use crate::run::activity::{Activity, Counter};
+use checker::internal::sort;
+use squall_base::plain;
+use squall_scenario::scenario::FaultKind;
+use std::cmp::Reverse;
+
+const NEAREST_MAX: usize = 3;
+
+/// Describes a fault `call` that has struck none of the calls in `counts`. Returns `None` for any other kind.
+pub fn explain_unmatched(kind: &FaultKind, counts: &Activity) -> Option<String> {
+    let FaultKind::Call {
+        from,
+        to,
+        path,
+        text,
+        effect,
+        ..
+    } = *kind
+    else {
+        return None;
+    };
+    let mut names = Vec::from_iter(Counter::CallMade.list(counts).map(|(name, _)| name));
+    if names.is_empty() {
+        return Some("no program used a file or a connection during the faults".to_owned());
+    }
+    let mut keys = Vec::new();
+    let mut parts = Vec::new();
+    for (key, part) in [("from", from), ("to", to), ("path", path), ("match", text)] {
+        keys.extend(part.map(|part| format!("{key} = {part:?}")));
+        parts.extend(part);
+    }
+    sort::by_any_key(&mut names, |name| (Reverse(measure_likeness(&parts, name)), name.len()));
+    let nearest = Vec::from_iter(
+        names
+            .iter()
+            .take(NEAREST_MAX)
+            .map(|name| format!("`{}`", plain::line(name))),
+    );
+    let with = if keys.is_empty() { "" } else { " with " };
+    let effect = effect.map_or_else(|| "a fault".to_owned(), |effect| format!("`{}`", effect.name()));
+    Some(format!(
+        "while it waited, no call{with}{} was made that can get {effect}. The nearest calls: {}",
+        keys.join(", "),
+        nearest.join(", ")
+    ))
+}
+
+/// Counts the pairs of adjacent letters in `parts` that a name has too. An edit distance would not do, since a pattern
+/// is only a part of a name.
+fn measure_likeness(parts: &[&str], name: &str) -> usize {
+    let name = name.to_lowercase();
+    let mut count = 0;
+    for part in parts {
+        let part = part.to_lowercase();
+        let pairs = part.as_bytes().windows(2);
+        count += pairs
+            .filter(|pair| name.as_bytes().windows(2).any(|own| own == *pair))
+            .count();
+    }
+    count
+}
