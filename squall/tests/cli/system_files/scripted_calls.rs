@@ -132,7 +132,7 @@ fn a_fault_that_can_never_match_is_refused() {
         ("path = 'log', do = 503", "is for requests, but `path` selects files"),
         ("from = 'apy'", "did you mean `api`"),
         ("to = 'gatway'", "did you mean `gateway`"),
-        ("from = 'client'", "`fault.0.from` cannot be `client`"),
+        ("from = 'client'", "`fault.0.from` cannot be \"client\""),
         ("from = 'wait', do = 'kill'", "struck only on its way to a server"),
         (
             "from = 'wait', path = 'log'",
@@ -140,13 +140,13 @@ fn a_fault_that_can_never_match_is_refused() {
         ),
         ("to = 'wait', do = 'kill-callee'", "a test or a client is never killed"),
         ("match = ' '", "`fault.0.match` is empty"),
-        ("do = 502", "`fault.0.do` cannot be `502`"),
+        ("do = 502", "`fault.0.do` cannot be \"502\""),
         ("until = 'node:restarted'", "cannot end a fault of kind \"call\""),
         ("when = 'sent:POST /sms'", "kind = \"call\" with match = \"POST /sms\""),
     ] {
         script(&lab, "1s", &[keys]);
         lab.squall("run script.toml --seed 0")
-            .assert_ends(2, &["script.toml:4:", error]);
+            .assert_ends(3, &["script.toml:4:", error]);
     }
 }
 
@@ -191,7 +191,7 @@ fn twenty_strikes_shrink_to_one_that_outlives_a_change_of_timing() {
         &[noise, "match = 'truncate state', do = 'kill', at = '7s'"],
     );
     let found = lab.squall("run script.toml --seed 0 --capsule found.json");
-    found.assert_ends(100, &["the state is empty"]);
+    found.assert_ends(101, &["the state is empty"]);
     assert!(lab.read("found.json").matches("\"do\"").count() > 20);
 
     lab.squall("shrink found.json -j1 --attempts 4 -o small.json")
@@ -226,7 +226,7 @@ fn a_power_cut_is_told_once_and_a_kill_at_a_disk_operation_names_it() {
     lab.write("kills.toml", kills);
     describe(&lab, "rewrite 0 in-place");
     let found = lab.squall("run kills.toml --seed 0 --trace kill.jsonl");
-    found.assert_ends(100, &["the state is empty"]);
+    found.assert_ends(101, &["the state is empty"]);
     let story = lab.squall("explain kill.jsonl").words();
     assert!(
         story.contains("is killed after it has truncated state") && !story.contains("keeps its power"),
