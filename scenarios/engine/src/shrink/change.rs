@@ -69,6 +69,18 @@ fn find_end_of_strikes(capsule: &Capsule) -> u64 {
     last.map_or(0, |last| last.saturating_add(last / 2 + STRIKE_SLACK))
 }
 
+/// Returns whether a recorded run leaves enough time for its strikes, which may have hit later than an edit guessed.
+/// If it has failed within its fault phase, that can still be lengthened, up to `chaos_max`.
+pub(super) fn leave_time_for_strikes(capsule: &mut Capsule, chaos_max: u64) -> bool {
+    let least = find_end_of_strikes(capsule).min(chaos_max);
+    let time = &mut capsule.scenario.time;
+    if capsule.outcome.end <= time.chaos_ns {
+        time.chaos_ns = time.chaos_ns.max(least);
+    }
+    // No guess is exact, so a little less will do.
+    time.chaos_ns >= least / 8 * 7
+}
+
 /// Returns a time shortly after the end of the run.
 pub(super) fn end_of(capsule: &Capsule) -> u64 {
     (capsule.outcome.end / MILLISECOND + 2) * MILLISECOND

@@ -6,7 +6,7 @@
 //! Every candidate runs from the start. Going on from a copy of an earlier run would gain little: the slow systems are
 //! programs, which cannot be copied in the middle of a run, and the edits that gain most change the beginning.
 
-use super::change::{end_of, trim_fault_phase};
+use super::change::{end_of, leave_time_for_strikes, trim_fault_phase};
 use super::cost::{self, Measure};
 use super::limits::Limits;
 use crate::capsule::{Capsule, Marks, Recorded, ScheduledFault, Size, space_marks};
@@ -121,7 +121,7 @@ pub(super) struct Jury {
 
 impl Jury {
     /// Returns the candidate's recorded run if it is acceptable. The run stops once it cannot beat the cost. `known`
-    /// is a scenario that is known to read back from its file.
+    /// is the scenario of the capsule that it was made from, which reads back from its file.
     pub(super) fn judge(&self, attempt: Attempt, known: &Scenario) -> Option<FailingRun> {
         let mut variant = attempt.variant;
         let cost_to_beat = attempt.cost_to_beat;
@@ -140,6 +140,9 @@ impl Jury {
         };
         let mut run = evaluate(variant, Some(limit)).ok()?;
         trim_fault_phase(&mut run.capsule);
+        if !leave_time_for_strikes(&mut run.capsule, known.time.chaos_ns) {
+            return None;
+        }
         // Some timers of a run are a share of `time.settle`.
         run.is_exact &= !self.limits.keep_deadline(&mut run.capsule);
         let capsule = &run.capsule;

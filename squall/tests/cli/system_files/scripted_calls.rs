@@ -205,7 +205,7 @@ fn twenty_strikes_shrink_to_one_that_outlives_a_change_of_timing() {
     assert!(story.contains(lead) && !story.contains("signal 9"), "{story}");
     assert!(story.split(' ').all(|word| !word.starts_with("7.")), "{story}");
 
-    describe(&lab, "rewrite 0.23 in-place");
+    describe(&lab, "rewrite 0.31 in-place");
     assert!(lab.squall("replay small.json").words().contains("the state is empty"));
     describe(&lab, "rewrite 0.1 safely");
     assert!(lab.squall("replay small.json").words().contains("PASS"));
