@@ -12,7 +12,7 @@ use crate::shrink::periods::Period;
 use checker::internal::sort;
 use simulator::FaultAction;
 
-/// So many strikes are tried alone, and half as many together with those before them.
+/// So many strikes are tried alone, and fewer together with their neighbours.
 const SUSPECTS_MAX: usize = 12;
 const CHAIN_LENGTHS: [usize; 3] = [1, 2, 4];
 /// The time that a run gets beyond the recorded waits of its strikes, in nanoseconds.
@@ -28,9 +28,18 @@ pub(in crate::shrink) fn sooner_strikes(evidence: &Evidence<'_>) -> Vec<Edit> {
     let suspects = rank_suspects(evidence.capsule, &episodes, &evidence.list_named());
     let mut chains: Vec<(usize, &[Episode])> = Vec::new();
     for (rank, &suspect) in suspects.iter().enumerate() {
-        for length in CHAIN_LENGTHS {
-            if length <= suspect + 1 && (rank + 1) * length <= SUSPECTS_MAX {
-                chains.push(((rank + 1) * length * length, &episodes[suspect + 1 - length..=suspect]));
+        for length in CHAIN_LENGTHS
+            .into_iter()
+            .filter(|length| (rank + 1) * length <= SUSPECTS_MAX)
+        {
+            // A kill leads to the calls of a recovery, and so to the strike after it. Or the suspect is that strike.
+            let firsts = [Some(suspect), (suspect + 1).checked_sub(length).filter(|_| length > 1)];
+            for chain in firsts
+                .into_iter()
+                .flatten()
+                .filter_map(|it| episodes.get(it..it + length))
+            {
+                chains.push(((rank + 1) * length, chain));
             }
         }
     }
