@@ -107,6 +107,8 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.must_survive_any_disk = true;
     traits.has_logs = true;
     traits.processes = Some(list_processes(file).leak());
+    let tests = file.tests.iter().map(|test| test.name.as_str());
+    traits.drivers = Vec::from_iter(tests.chain(file.client.as_ref().map(|_| "client"))).leak();
     traits.has_work_of_fixed_length = file.tests.iter().any(|it| it.phase == Phase::Faults && !it.repeats);
     traits.can_be_dumped = true;
     traits

@@ -24,6 +24,12 @@ impl Calls {
         let now = occasion.now;
         let setup = occasion.setup;
         let node = call.caller.at.node();
+        // No fault begins once a majority is healed.
+        let end = setup
+            .scenario
+            .majority_healed_ns()
+            .unwrap_or(setup.scenario.time.chaos_ns);
+        let time_left = end.checked_sub(now.0)?;
         let (faults, _) = occasion.context.call_faults();
         let name = crate::secrets::mask(&self.table[row].name).into_owned();
         let (effect, lasts) = match take_planned(faults, &name, node, now) {
@@ -33,7 +39,7 @@ impl Calls {
                 let (standing, effect) = self.follow_orders(&mut faults.orders, call, row, now, setup)?;
                 standing.has_struck = true;
                 let stream = &mut Stream::new(standing.order.seed, "call-lengths", faults.struck.len() as u64);
-                let lasts = standing.order.lasts.filter(|_| has_length(effect));
+                let lasts = standing.order.lasts.filter(|_| effect.has_length());
                 (
                     effect,
                     lasts.unwrap_or_else(|| draw_length(effect, &setup.scenario, setup.file.nodes, stream)),
@@ -47,6 +53,7 @@ impl Calls {
             skip: occurrence.skip,
             effect,
             lasts,
+            waited: now.since(occurrence.since),
         };
         let outcome = format!("{}: {}", strike.call, effect.name());
         faults.struck.push(PlannedFault {
@@ -55,7 +62,7 @@ impl Calls {
         });
         occasion.context.digest_outcome(&outcome);
         // Nothing else would end a hold or a delay when the faults end.
-        let lasts = Duration(lasts.0.min(setup.scenario.time.chaos_ns - now.0));
+        let lasts = Duration(lasts.0.min(time_left));
         Some(Choice { row, effect, lasts })
     }
 
@@ -76,7 +83,7 @@ impl Calls {
             // A fault that repeats may have fired several times since the last such call. It still strikes only one.
             let (order, since) = (orders[first].order.clone(), ..=now);
             for other in orders.iter_mut().filter(|it| since.contains(&it.since)) {
-                other.has_struck |= other.order.pattern == order.pattern && other.order.effect == order.effect;
+                other.has_struck |= other.order.fault == order.fault;
             }
             return Some((&mut orders[first], order.effect?));
         }
@@ -109,10 +116,6 @@ fn take_planned(faults: &mut CallFaults, name: &str, node: Option<NodeId>, now: 
         }
     }
     Some(faults.waiting.remove(due?).1)
-}
-
-fn has_length(effect: CallEffect) -> bool {
-    effect.kills() || matches!(effect, CallEffect::Hold | CallEffect::Delay | CallEffect::LateReply)
 }
 
 fn draw_length(effect: CallEffect, scenario: &Scenario, nodes: u16, stream: &mut Stream) -> Duration {

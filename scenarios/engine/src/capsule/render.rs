@@ -2,6 +2,7 @@
 //! is escaped in comments, which a control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
+use simulator::internal::call::Strike;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Stop, Target, Time};
 use squall_base::{plain, program};
 use squall_run::run::{RunOptions, guarded};
@@ -74,6 +75,7 @@ fn sections(capsule: &Capsule) -> String {
         // An action becomes a comment if no `[[fault]]` can express it, or if one would be too late to fire.
         let section = match fault.action {
             FaultAction::Stop(stop) => describe_stop(stop, &capsule.scenario, lasts),
+            FaultAction::Call(ref strike) => Some(describe_strike(strike)),
             _ => section(&fault.action, lasts),
         };
         match section.filter(|_| fault.at.0 < faults_end_ns) {
@@ -185,6 +187,20 @@ fn describe_stop(stop: Stop, scenario: &Scenario, until: impl FnOnce() -> Durati
     Some(format!(
         "kind = \"stop\"\ntarget = {target}\nsignal = {signal}\nfor = \"{lasts}\"\n"
     ))
+}
+
+/// As [`section`], for a strike. A pattern may be the whole name of a call, but it cannot name a node.
+fn describe_strike(strike: &Strike) -> String {
+    let mut keys = format!(
+        "# {}\nkind = \"call\"\nmatch = {}\ndo = \"{}\"\n",
+        plain::line(&strike.to_string()),
+        serde_json::json!(strike.call),
+        strike.effect.name()
+    );
+    if strike.effect.has_length() {
+        let _ = writeln!(keys, "for = \"{}\"", strike.lasts);
+    }
+    keys
 }
 
 /// Returns the keys of a `[[fault]]` that impairs links in this way.

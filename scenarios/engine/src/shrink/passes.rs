@@ -117,6 +117,7 @@ pub(super) const BEFORE_STALL: &[Pass] = &[
 
 /// The passes that come first for a run of real servers, which takes a second where others take a millisecond.
 pub(super) const BEFORE_SLOW: &[Pass] = &[
+    slow_own("strikes", slow::strikes::sooner_strikes, 16),
     slow_own("episodes", slow::episodes::steady_excerpts, 12),
     slow_own("episodes", slow::episodes::aimed_excerpts, 5),
     slow_own("noise", slow::noise::less_noise, 6).demanding(Demand::Slack(100)),

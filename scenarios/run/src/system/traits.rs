@@ -39,6 +39,8 @@ pub struct Traits {
     pub has_logs: bool,
     /// The processes on its nodes, if those are whole machines. Its signatures then name one.
     pub processes: Option<&'static [HostedProcess]>,
+    /// The names of the programs that drive those processes: its tests, and `client` if it has one.
+    pub drivers: &'static [&'static str],
     /// Whether `replay --dump` can write out the files and the memory of its nodes.
     pub can_be_dumped: bool,
     /// Whether it has a test that starts with the faults, and takes its own time however soon they end.
@@ -69,6 +71,7 @@ impl Traits {
         must_survive_any_disk: false,
         has_logs: false,
         processes: None,
+        drivers: &[],
         can_be_dumped: false,
         has_work_of_fixed_length: false,
     };

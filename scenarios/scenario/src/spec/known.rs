@@ -40,6 +40,8 @@ pub struct KnownNames {
     /// The processes of a system file, in the order by which stored runs name them. `None` if each node is one state
     /// machine or program.
     pub processes: Option<&'static [HostedProcess]>,
+    /// The names of a system file's other programs: its tests, and `client` if it has one.
+    pub drivers: &'static [&'static str],
 }
 
 /// The keys of `[cluster]` that every system has.
@@ -67,6 +69,7 @@ impl KnownNames {
             client_connections: true,
             has_files: false,
             processes: None,
+            drivers: &[],
         }
     }
 

@@ -36,6 +36,7 @@ mod portable;
 mod processes;
 mod races;
 mod requests;
+mod scripted_calls;
 mod sharing;
 mod shrinking;
 mod stops;
