@@ -6,11 +6,11 @@
 //! Every candidate runs from the start. Going on from a copy of an earlier run would gain little: the slow systems are
 //! programs, which cannot be copied in the middle of a run, and the edits that gain most change the beginning.
 
-use super::change::{end_of, trim_fault_phase};
+use super::change::{end_of, leave_time_for_strikes, trim_fault_phase};
 use super::cost::{self, Measure};
 use super::limits::Limits;
-use crate::capsule::{Capsule, Marks, Recorded, Size, space_marks};
-use simulator::DecisionSource;
+use crate::capsule::{Capsule, Marks, Recorded, ScheduledFault, Size, space_marks};
+use simulator::{DecisionSource, FaultAction};
 use squall_run::run::{RunOptions, SizeLimit};
 use squall_run::timetable::Timetable;
 use squall_scenario::scenario::{self, Scenario};
@@ -92,8 +92,10 @@ pub(super) fn evaluate(variant: Variant, limit: Option<SizeLimit>) -> Result<Fai
     };
     let end = report.end.0.min(variant.capsule.scenario.time.chaos_ns);
     let due = variant.capsule.run_plan.faults.iter().filter(|fault| fault.at.0 <= end);
+    // A strike is no event, so it does not matter from when it has waited.
+    let is_event = |fault: &&ScheduledFault| !matches!(fault.action, FaultAction::Call(_));
     Ok(FailingRun {
-        is_exact: due.eq(&run_plan.faults),
+        is_exact: due.filter(is_event).eq(run_plan.faults.iter().filter(is_event)),
         timetable: Arc::new(std::mem::take(&mut report.timetable)),
         capsule: Capsule {
             run_plan: *run_plan,
@@ -119,7 +121,7 @@ pub(super) struct Jury {
 
 impl Jury {
     /// Returns the candidate's recorded run if it is acceptable. The run stops once it cannot beat the cost. `known`
-    /// is a scenario that is known to read back from its file.
+    /// is the scenario of the capsule that it was made from, which reads back from its file.
     pub(super) fn judge(&self, attempt: Attempt, known: &Scenario) -> Option<FailingRun> {
         let mut variant = attempt.variant;
         let cost_to_beat = attempt.cost_to_beat;
@@ -138,6 +140,9 @@ impl Jury {
         };
         let mut run = evaluate(variant, Some(limit)).ok()?;
         trim_fault_phase(&mut run.capsule);
+        if !leave_time_for_strikes(&mut run.capsule, known.time.chaos_ns) {
+            return None;
+        }
         // Some timers of a run are a share of `time.settle`.
         run.is_exact &= !self.limits.keep_deadline(&mut run.capsule);
         let capsule = &run.capsule;
