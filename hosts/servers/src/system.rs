@@ -5,6 +5,7 @@ use crate::file::{self, File, Phase};
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
+use crate::scenarios::plan;
 use crate::variants::{Variant, Variants};
 use crate::{binding, dump, scenarios, secrets, settings};
 use squall_hosting::endings::KEEPS_RUNNING;
@@ -23,7 +24,7 @@ use squall_scenario::scenario::{self, HostedProcess, Scenario};
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// About how many runs a default sweep makes. For a small cluster that takes minutes.
+/// About how many runs a sweep of chosen scenarios makes by default. For a small cluster that takes minutes.
 const RUNS: u64 = 100;
 /// Real servers wait long before they reconnect. A run ends as soon as they have, so a generous limit costs nothing.
 const CATCH_UP: Duration = Duration::from_millis(30_000);
@@ -66,6 +67,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
             shape: describe_shape(file),
             traits: Box::leak(Box::new(traits)),
             scenarios: variants.given.catalogue.fitted.clone(),
+            shares: plan::list_shares(file, &variants.given.catalogue).leak(),
             settings: settings::list().leak(),
             message_kinds: &squall_net::packet::KINDS,
             sometimes: file.list_situations().leak(),
@@ -91,10 +93,7 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.declaration = Some(declaration);
     traits.default_runs = Some(RUNS);
     traits.has_real_servers = true;
-    if file.processes.iter().any(|process| process.is_dependency) {
-        // It is an application. One seed of each scenario takes minutes, and these are the faults that it meets most.
-        traits.early_scenarios = &["kills", "deploys"];
-    }
+    traits.early_scenarios = plan::choose_opening(file);
     // The file states its election timeout, and each probe of real servers would take many seconds.
     traits.is_pace_probed = false;
     traits.is_in_rust = false;
@@ -160,11 +159,8 @@ the usual causes:
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        let Variant { file, catalogue, .. } = self.variants.of(scenario);
-        if scenario.name == "races" && file.forbids_holds() {
-            return false;
-        }
-        !catalogue.unclaimed.contains(&scenario.name.as_str())
+        let left_out = &self.variants.of(scenario).catalogue.left_out;
+        !left_out.contains(&scenario.name.as_str())
     }
 
     /// The nodes may run different programs, so none can be lost for good. A swarm's restarts may cut the power, so

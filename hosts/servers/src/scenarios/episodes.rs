@@ -134,6 +134,8 @@ impl Episodes<'_> {
         length
     }
 
+    /// `calls` crashes a server at each kind of disk operation, but never among other faults. The runs that have found
+    /// InfluxDB's dropped series (`swarm` 3) and DuckDB's lost commits (`failing-disks` 2) have these episodes.
     fn add_to_lone_server(&mut self, at: u64) -> u64 {
         if !self.may_restart() || self.stream.below(4) == 0 {
             return self.add_long_stall(at, Target::Any);
@@ -228,7 +230,8 @@ impl Episodes<'_> {
         }
     }
 
-    /// Crashes nodes at a disk operation soon after a situation, and again while they recover.
+    /// Crashes nodes at a disk operation soon after a situation, and again while they recover. The run that finds
+    /// etcd's crash at the arrival of a snapshot (`pauses` 2) has no other crashes.
     pub(super) fn aim_crashes(&mut self) {
         let situations = self.file.list_situations();
         let never = &self.scenario.expect.never;
@@ -264,21 +267,6 @@ impl Episodes<'_> {
         let at = self.scenario.time.chaos_ns.saturating_sub(2 * MILLISECOND);
         for node in 0..self.file.nodes {
             self.add_stop(Group::LastRestart, at, Target::Node(node.into()), exactly(MILLISECOND));
-        }
-    }
-
-    /// Puts one stop of each process in the place of the scenario's own faults.
-    pub(super) fn stop_each_process(&mut self) {
-        self.scenario.faults.clear();
-        let interval = self.scenario.time.chaos_ns / (self.file.processes.len() as u64 + 1);
-        for (number, process) in (1..).zip(&self.file.processes) {
-            let mut target = Signalling::new(Target::Any, StopSignal::Term);
-            target.process = Some(&process.name);
-            self.add(
-                Group::Plain,
-                round(number * interval),
-                stop(target, OUTAGE_SHORT, Some(1)),
-            );
         }
     }
 

@@ -29,8 +29,11 @@ const SOAK_LENGTH: u64 = 65 * SECOND;
 /// The longest sync of a busy server.
 const BUSY_SYNC_MAX: u64 = 80 * MILLISECOND;
 const BUSY_PARTIAL_IO: u64 = 500_000;
-/// The chance of a reset each time that TCP sends again, if links are late and lose nothing.
+/// The chance of a reset each time that TCP sends again, if links are late and lose nothing. Connections then
+/// outlast an episode, as in the runs that find the bugs of etcd's lock, Sentinel and Consul.
 const RARE_RESETS: u64 = 2_000;
+/// About how many restarts a swarm's own faults may cause in one run.
+const RESTARTS_MAX: u64 = 20;
 
 pub(crate) struct Mixer {
     file: &'static File,
@@ -88,6 +91,10 @@ impl Mix<'_> {
             if Shape::of(self.seed) == Shape::Patient && self.has_own_faults() {
                 let turn = self.seed / SHAPES;
                 self.open_episodes().stop_in_background(turn);
+                // The drawn victims of `kills` and `deploys` may leave a process out, and such a run restarts all.
+                if turn % SOAK_EVERY == 1 {
+                    self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
+                }
             }
             return;
         }
@@ -97,6 +104,9 @@ impl Mix<'_> {
             self.keep_outage_single();
         }
         self.add_soak();
+        if self.given.swarm.is_some() {
+            self.limit_restarts();
+        }
         // A lone server gets many runs, so each scenario first runs as it is written, which gives the simplest story.
         // The first seeds of `kills` and `deploys` have long outages for the timers of an application, which no other
         // fault must cut short. A cluster that only serves a client would be idle in those.
@@ -104,9 +114,6 @@ impl Mix<'_> {
         let is_of_stops = (has_timers || self.file.has_upgrade()) && [KILLS.0, DEPLOYS.0].contains(&name);
         if !is_cluster && self.seed == 0 || is_of_stops && self.seed < STOPS_SHAPES {
             return;
-        }
-        if self.drawn.faults.iter().any(is_full_disk) && self.has_own_faults() && self.has_share("full-disks", 1, 4) {
-            return self.keep_only_full_disks();
         }
         if is_cluster && name == RACES.0 {
             self.make_dense(ELECTIONS_WITHOUT);
@@ -168,23 +175,17 @@ impl Mix<'_> {
         }
     }
 
-    /// Lets a few runs go on for over a minute after their last restart. A default sweep has at least three seeds of
-    /// each scenario, and so one such run after each kind of restart.
+    /// Lets a few runs go on for over a minute after their last restart. A default sweep has one such run after each
+    /// kind of restart.
     fn add_soak(&mut self) {
-        let is_deploy = self.given.name == DEPLOYS.0;
         let turn = match self.given.name.as_str() {
             name if name == KILLS.0 => 0,
             "crashes" => 1,
-            _ if is_deploy => 2,
+            name if name == DEPLOYS.0 => 2,
             _ => return,
         };
-        if self.seed % SOAK_EVERY != turn {
-            return;
-        }
-        self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
-        // Drawn victims may leave a process out.
-        if is_deploy && self.file.processes.len() > 1 && !self.file.has_upgrade() && self.has_own_faults() {
-            self.open_episodes().stop_each_process();
+        if self.seed % SOAK_EVERY == turn {
+            self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
         }
     }
 
@@ -211,11 +212,29 @@ impl Mix<'_> {
         self.given.faults == self.builtin.faults
     }
 
-    /// Leaves only the full disks. The restart after any other fault would cure a server that has not got over one.
-    fn keep_only_full_disks(&mut self) {
-        self.drawn.retain_faults(|_, fault| is_full_disk(fault));
-        if self.is_free("disk.error", |it| it.disk.error_ppm) {
-            self.drawn.disk.error_ppm = 0;
+    /// Makes a swarm's restarts rarer, if it has drawn too many. Each costs a real server up to seconds of CPU time.
+    fn limit_restarts(&mut self) {
+        let chaos = self.drawn.time.chaos_ns;
+        let nodes = u64::from(self.file.nodes);
+        let faults = self.drawn.faults.iter();
+        let restarts: u64 = faults.map(|fault| estimate_restarts(fault, chaos, nodes)).sum();
+        if restarts <= RESTARTS_MAX {
+            return;
+        }
+        for (index, fault) in self.drawn.faults.iter_mut().enumerate() {
+            let is_free = |key: &str| !is_overridden(self.given, &format!("fault.{index}.{key}"));
+            match &mut fault.when {
+                _ if !fault.kind.restarts_nodes() => {}
+                When::Every(every) if is_free("every") => {
+                    // The fault must still strike.
+                    let longest = (every.max_ns * restarts / RESTARTS_MAX).min(chaos / 2);
+                    *every = stretch(*every, longest.max(every.max_ns));
+                }
+                When::Reached(trigger) if is_free("limit") => {
+                    trigger.limit = (u64::from(trigger.limit) * RESTARTS_MAX).div_ceil(restarts) as u32;
+                }
+                _ => {}
+            }
         }
     }
 
@@ -290,8 +309,18 @@ impl Mix<'_> {
     }
 }
 
-fn is_full_disk(fault: &Fault) -> bool {
-    matches!(fault.kind, FaultKind::DiskFull { .. })
+/// Returns about how many times a fault restarts a node, in a fault phase of the length `chaos`.
+pub(super) fn estimate_restarts(fault: &Fault, chaos: u64, nodes: u64) -> u64 {
+    let strikes = match fault.when {
+        _ if !fault.kind.restarts_nodes() => 0,
+        When::Every(every) => 2 * chaos / (every.min_ns + every.max_ns).max(1),
+        When::Reached(trigger) => trigger.limit.into(),
+        When::At { .. } => 1,
+    };
+    match fault.kind {
+        FaultKind::PowerLoss { .. } | FaultKind::RollingRestart { .. } => strikes * nodes,
+        _ => strikes,
+    }
 }
 
 /// Counts a run that has had a busy server. The engine counts the added faults, by their effects.

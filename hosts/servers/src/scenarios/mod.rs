@@ -3,10 +3,11 @@
 //! They were written for nodes that elect a leader within 300 ms and answer in microseconds of real time. A real server
 //! notices no fault that short, and each of its requests costs milliseconds. So faults get longer with the file's
 //! `cluster.election`, and clients fewer and slower. The engine then fits the size of the cluster, and `mix` varies
-//! each run.
+//! each run. `plan` orders and weighs the scenarios of a default sweep.
 
 mod episodes;
 pub(crate) mod mix;
+pub(crate) mod plan;
 #[cfg(test)]
 mod tests;
 
@@ -51,13 +52,15 @@ const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../../scenarios/fi
 
 /// They need an operator's commands, or a promise that a system file cannot make.
 const UNFIT: [&str; 3] = ["steady", "steady-operator", "pairwise"];
+/// They depose leaders, and have nothing else that other scenarios lack.
+const ABOUT_LEADERS: [&str; 2] = ["rivals", LEADER_PAUSES.0];
 
 #[derive(Default)]
 pub(crate) struct Catalogue {
     /// The name and text of each scenario.
     pub fitted: Vec<(&'static str, &'static str)>,
-    /// Those of them that a default sweep leaves out, since `system.durable` does not cover their faults.
-    pub unclaimed: Vec<&'static str>,
+    /// Those of them that a default sweep leaves out. A user may still ask for them by name.
+    pub left_out: Vec<&'static str>,
 }
 
 /// The times of a system file, by which its scenarios are scaled.
@@ -136,10 +139,16 @@ pub(crate) fn fit(file: &File) -> Catalogue {
         if [KILLS.0, DEPLOYS.0].contains(&name) {
             fit_stops(&mut fitting, file, &pace);
             if name == KILLS.0 && !file.may_be_killed(durability) {
-                catalogue.unclaimed.push(name);
+                catalogue.left_out.push(name);
             }
             catalogue.fitted.push((name, fitting.write(&overrides).leak()));
             continue;
+        }
+        if name == RACES.0 && file.forbids_holds() || ABOUT_LEADERS.contains(&name) && !may_have_leader(file) {
+            catalogue.left_out.push(name);
+        }
+        if file.nodes == 1 && file.client.is_none() {
+            cut_off_tests(&mut fitting.scenario);
         }
         aim(&mut fitting.scenario, file);
         if name == SITUATIONS.0 {
@@ -148,7 +157,7 @@ pub(crate) fn fit(file: &File) -> Catalogue {
         let faults = &fitting.scenario.faults;
         if !faults.is_empty() && !faults.iter().any(|fault| is_claimed(fault, durability)) {
             // Nothing would be left of it. So it stays whole, for a user who asks for it by name.
-            catalogue.unclaimed.push(name);
+            catalogue.left_out.push(name);
         } else if durability < Durability::PowerCut {
             keep_to_claim(&mut fitting, durability);
         }
@@ -184,6 +193,26 @@ fn list_builtins(file: &File) -> Vec<(&'static str, &'static str)> {
         builtins.push(FIRST_BOOT);
     }
     builtins
+}
+
+/// A process on several nodes may have elections even if no pattern tells of them.
+fn may_have_leader(file: &File) -> bool {
+    let mut processes = file.processes.iter();
+    processes.any(|process| process.leader.is_some() || process.nodes.len() > 1)
+}
+
+/// Cuts the only node off in place of its clients. The engine removes `cut-clients` from a system that has only tests.
+fn cut_off_tests(scenario: &mut Scenario) {
+    for fault in &mut scenario.faults {
+        if let FaultKind::CutClients { lasts } = fault.kind {
+            fault.kind = FaultKind::Isolate {
+                target: Target::Any,
+                lasts,
+                clients: true,
+                keeps: 0,
+            };
+        }
+    }
 }
 
 /// Fits `kills` or `deploys`. Their times are those of libraries' timers, and do not depend on any election.

@@ -61,6 +61,53 @@ fn a_file_gets_only_the_scenarios_that_can_test_it() {
 }
 
 #[test]
+fn the_scenarios_about_leaders_are_left_out_where_there_is_none() {
+    let is_left_out = |process: &str| {
+        let catalogue = fit(&read_valid(&format!("{CLUSTER}{SERVER}{process}")));
+        ABOUT_LEADERS.map(|name| catalogue.left_out.contains(&name))
+    };
+    assert_eq!(is_left_out("nodes = ['n0']"), [true; 2]);
+    assert_eq!(is_left_out("nodes = ['n0']\nleader = 'leads'"), [false; 2]);
+    assert_eq!(is_left_out(""), [false; 2]);
+}
+
+#[test]
+fn calls_follow_calm_and_get_two_runs_in_five_and_a_whole_round() {
+    for (keys, process) in [
+        ("", ""),
+        (DURABLE, ""),
+        (CLUSTER, ""),
+        (CLUSTER, "[[process]]\nname = 'db'\ncommand = 'db'\ndependency = true"),
+    ] {
+        let file = read_valid(&format!("{keys}\n{SERVER}\n{process}"));
+        let catalogue = fit(&file);
+        let mut shares = plan::list_shares(&file, &catalogue);
+        shares.retain(|(name, _)| !catalogue.left_out.contains(name));
+        let runs: u32 = shares.iter().map(|(_, share)| share).sum();
+        let (_, calls) = shares.iter().find(|(name, _)| *name == "calls").unwrap();
+        assert!(*calls >= 24 && (38..=42).contains(&(100 * calls / runs)), "{shares:?}");
+
+        let opening = plan::choose_opening(&file);
+        assert_eq!(opening[..2], ["calm", "calls"]);
+        assert!(opening[..9].iter().filter(|name| **name == "calls").count() >= 3);
+        for name in opening.iter().filter(|name| **name != "situations") {
+            assert!(list_names(&catalogue).contains(name), "{name}");
+        }
+    }
+}
+
+#[test]
+fn a_swarm_restarts_a_server_some_twenty_times_at_most() {
+    let estimate = |mixed: &Scenario| -> u64 {
+        let own = &mixed.faults[..mixed.faults.len() - count_added(mixed)];
+        let restarts = own.iter().map(|it| mix::estimate_restarts(it, mixed.time.chaos_ns, 1));
+        restarts.sum()
+    };
+    let most = mix_seeds(DURABLE, "swarm", &[]).iter().map(estimate).max();
+    assert!((15..=25).contains(&most.unwrap()), "{most:?}");
+}
+
+#[test]
 fn a_single_server_is_not_promised_partial_reads() {
     assert_eq!(load(&fit_to(""), "calm").about, "Nothing goes wrong.");
 }
@@ -99,7 +146,7 @@ fn only_servers_that_claim_to_be_durable_are_restarted_among_other_faults() {
     assert_eq!(list_kinds(&load(&volatile, "failing-disks")), ["disk-stall"]);
     assert_eq!(load(&volatile, "storm").disk.lost_ppm, 500_000);
     assert_eq!(list_kinds(&load(&volatile, "crashes")), ["crash"]);
-    assert!(volatile.unclaimed.contains(&"crashes") && !volatile.unclaimed.contains(&"calm"));
+    assert!(volatile.left_out.contains(&"crashes") && !volatile.left_out.contains(&"calm"));
 }
 
 #[test]
@@ -295,7 +342,7 @@ fn the_scenarios_and_their_mix_keep_to_a_weaker_claim() {
             let catalogue = fit_to(&keys);
             let mut names = list_names(&catalogue);
             // Any server must come back in `kills`, and the claim of a swarm comes from the registered system.
-            names.retain(|name| !catalogue.unclaimed.contains(name) && !["kills", "deploys", "swarm"].contains(name));
+            names.retain(|name| !catalogue.left_out.contains(name) && !["kills", "deploys", "swarm"].contains(name));
             let mut restarts = 0;
             for mixed in names.iter().flat_map(|name| mix_seeds(&keys, name, &[])) {
                 let faults = mixed.faults.iter().enumerate();

@@ -1,6 +1,7 @@
 //! `squall sweep`: many seeds of many scenarios.
 
 mod failed;
+mod left_out;
 mod order;
 
 use crate::error::{CliError, Done};
@@ -18,7 +19,7 @@ use squall_engine::internal::judge::{Evidence, Judgement, Policy, judge, list_om
 use squall_report::sweep::circumstances::Circumstances;
 use squall_run::binding;
 use squall_run::run::find_own_workload;
-use squall_scenario::scenario::{FOR_ANY_SYSTEM, Scenario};
+use squall_scenario::scenario::Scenario;
 use squall_search::findings::{Findings, OUT_DEFAULT};
 use squall_search::shard::Shard;
 use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
@@ -62,7 +63,7 @@ pub(crate) struct SweepArgs {
     #[arg(long, value_name = "TAG", conflicts_with_all = ["resume", "failed"])]
     tag: Vec<String>,
     /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default without --time:
-    /// 0..1000; 100 runs in all for a system file; 2 to 20 seeds if a scenario is a Maelstrom test with a rate)
+    /// 0..1000; 60 to 130 runs in all for a system file; 2 to 20 seeds if a scenario is a Maelstrom test with a rate)
     #[arg(long, value_parser = parse::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
     /// Run only the K-th of N parts of the seeds (2/8), or use `auto` to ask the scheduler (Slurm, Kubernetes, GitLab
@@ -181,6 +182,13 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
             "--time was up before the first run began: nothing was tested".to_owned(),
         ));
     }
+    if report.skipped > 0 {
+        let skipped = counted(report.skipped, "run");
+        output::notice(
+            global,
+            &format_args!("skipped {skipped} of scenarios that kept repeating a failure"),
+        );
+    }
     let is_shard = header.whole.as_ref().is_some_and(|whole| *whole != header.seeds);
     let circumstances = Circumstances {
         // Without a journal, the header names no code.
@@ -271,26 +279,8 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
         let scenarios = counted(subjects.len() as u64, "scenario");
         output::notice(global, &format_args!("{} of {scenarios}", counted(runs, "run")));
     }
-    let mut unfit: Vec<&str> = FOR_ANY_SYSTEM.iter().map(|(name, _)| *name).collect();
-    unfit.retain(|name| system.scenario(name).is_err());
-    let mut unclaimed: Vec<&str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
-    unclaimed.retain(|name| subjects.iter().all(|subject| subject.name != *name));
-    let holding = unclaimed.extract_if(.., |name| *name == "races").collect();
-    let groups = [
-        ("`system.holds` is off", holding),
-        (
-            "they do not fit this system's nodes or clients, or need a system in Rust",
-            unfit,
-        ),
-        (
-            "`system.durable` does not claim that writes survive their faults",
-            unclaimed,
-        ),
-    ];
-    for (why, names) in groups {
-        if !names.is_empty() {
-            output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));
-        }
+    for (why, names) in left_out::list(system, subjects) {
+        output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));
     }
 }
 
@@ -305,7 +295,7 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
         global,
         &format_args!(
             "resumed after {}, {} failed",
-            counted(begun.runs(), "run"),
+            counted(begun.tallies().iter().map(|tally| tally.runs).sum(), "run"),
             grouped(begun.failed())
         ),
     );
@@ -364,13 +354,18 @@ fn header_from_args(
     if let Some(seeds) = &args.seeds {
         notice_single_seed(seeds, global);
     }
+    // Whoever chooses scenarios or seeds gets the same seeds of each.
+    let chooses_seeds = args.seeds.is_some() || args.shard.is_some() || journal.is_some();
+    let is_default = args.scenarios.is_empty() && args.tag.is_empty() && !chooses_seeds;
+    let opening = order::find_opening(&subjects);
+    let is_planned = is_default && !opening.is_empty();
     let seeds = args
         .seeds
         .clone()
         .or_else(|| journal.map(|header| header.seeds.clone()));
     let seeds = seeds.unwrap_or(Seeds::Range {
         first: 0,
-        count: if args.time.is_some() {
+        count: if args.time.is_some() || is_planned {
             u64::MAX
         } else {
             count_default_seeds(&subjects)
@@ -404,14 +399,10 @@ fn header_from_args(
     header.whole = whole;
     let conformance = journal.map(|header| header.conformance_every.unwrap_or(1));
     header.sample_conformance(&subjects, args.conformance.or(conformance))?;
-    // Whoever chooses scenarios or seeds gets the same seeds of each.
-    let is_only_timed =
-        args.scenarios.is_empty() && args.tag.is_empty() && args.seeds.is_none() && args.shard.is_none();
-    if is_only_timed && args.time.is_some() && journal.is_none() {
+    if is_planned {
+        header.plan_rounds(&subjects, opening, args.time.is_some());
+    } else if is_default && args.time.is_some() {
         header.share_by_yield(&subjects);
-    }
-    if is_only_timed && journal.is_none() {
-        header.begin_with_early_scenarios(&subjects);
     }
     // The header is the source of truth. Only the warnings come from the original files, whose locations they cite.
     let mut swept = header.subjects(global.system())?;

@@ -4,15 +4,13 @@
 //! ones that find most, and must differ from each other.
 
 use checker::internal::sort;
+use squall_run::binding::traits_of;
 use squall_run::run::find_sandbox;
 use squall_search::subject::Subject;
 
 /// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.
-const FIRST: [&str; 18] = [
+const FIRST: [&str; 15] = [
     "calm",
-    "kills",
-    "deploys",
-    "races",
     "crash-in-a-write",
     "broken-connections",
     "power-loss",
@@ -32,8 +30,14 @@ const FIRST: [&str; 18] = [
 /// Sorts the scenarios of a system whose nodes are programs, and leaves those of others alone.
 pub(super) fn sort_by_yield(subjects: &mut [Subject]) {
     if subjects.iter().all(|subject| find_sandbox(&subject.scenario).is_some()) {
-        sort_as(subjects, &FIRST);
+        sort_as(subjects, &[find_opening(subjects), &FIRST].concat());
     }
+}
+
+/// Returns the scenario of each of the first runs of a default sweep, if the system has an opinion on that.
+pub(super) fn find_opening(subjects: &[Subject]) -> &'static [&'static str] {
+    let traits = subjects.first().map(|subject| traits_of(subject.scenario.known.system));
+    traits.map_or(&[], |traits| traits.early_scenarios)
 }
 
 /// Sorts them as an earlier sweep has had them.

@@ -8,6 +8,7 @@
 
 use super::job_queue::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
+use super::rests::Rests;
 use super::schedule::{Job, Schedule};
 use super::{
     Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun, build_report,
@@ -40,6 +41,7 @@ const SAVE_INTERVAL_MAX: Duration = Duration::from_secs(5);
 pub(super) struct Fold<'a> {
     sweep: &'a Sweep<'a>,
     schedule: Schedule,
+    rests: Rests,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
     /// The next job to fold.
@@ -76,6 +78,7 @@ impl<'a> Fold<'a> {
         } = start;
         let mut fold = Self {
             sweep,
+            rests: Rests::restore(&schedule, tallies.len(), &sweep.seeds, next, &groups),
             schedule,
             tallies,
             reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
@@ -139,6 +142,7 @@ impl<'a> Fold<'a> {
             time: self.sweep.time,
             ..PoolOptions::new(interrupted)
         };
+        queue.announce_rests(self.rests.list_ends(self.next));
         let shared = Arc::clone(queue);
         let mut pool = WorkerPool::start(pool_options, move |worker| shared.work(worker));
         let mut next_long_runs_notice = TICK;
@@ -162,6 +166,7 @@ impl<'a> Fold<'a> {
             if self.is_over {
                 pool.stop();
             }
+            queue.announce_rests(self.rests.list_ends(self.next));
             // Tell the user now and then which runs the sweep is waiting for.
             if now >= next_long_runs_notice {
                 next_long_runs_notice = now + TICK;
@@ -176,8 +181,8 @@ impl<'a> Fold<'a> {
                 self.save_progress(observer);
             }
             observer.progress(&SweepProgress {
-                done: self.next,
-                total,
+                done: self.next - self.rests.skipped,
+                total: total.map(|total| total - self.rests.skipped),
                 failed: self.failed,
                 elapsed: watch.elapsed(),
             });
@@ -215,8 +220,15 @@ impl<'a> Fold<'a> {
             && let Some(outcome) = self.early.remove(&self.next)
         {
             self.arrived_at.remove(&self.next);
-            self.reported_early.remove(&self.next);
-            self.fold_one(self.next, outcome, observer);
+            let scenario = self.schedule.look_up(self.next).scenario;
+            let signature = outcome.failure.as_ref().map(|failure| failure.signature.as_str());
+            if self.rests.admit(self.next, scenario, signature) {
+                self.reported_early.remove(&self.next);
+                self.fold_one(self.next, outcome, observer);
+            } else {
+                // If the user has seen this run's failure, it stays among those that were reported out of order.
+                self.next += 1;
+            }
         }
     }
 
@@ -295,13 +307,15 @@ impl<'a> Fold<'a> {
         let mut beyond: Vec<Group> = self.reported_early.into_values().collect();
         beyond.retain(|group| !signatures.contains(&*group.failure.signature));
         // A sweep that only time limits has no planned number of runs, so it misses none.
-        let wanted = self.sweep.seeds.runs(self.sweep.scenarios.len()).unwrap_or(0);
+        let wanted = self.schedule.count_jobs(self.sweep).unwrap_or(0);
+        let wanted = wanted.saturating_sub(self.rests.skipped);
         let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
         let stopped_early = self.is_over || self.has_too_many_stuck;
         let has_timed_out = self.sweep.time.is_some() && !stopped_early && !interrupted;
         let out_of_time = if has_timed_out { wanted.saturating_sub(runs) } else { 0 };
         SweepReport {
             out_of_time,
+            skipped: self.rests.skipped,
             beyond,
             stopped_early,
             interrupted,

@@ -27,6 +27,8 @@ pub(super) struct JobQueue {
     spent_us: Vec<AtomicU64>,
     /// The jobs that ended out of order before the sweep was resumed, and need not run again.
     known: BTreeSet<u64>,
+    /// For each scenario, the job before which it is known to [rest](super::rests).
+    rests_until: Vec<AtomicU64>,
 }
 
 impl JobQueue {
@@ -45,11 +47,12 @@ impl JobQueue {
             isolation: sweep.isolation.cloned(),
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
             has_failure: AtomicBool::new(false),
-            total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
+            total: start.schedule.count_jobs(sweep).unwrap_or(u64::MAX),
             next: AtomicU64::new(start.next),
             owes_first_jobs: AtomicBool::new(has_time && !is_interrupted),
             spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
             known: start.early.keys().copied().collect(),
+            rests_until: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
         }
     }
 
@@ -58,6 +61,13 @@ impl JobQueue {
         self.is_isolating.store(true, Ordering::Relaxed);
         // This follows a stuck run, and the thread that takes over must not start a job after the time limit.
         self.owes_first_jobs.store(false, Ordering::Relaxed);
+    }
+
+    /// Tells the threads until which job each scenario rests.
+    pub(super) fn announce_rests(&self, ends: impl Iterator<Item = u64>) {
+        for (until, end) in self.rests_until.iter().zip(ends) {
+            until.store(end, Ordering::Relaxed);
+        }
     }
 
     /// The loop of one thread: takes the next job number, runs that job and sends its outcome, until no job is left or
@@ -71,10 +81,16 @@ impl JobQueue {
             if self.known.contains(&index) {
                 continue;
             }
-            owes_first_job = false;
             if index >= self.total {
                 return;
             }
+            let scenario = self.jobs.schedule.look_up(index).scenario;
+            // This only saves work. A thread that hears of a rest too late makes the run, and the fold drops it.
+            if index < self.rests_until[scenario].load(Ordering::Relaxed) {
+                worker.send((index, JobOutcome::default()));
+                continue;
+            }
+            owes_first_job = false;
             let watch = WallWatch::start();
             let outcome = worker.run_job(index, || match &mut isolated {
                 Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.run_job(index),
@@ -82,7 +98,6 @@ impl JobQueue {
             });
             // There is no outcome if the sweep has given up on this thread meanwhile.
             let Some(outcome) = outcome else { return };
-            let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
             if outcome.failure.is_some() {
                 self.has_failure.store(true, Ordering::Relaxed);

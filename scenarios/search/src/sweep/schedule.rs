@@ -2,7 +2,10 @@
 //!
 //! Jobs come in *rounds*. A scenario's *share* is the number of its *turns* in each round, which run consecutive seeds
 //! and are spread evenly over the round. With equal shares, the order is seed by seed through all scenarios.
+//!
+//! The default sweep of a system file has an *opening*: its system says which turns come first in a round.
 
+use super::Sweep;
 use squall_engine::checker::internal::sort;
 use squall_run::run::registry;
 use squall_run::system::SHARE_MAX;
@@ -11,7 +14,7 @@ use std::sync::Arc;
 
 /// How many seeds of an early scenario come first.
 #[cfg(any(test, feature = "cli"))]
-pub(crate) const EARLY_SEEDS: u64 = 3;
+const EARLY_SEEDS: u64 = 3;
 
 /// The order of all jobs. It is cheap to clone.
 #[derive(Clone, Debug)]
@@ -19,7 +22,11 @@ pub(crate) struct Schedule {
     /// The jobs of one round.
     turns: Arc<[Turn]>,
     /// The jobs of the first rounds, if they have another order.
-    opening: Arc<[Job]>,
+    first_jobs: Arc<[Job]>,
+    /// The number of turns in the opening.
+    opening: u64,
+    /// The number of all jobs, if the sweep's seeds do not decide that.
+    jobs: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +75,9 @@ impl Schedule {
         });
         Self {
             turns: turns.into(),
-            opening: Arc::default(),
+            first_jobs: Arc::default(),
+            opening: 0,
+            jobs: None,
         }
     }
 
@@ -84,27 +93,57 @@ impl Schedule {
         }
     }
 
-    /// Moves the first [`EARLY_SEEDS`] seeds of some scenarios to the front, behind the very first job. The sweep must
-    /// have at least as many seeds.
+    /// Begins each round with the next turn of each of these scenarios, and ends the sweep after `jobs` jobs.
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_opening(self, scenarios: &[usize], jobs: Option<u64>) -> Self {
+        let mut later = self.turns.to_vec();
+        let mut turns = Vec::new();
+        for scenario in scenarios {
+            if let Some(position) = later.iter().position(|turn| turn.scenario == *scenario) {
+                turns.push(later.remove(position));
+            }
+        }
+        let opening = turns.len() as u64;
+        turns.extend(later);
+        Self {
+            turns: turns.into(),
+            opening,
+            jobs,
+            ..self
+        }
+    }
+
+    /// Returns the first job after the opening, if there is an opening.
+    pub(super) fn find_end_of_opening(&self) -> Option<u64> {
+        (self.opening > 0).then_some(self.opening)
+    }
+
+    /// Returns the number of a sweep's jobs, or `None` if only time limits it.
+    pub(super) fn count_jobs(&self, sweep: &Sweep<'_>) -> Option<u64> {
+        self.jobs.or(sweep.seeds.runs(sweep.scenarios.len()))
+    }
+
+    /// Moves the first [`EARLY_SEEDS`] seeds of some scenarios to the front, behind the very first job. Only the
+    /// journals of earlier releases have this order.
     #[cfg(any(test, feature = "cli"))]
     pub(crate) fn with_early(self, scenarios: &[usize]) -> Self {
         if scenarios.is_empty() {
             return self;
         }
         let jobs = (0..EARLY_SEEDS * self.turns.len() as u64).map(|index| self.look_up(index));
-        let mut opening: Vec<Job> = jobs.collect();
+        let mut first_jobs: Vec<Job> = jobs.collect();
         let is_early = |job: &Job| job.seed_index < EARLY_SEEDS && scenarios.contains(&job.scenario);
         // The sort is stable.
-        sort::by_any_key(&mut opening[1..], |job| !is_early(job));
+        sort::by_any_key(&mut first_jobs[1..], |job| !is_early(job));
         Self {
-            opening: opening.into(),
+            first_jobs: first_jobs.into(),
             ..self
         }
     }
 
     /// Returns what the job with this number runs.
     pub(crate) fn look_up(&self, index: u64) -> Job {
-        if let Some(job) = usize::try_from(index).ok().and_then(|index| self.opening.get(index)) {
+        if let Some(job) = usize::try_from(index).ok().and_then(|index| self.first_jobs.get(index)) {
             return *job;
         }
         let length = self.turns.len() as u64;
@@ -138,6 +177,13 @@ mod tests {
     fn each_scenario_can_run_once_before_any_runs_twice() {
         let jobs = list(&Schedule::new(3, &[1, 4, 1]).with_each_first(), 8);
         assert_eq!(jobs, [(0, 0), (1, 0), (2, 0), (1, 1), (1, 2), (1, 3), (0, 1), (1, 4)]);
+    }
+
+    #[test]
+    fn an_opening_takes_the_next_turns_of_its_scenarios_in_each_round() {
+        let schedule = Schedule::new(3, &[1, 3, 1]).with_opening(&[2, 1, 2, 1], None);
+        let jobs = list(&schedule, 7);
+        assert_eq!(jobs, [(2, 0), (1, 0), (1, 1), (0, 0), (1, 2), (2, 1), (1, 3)]);
     }
 
     #[test]

@@ -384,7 +384,7 @@ fn the_sweep_of_an_application_begins_with_several_seeds_of_kills_and_deploys() 
     let db = process("db", "echo up; exec sleep 999");
     let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
     lab.squall_unsaved("sweep -j1")
-        .assert_ends(100, &["1 of 5 runs failed"]);
+        .assert_ends(100, &["1 of 7 runs failed"]);
 }
 
 #[test]

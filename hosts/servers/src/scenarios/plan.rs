@@ -1,0 +1,102 @@
+//! How a default sweep spends its runs: which scenarios come first, and how many seeds each gets.
+//!
+//! Both follow a tally of 50 first finds: for each documented bug or new defect, the scenario and the seed that showed
+//! it. They are those that `systems/servers/bugs` (with `unseen` and `hunt`), `docs/measurements/bugs.md` and its
+//! history record. A bug that several builds have found counts once, for the latest. The tally is older than `calls`.
+//!
+//! | scenario | finds on one node (their seeds) | on several nodes |
+//! |---|---|---|
+//! | `kills` | 3 (0, 0, 40) | 5 (all 0) |
+//! | `deploys` | 1 (2) | 4 (0, 0, 1, 2) |
+//! | `crashes` | 5 (all 0) | |
+//! | `unsynced-names` | 4 (0, 0, 0, 3) | 1 (0) |
+//! | `first-boot` | 3 (0, 2, 7) | 2 (0, 0) |
+//! | `races` | 3 (0, 1, 5) | |
+//! | `swarm` | 3 (1, 3, 5) | |
+//! | `disk-errors` | 2 (0, 3) | |
+//! | `pauses` | | 2 (0, 2) |
+//! | `partitions`, `unlike-links` | | 2 each (all 0) |
+//! | `calm`, `situations` | 1 each (0) | |
+//! | `failing-disks` | 1 (2) | |
+//! | `bad-network`, `power-loss`, `crash-in-a-write` | | 1 each (0) |
+//! | `impaired-links` | | 1 (2) |
+//! | `clients-apart` | | 1 (5) |
+//!
+//! A scenario gets enough seeds to reach its finds (but for `kills` 40), and at least two. The opening has the
+//! scenarios with finds at seed 0, between the first seeds of `calls`. To renew the tally, sweep each row of those
+//! folders, and note the first run whose cause is the bug's.
+
+use super::{CALLS, Catalogue};
+use crate::file::File;
+
+/// The seeds of each scenario in a round: on one node, and on several.
+const SEEDS: [(&str, u32, u32); 16] = [
+    // Their lists have five shapes of outage.
+    ("kills", 5, 5),
+    ("deploys", 5, 5),
+    ("races", 6, 2),
+    ("swarm", 6, 2),
+    ("first-boot", 8, 2),
+    ("crashes", 4, 2),
+    ("unsynced-names", 4, 2),
+    ("disk-errors", 4, 2),
+    ("failing-disks", 3, 2),
+    ("situations", 3, 3),
+    ("pauses", 3, 4),
+    ("partitions", 2, 3),
+    ("unlike-links", 2, 3),
+    ("impaired-links", 2, 3),
+    ("clients-apart", 2, 6),
+    ("broken-connections", 3, 2),
+];
+const SEEDS_USUAL: u32 = 2;
+/// So many seeds of `calls` give every call every effect.
+const CALLS_ROUND: u32 = 24;
+
+// The first runs of a round. A name that comes again stands for the next seed. Seed 0 of all other scenarios follows,
+// and a sweep whose time is up before that is inconclusive, so openings are short.
+#[rustfmt::skip]
+const OPENING_OF_SINGLE: &[&str] = &[
+    "calm", "calls", "situations", "kills", "calls", "crashes", "calls", "races", "unsynced-names", "deploys",
+    "disk-errors", "pauses",
+];
+#[rustfmt::skip]
+const OPENING_OF_CLUSTER: &[&str] = &[
+    "calm", "calls", "kills", "partitions", "pauses", "unlike-links", "calls", "bad-network", "calls", "deploys",
+    "races", "crashes", "power-loss", "calls", "pauses", "crash-in-a-write", "pauses",
+];
+/// An application has a dependency. The finds in its libraries need the long outages of `kills` and `deploys`.
+#[rustfmt::skip]
+const OPENING_OF_APPLICATION: &[&str] = &[
+    "calm", "calls", "kills", "deploys", "calls", "kills", "deploys", "calls", "kills", "deploys", "races", "calls",
+    "partitions", "broken-connections", "calls", "impaired-links", "calls",
+];
+
+pub(crate) fn choose_opening(file: &File) -> &'static [&'static str] {
+    if file.processes.iter().any(|process| process.is_dependency) {
+        OPENING_OF_APPLICATION
+    } else if file.nodes == 1 {
+        OPENING_OF_SINGLE
+    } else {
+        OPENING_OF_CLUSTER
+    }
+}
+
+/// Returns the number of seeds that each scenario has in a round. `calls` gets two runs in five.
+pub(crate) fn list_shares(file: &File, catalogue: &Catalogue) -> Vec<(&'static str, u32)> {
+    let mut shares = Vec::new();
+    let mut swept = 0;
+    for (name, _) in catalogue.fitted.iter().filter(|(name, _)| *name != CALLS.0) {
+        let share = match SEEDS.iter().find(|(listed, ..)| listed == name) {
+            Some((_, of_single, _)) if file.nodes == 1 => *of_single,
+            Some((_, _, of_cluster)) => *of_cluster,
+            None => SEEDS_USUAL,
+        };
+        shares.push((*name, share));
+        if !catalogue.left_out.contains(name) {
+            swept += share;
+        }
+    }
+    shares.push((CALLS.0, CALLS_ROUND.max(swept * 2 / 3)));
+    shares
+}
