@@ -54,16 +54,17 @@ const SEEDS_USUAL: u32 = 2;
 const CALLS_ROUND: u32 = 24;
 
 // The first runs of a round. A name that comes again stands for the next seed. Seed 0 of all other scenarios follows,
-// and a sweep whose time is up before that is inconclusive, so openings are short.
+// and a sweep whose time is up before that is inconclusive, so openings are short. A run of `calls` costs as much
+// as several others, so the cheap finds come between its seeds.
 #[rustfmt::skip]
 const OPENING_OF_SINGLE: &[&str] = &[
-    "calm", "calls", "situations", "kills", "calls", "crashes", "calls", "races", "unsynced-names", "deploys",
-    "disk-errors", "pauses",
+    "calm", "calls", "situations", "kills", "crashes", "calls", "races", "unsynced-names", "pauses", "calls", "deploys",
+    "disk-errors", "disk-errors", "disk-errors", "disk-errors",
 ];
 #[rustfmt::skip]
 const OPENING_OF_CLUSTER: &[&str] = &[
-    "calm", "calls", "kills", "partitions", "pauses", "unlike-links", "calls", "bad-network", "calls", "deploys",
-    "races", "crashes", "power-loss", "calls", "pauses", "crash-in-a-write", "pauses",
+    "calm", "calls", "kills", "partitions", "pauses", "unlike-links", "bad-network", "calls", "races", "deploys",
+    "calls", "pauses", "pauses", "crashes", "power-loss", "crash-in-a-write", "calls",
 ];
 /// An application has a dependency. The finds in its libraries need the long outages of `kills` and `deploys`.
 #[rustfmt::skip]

@@ -19,6 +19,13 @@ fn try_load(catalogue: &Catalogue, name: &str, set: &[(&str, &str)]) -> Result<S
     let set: Vec<_> = set.iter().map(|&(path, value)| (path.into(), value.into())).collect();
     let mut known = *KNOWN;
     known.situations = [known.situations, &["failover"]].concat().leak();
+    known.processes = Some(&[scenario::HostedProcess {
+        name: "store",
+        nodes: &[simulator::NodeId(0)],
+        is_dependency: false,
+        has_upgrade: false,
+        situations: &[],
+    }]);
     scenario::parse(name, text, &set, &known).map_err(|error| error.to_string())
 }
 
@@ -63,7 +70,8 @@ fn a_file_gets_only_the_scenarios_that_can_test_it() {
 #[test]
 fn the_scenarios_about_leaders_are_left_out_where_there_is_none() {
     let is_left_out = |process: &str| {
-        let catalogue = fit(&read_valid(&format!("{CLUSTER}{SERVER}{process}")));
+        let other = "[[process]]\nname = 'web'\ncommand = 'true'\nnodes = ['n1']";
+        let catalogue = fit(&read_valid(&format!("cluster.nodes = 2\n{SERVER}{process}\n{other}")));
         ABOUT_LEADERS.map(|name| catalogue.left_out.contains(&name))
     };
     assert_eq!(is_left_out("nodes = ['n0']"), [true; 2]);
@@ -77,7 +85,7 @@ fn calls_follow_calm_and_get_two_runs_in_five_and_a_whole_round() {
         ("", ""),
         (DURABLE, ""),
         (CLUSTER, ""),
-        (CLUSTER, "[[process]]\nname = 'db'\ncommand = 'db'\ndependency = true"),
+        (CLUSTER, "[[process]]\nname = 'db'\ncommand = 'true'\ndependency = true"),
     ] {
         let file = read_valid(&format!("{keys}\n{SERVER}\n{process}"));
         let catalogue = fit(&file);
@@ -89,7 +97,7 @@ fn calls_follow_calm_and_get_two_runs_in_five_and_a_whole_round() {
 
         let opening = plan::choose_opening(&file);
         assert_eq!(opening[..2], ["calm", "calls"]);
-        assert!(opening[..9].iter().filter(|name| **name == "calls").count() >= 3);
+        assert!(opening[..11].iter().filter(|name| **name == "calls").count() >= 3);
         for name in opening.iter().filter(|name| **name != "situations") {
             assert!(list_names(&catalogue).contains(name), "{name}");
         }

@@ -83,20 +83,31 @@ impl Jobs {
     fn find_sample_of_servers(&self, index: u64) -> Sample {
         let scenario = self.schedule.look_up(index).scenario as u64;
         // The conformance sample begins at the first seed of the whole sweep, so all shards agree on this one too.
-        let second = self.conformance.first.wrapping_add(1);
+        let origin = self.conformance.first;
+        // The second scenario of an opening has the longest runs, and repeating its first would delay all others.
+        let start = if self.has_opening() {
+            origin.wrapping_sub(1)
+        } else {
+            origin.wrapping_add(1)
+        };
         Sample {
             every: self.verify_every,
             // A whole period is subtracted, since `Sample` is exact only from its first seed on.
-            first: second.wrapping_sub(scenario).wrapping_sub(self.verify_every),
+            first: start.wrapping_sub(scenario).wrapping_sub(self.verify_every),
         }
     }
 
     /// Returns whether this is the job that even the shortest sweep of real servers repeats. That is the second if
-    /// there is one, since it can start from the snapshot that the first has left.
+    /// there is one, since it can start from the snapshot that the first has left. In an opening it is the third.
     fn is_first_repeat(&self, index: u64) -> bool {
         let has_one_job = self.scenarios.len() == 1 && self.seeds.count() == 1;
         let is_first_shard = self.seeds.number(0) == self.conformance.first;
-        self.verify_every > 1 && is_first_shard && index == u64::from(!has_one_job) && self.boots_servers(index)
+        let repeated = if self.has_opening() { 2 } else { u64::from(!has_one_job) };
+        self.verify_every > 1 && is_first_shard && index == repeated && self.boots_servers(index)
+    }
+
+    fn has_opening(&self) -> bool {
+        self.schedule.find_end_of_opening().is_some()
     }
 
     fn lock_confirmed(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {

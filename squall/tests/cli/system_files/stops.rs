@@ -337,7 +337,7 @@ fn deploys_find_a_version_that_cannot_be_rolled_back() {
 fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
     let handler = "test -e half-done && exit 1; trap 'touch half-done; exit' TERM; echo up; sleep 999 & wait";
     let lab = Lab::new(&format!("{}{TEST}", process("app", handler)));
-    let found = ["deploys", "keeps-running/stops/app", "1 of 3 runs failed"];
+    let found = ["calls", "keeps-running/stops/app", "1 of 7 runs failed"];
     let mut shrinking = command();
     shrinking.env_remove("SQUALL_SHRINK");
     lab.call_with(shrinking, "sweep -j1 --system system.toml")
