@@ -12,9 +12,10 @@ use squall_scenario::scenario::{HostedProcess, Scenario};
 pub struct Traits {
     /// The file that describes the system, if one does.
     pub declaration: Option<Declaration>,
-    /// About how many runs a sweep makes by default, if runs are too costly for the usual number.
+    /// About how many runs a sweep of chosen scenarios makes, if runs are too costly for the usual number.
     pub default_runs: Option<u64>,
-    /// The scenarios whose first few seeds a default sweep runs before it has been through all others.
+    /// The scenario of each of the first runs of a default sweep. If there are any, that sweep gives each scenario as
+    /// many seeds as its share.
     pub early_scenarios: &'static [&'static str],
     /// Whether its nodes are whole machines with real servers. A run then takes about a second, and a cluster has
     /// several defects as a rule.

@@ -388,6 +388,23 @@ fn the_sweep_of_an_application_begins_with_several_seeds_of_kills_and_deploys() 
 }
 
 #[test]
+fn a_failure_at_every_restart_takes_under_a_fifth_of_a_sweep_with_any_number_of_jobs() {
+    let app = process("app", "test -e started && exit 1; : >started; echo up; exec sleep 999");
+    let lab = Lab::new(&format!("{app}{TEST}[time]\nchaos = '2s'\n"));
+    let count = |jobs: u32| -> Vec<[u64; 2]> {
+        let line = format!("sweep --max-fail 0 -j{jobs} --verify-determinism off --format json");
+        let swept = lab.squall_unsaved(&line).json();
+        let scenarios = swept["scenarios"].as_array().unwrap().iter();
+        let counts = scenarios.map(|scenario| ["runs", "failed"].map(|key| scenario[key].as_u64().unwrap()));
+        counts.collect()
+    };
+    let counts = count(1);
+    let [runs, failed] = [0, 1].map(|column| counts.iter().map(|row| row[column]).sum::<u64>());
+    assert!(failed > 1 && 5 * failed <= runs, "{counts:?}");
+    assert_eq!(count(3), counts);
+}
+
+#[test]
 fn a_server_that_promises_to_keep_nothing_may_forget_in_a_deploy() {
     let forgetful = process("app", "rm -f log; echo up; exec \"{here}/store\" serve sync");
     let lab = Lab::new(&format!("{forgetful}{CLIENT}"));
