@@ -337,7 +337,7 @@ fn deploys_find_a_version_that_cannot_be_rolled_back() {
 fn a_default_sweep_finds_a_bad_handler_at_once_and_explains_it() {
     let handler = "test -e half-done && exit 1; trap 'touch half-done; exit' TERM; echo up; sleep 999 & wait";
     let lab = Lab::new(&format!("{}{TEST}", process("app", handler)));
-    let found = ["deploys", "keeps-running/stops/app", "1 of 3 runs failed"];
+    let found = ["calls", "keeps-running/stops/app", "1 of 7 runs failed"];
     let mut shrinking = command();
     shrinking.env_remove("SQUALL_SHRINK");
     lab.call_with(shrinking, "sweep -j1 --system system.toml")
@@ -384,7 +384,24 @@ fn the_sweep_of_an_application_begins_with_several_seeds_of_kills_and_deploys() 
     let db = process("db", "echo up; exec sleep 999");
     let lab = Lab::new(&format!("{db}dependency = true\n{app}{TEST}"));
     lab.squall_unsaved("sweep -j1")
-        .assert_ends(100, &["1 of 5 runs failed"]);
+        .assert_ends(100, &["1 of 7 runs failed"]);
+}
+
+#[test]
+fn a_failure_at_every_restart_takes_under_a_fifth_of_a_sweep_with_any_number_of_jobs() {
+    let app = process("app", "test -e started && exit 1; : >started; echo up; exec sleep 999");
+    let lab = Lab::new(&format!("{app}{TEST}[time]\nchaos = '2s'\n"));
+    let count = |jobs: u32| -> Vec<[u64; 2]> {
+        let line = format!("sweep --max-fail 0 -j{jobs} --verify-determinism off --format json");
+        let swept = lab.squall_unsaved(&line).json();
+        let scenarios = swept["scenarios"].as_array().unwrap().iter();
+        let counts = scenarios.map(|scenario| ["runs", "failed"].map(|key| scenario[key].as_u64().unwrap()));
+        counts.collect()
+    };
+    let counts = count(1);
+    let [runs, failed] = [0, 1].map(|column| counts.iter().map(|row| row[column]).sum::<u64>());
+    assert!(failed > 1 && 5 * failed <= runs, "{counts:?}");
+    assert_eq!(count(3), counts);
 }
 
 #[test]
