@@ -11,14 +11,14 @@ use crate::commit;
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};
 use crate::sweep::isolate::Limits;
-use crate::sweep::schedule::{EARLY_SEEDS, look_up_shares};
+use crate::sweep::schedule::look_up_shares;
 use crate::sweep::{Seeds, SweepState};
 use serde::{Deserialize, Serialize};
 use squall_base::names::is_conformance;
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
 use squall_engine::internal::capsule::system_text;
-use squall_run::binding::{self, Origin};
+use squall_run::binding::Origin;
 use squall_run::run::registry;
 use squall_run::run::registry::Info;
 use squall_scenario::scenario::{self, Scenario};
@@ -59,6 +59,12 @@ pub struct Header {
     /// The positions of the scenarios whose first three seeds run early. The numbers of the runs depend on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     early: Vec<usize>,
+    /// The position of the scenario of each of the first runs in a round. The numbers of the runs depend on it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    opening: Vec<usize>,
+    /// The planned number of runs, if the scenarios have shares and no time limits the sweep.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    runs: Option<u64>,
     /// The planted bug's id.
     bug: Option<String>,
     /// One in this many seeds is run twice.
@@ -164,6 +170,8 @@ impl Header {
             shares: Vec::new(),
             each_first: false,
             early: Vec::new(),
+            opening: Vec::new(),
+            runs: None,
             bug: subjects
                 .iter()
                 .find_map(|subject| subject.bug)
@@ -184,17 +192,13 @@ impl Header {
         self.each_first = true;
     }
 
-    /// Lets the scenarios that their system names run their first seeds early, if the sweep has enough seeds.
-    pub fn begin_with_early_scenarios(&mut self, subjects: &[Subject]) {
-        let is_early = |subject: &Subject| {
-            let traits = binding::traits_of(subject.scenario.known.system);
-            traits.early_scenarios.contains(&subject.name.as_str())
-        };
-        if self.seeds.count() >= EARLY_SEEDS {
-            self.early = (0..subjects.len())
-                .filter(|index| is_early(&subjects[*index]))
-                .collect();
-        }
+    /// Shares the runs [by yield](Self::share_by_yield), and begins each round with the scenarios that have these
+    /// names. Unless time limits the sweep, it has one round.
+    pub fn plan_rounds(&mut self, subjects: &[Subject], opening: &[&str], is_timed: bool) {
+        self.share_by_yield(subjects);
+        let find = |name: &&str| subjects.iter().position(|subject| subject.name == *name);
+        self.opening = opening.iter().filter_map(find).collect();
+        self.runs = (!is_timed).then(|| self.shares.iter().copied().map(u64::from).sum());
     }
 
     /// Sets the sample: one seed in `every` gets the conformance checks, or no seed if it is 0. `None` chooses the
@@ -254,6 +258,7 @@ impl Header {
         SweepState::new(self.scenarios.len())
             .with_shares(&self.shares, self.each_first)
             .with_early(&self.early)
+            .with_opening(&self.opening, self.runs)
             .with_conformance(
                 self.conformance_every.unwrap_or(1),
                 self.whole.as_ref().unwrap_or(&self.seeds),
@@ -405,7 +410,7 @@ impl Header {
 
     /// Returns the planned number of runs, or `None` if only time limits the sweep.
     pub fn runs(&self) -> Option<u64> {
-        self.seeds.runs(self.scenarios.len())
+        self.runs.or(self.seeds.runs(self.scenarios.len()))
     }
 
     /// Returns the command line for this sweep, without its seeds.

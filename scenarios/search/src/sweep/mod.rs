@@ -40,6 +40,7 @@ mod jobs;
 pub mod journal;
 pub mod merge;
 mod named_counts;
+mod rests;
 pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;
@@ -149,6 +150,8 @@ pub struct SweepReport {
     pub stopped_early: bool,
     /// The number of requested runs that were not counted because [`Sweep::time`] expired.
     pub out_of_time: u64,
+    /// The number of runs that were skipped, because their scenarios kept repeating a failure.
+    pub skipped: u64,
     /// Whether the caller's interrupt flag ended the sweep.
     pub interrupted: bool,
     /// The elapsed wall time.
@@ -249,6 +252,15 @@ impl SweepState {
         }
     }
 
+    /// Begins each round with these scenarios, and ends after `jobs` jobs. Call it after [`Self::with_shares`].
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_opening(self, scenarios: &[usize], jobs: Option<u64>) -> Self {
+        Self {
+            schedule: self.schedule.with_opening(scenarios, jobs),
+            ..self
+        }
+    }
+
     /// Makes the conformance checks on the first seed of the `whole` sweep and then on one in `every`, or on none if
     /// that is 0.
     #[cfg(any(test, feature = "cli"))]
@@ -320,7 +332,7 @@ fn millis(time: Duration) -> u64 {
 }
 
 /// The part of a run's result that a sweep keeps.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct JobOutcome {
     tally: Tally,
     failure: Option<Failure>,
