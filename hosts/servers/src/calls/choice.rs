@@ -125,7 +125,7 @@ fn draw_length(effect: CallEffect, scenario: &Scenario, nodes: u16, stream: &mut
         // Other requests must come by, and a leader must keep its place.
         CallEffect::Hold => (50, (election.min_ns / MILLISECOND).clamp(50, 400)),
         // Libraries often wait for five or ten seconds.
-        CallEffect::LateReply if stream.below(4) == 0 => (5_100, 11_000),
+        CallEffect::LateReply if stream.below(8) == 0 => (5_100, 11_000),
         CallEffect::Delay | CallEffect::LateReply => (timeout * 11 / 10, timeout * 3 / 2),
         // The others go on without a node that stays away for this long.
         _ if effect.kills() && nodes > 1 && stream.below(4) == 0 => (timeout, timeout * 3 / 2),

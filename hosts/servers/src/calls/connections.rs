@@ -5,15 +5,17 @@ use super::call::{Action, Call, Callee, Turn};
 use super::choice::Choice;
 use super::{Calls, Occasion, words};
 use crate::file::Process;
-use crate::packets::requests::{self, Statements};
+use crate::packets::requests::{self, Dialect};
 use simulator::internal::call::CallEffect;
-use simulator::{Endpoint, Time};
+use simulator::{Duration, Endpoint, Time};
 use squall_linux::{CallError, Interference, StreamEnd};
 use squall_net::addresses::to_endpoint;
 use std::net::SocketAddr;
 
 /// What stands for a client or a test, if it is not known which.
 const CLIENT: &str = "client";
+/// Bytes that follow a reply within this time are a part of it.
+const REPLY_TIME: Duration = Duration::from_millis(20);
 
 #[derive(Default)]
 pub(super) struct Conversation {
@@ -24,7 +26,7 @@ pub(super) struct Conversation {
     answered_at: Option<Time>,
     /// For each end, the bytes that its latest message of HTTP has announced, and that it has not sent yet.
     unsent: [usize; 2],
-    statements: Statements,
+    dialects: [Dialect; 2],
     waiting: Option<Waiting>,
 }
 
@@ -126,7 +128,10 @@ impl Calls {
             return self.intercept_reply(end, bytes, row, occasion);
         }
         // A reply may take several writes.
-        if conversation.answered_at == Some(occasion.now) {
+        if conversation
+            .answered_at
+            .is_some_and(|at| occasion.now <= at + REPLY_TIME)
+        {
             return None;
         }
         let caller = occasion.setup.record().contacts.callers.get(&end.id).copied();
@@ -144,7 +149,7 @@ impl Calls {
         occasion: &mut Occasion<'_>,
     ) -> Option<Interference> {
         let conversation = self.conversations.entry(end.id).or_default();
-        let request = requests::read_request(bytes, &mut conversation.statements);
+        let request = requests::read_request(bytes, &mut conversation.dialects[usize::from(end.has_accepted)]);
         if request.is_none() && conversation.is_decoded && conversation.unanswered.is_some() {
             return None;
         }

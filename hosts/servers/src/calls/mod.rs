@@ -194,7 +194,7 @@ impl Calls {
         let (_, exposure) = occasion.context.call_faults();
         exposure.add(FaultClass::Call);
         if let Some(trials) = &mut self.trials {
-            trials.wait_for(choice, occasion.now);
+            trials.wait_for(choice.effect, choice.lasts, occasion.now);
         }
     }
 

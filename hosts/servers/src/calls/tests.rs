@@ -2,7 +2,7 @@ use super::call::{Effects, Names};
 use super::table::{GROUP_NAMES_MAX, Row, Table};
 use super::trials::{Health, Shape, Trials};
 use crate::file::tests::{SERVER, read_valid};
-use crate::packets::requests::{Statements, read_reply, read_request};
+use crate::packets::requests::{Dialect, read_reply, read_request};
 use crate::settings::KNOWN;
 use simulator::Time;
 use simulator::internal::call::CallEffect;
@@ -29,6 +29,7 @@ fn try_call(seed: u64, effects: &[CallEffect], times: impl Iterator<Item = u64>)
         row.made += 1;
         let health = Health {
             is_all_ready: true,
+            is_stopping: false,
             is_other_down: false,
             served_at: now,
         };
@@ -109,8 +110,10 @@ fn postgres(letter: u8, body: &[u8]) -> Vec<u8> {
 #[test]
 fn a_request_is_named_without_its_values() {
     let query = |text: &str| postgres(b'Q', format!("{text}\0").as_bytes());
-    let mut statements = Statements::new();
+    let mut dialect = Dialect::default();
     for (bytes, name) in [
+        (b"add k 0 0 1\r\nx\r\n".to_vec(), Some("add")),
+        (b"ff\r\na chunk".to_vec(), None),
         (
             b"POST /v1/orders/17?key=secret HTTP/1.1\r\n\r\n".to_vec(),
             Some("POST /v1/orders/#"),
@@ -133,11 +136,10 @@ fn a_request_is_named_without_its_values() {
             Some("INSERT jobs"),
         ),
         (postgres(b'B', b"\0s1\0\0\0"), Some("INSERT jobs")),
-        (b"add k 0 0 1\r\nx\r\n".to_vec(), Some("add")),
-        (b"ff\r\na chunk".to_vec(), None),
+        (b"ault\r\n$1\r\nx\r\n".to_vec(), None),
         (b"\x17\x03\x03\x00\x20 encrypted\n".to_vec(), None),
     ] {
-        let request = read_request(&bytes, &mut statements);
+        let request = read_request(&bytes, &mut dialect);
         assert_eq!(request.as_ref().map(|it| it.name.as_str()), name);
     }
 }
@@ -146,7 +148,7 @@ fn a_request_is_named_without_its_values() {
 fn a_message_of_http_says_how_much_of_it_is_still_to_come() {
     let request = read_request(
         b"PUT /a HTTP/1.1\r\nContent-Length: 10\r\n\r\nabc",
-        &mut Statements::new(),
+        &mut Dialect::default(),
     );
     assert_eq!(request.unwrap().unsent, 7);
     let reply = read_reply(b"HTTP/1.0 402 Payment Required\r\ncontent-length: 2\r\n\r\n");

@@ -8,7 +8,6 @@
 //! Seeds take three [shapes](Shape) in turn, so a round has 24 seeds.
 
 use super::call::{Effects, Party, Stage, needs_reply};
-use super::choice::Choice;
 use super::table::Row;
 use crate::file::File;
 use crate::setup::Setup;
@@ -20,10 +19,12 @@ const CLASSES: u64 = 8;
 /// A run gets through a few classes, so the next run of its shape begins this many further on.
 const STRIDE: u64 = 3;
 /// A run gets through this many times as many classes of the effects that its shape favours.
-const FAVOUR: u64 = 4;
+const FAVOUR: u64 = 3;
 pub(crate) const SHAPES: u64 = 3;
-/// After this time without a pair that is due, the frequent calls get the effects of one more class.
-const CLASS_TIME: Duration = Duration::from_millis(250);
+/// The longest time for which the other calls wait for one whose pair comes first.
+const AWAITED_MAX: Duration = Duration::from_millis(4_000);
+/// After this time without a pair that is due, all pairs get another trial, in another state of the system.
+const RENEWED_AFTER: Duration = Duration::from_millis(3_000);
 /// Until then, a call that is new need not be a rare one.
 const WARM_UP: Duration = Duration::from_millis(1_000);
 /// A call is rare if it comes by less than once in this time.
@@ -61,6 +62,8 @@ impl Shape {
 #[derive(Clone, Copy)]
 pub(super) struct Health {
     pub is_all_ready: bool,
+    /// Whether the caller is shutting down, for which it counts as ready.
+    pub is_stopping: bool,
     /// Whether a process under test is down, other than the caller.
     pub is_other_down: bool,
     /// When a client or a test was last served.
@@ -70,7 +73,8 @@ pub(super) struct Health {
 impl Health {
     pub(super) fn of(caller: Party, setup: &Setup, served_at: Time) -> Self {
         let mut health = Self {
-            is_all_ready: caller.stage == Stage::Serving,
+            is_all_ready: caller.stage != Stage::Starting,
+            is_stopping: caller.stage == Stage::Stopping,
             is_other_down: false,
             served_at,
         };
@@ -95,12 +99,11 @@ pub(super) struct Trials {
     patience: Duration,
     /// By the rows of the table.
     calls: Vec<CallState>,
-    /// The last of the classes whose effects the frequent calls get, counted from the seed's own.
-    level: u64,
-    /// The same for the rare calls. It rises with each recovery that had no pair left to try.
-    rare_level: u64,
-    /// Since when nothing has been struck although all was well.
-    idle_since: Option<Time>,
+    /// The last of the classes whose effects the calls of a recovery get, counted from the seed's own. It rises with
+    /// each recovery that had no pair left to try.
+    recovery_class: u64,
+    /// Whether the system has served since the latest strike.
+    is_well: bool,
     /// The latest strike, and the end of its effect.
     struck_at: Option<Time>,
     effect_ends_at: Time,
@@ -120,6 +123,17 @@ struct CallState {
     /// How often it has come by while all was well.
     made_in_service: u64,
     tried: Effects,
+    /// The rank of the pair that it would get next, and until when it is expected to come by for that.
+    awaited: Option<(u64, Time)>,
+}
+
+/// An effect that a call may get.
+struct Pair {
+    effect: CallEffect,
+    /// Counted from the seed's own.
+    class: u64,
+    /// Pairs of a lower rank go first.
+    rank: u64,
 }
 
 impl Trials {
@@ -141,9 +155,8 @@ impl Trials {
             ends_at: Time(chaos - LAST_PAUSE.0.min(chaos / 10)),
             patience: if file.nodes > 1 { election } else { SERVED_WITHIN },
             calls: Vec::new(),
-            level: 0,
-            rare_level: 0,
-            idle_since: Some(begins_at),
+            recovery_class: 0,
+            is_well: true,
             struck_at: None,
             effect_ends_at: begins_at,
             is_all_ready: true,
@@ -178,85 +191,122 @@ impl Trials {
         // The calls of a recovery, a shutdown or an outage would never be struck if they had to wait for its end.
         let is_rare = elapsed >= WARM_UP.0 && (state.made_in_service == 0 || row.made * RARE_EVERY.0 < elapsed);
         state.made_in_service += u64::from(is_well);
+        let is_routine = state.made_in_service >= 2;
         let may_overlap = is_rare && self.chain < CHAIN_MAX && self.struck_at != Some(now);
-        if now >= self.ends_at || !is_well && !may_overlap {
-            return None;
-        } else if now < self.patient_until && !is_rare {
-            // The frequent calls have not had their turn, so the level must not rise.
-            self.idle_since = self.idle_since.map(|_| now);
+        if now >= self.ends_at || !is_well && !may_overlap || now < self.patient_until && !is_rare {
             return None;
         }
+        // A strike at the first of a few calls in a row often keeps the others from being made. So a call lets those
+        // go first whose pairs have a lower rank.
+        self.calls[index].awaited = None;
+        let awaited = self.calls.iter().filter_map(|it| it.awaited);
+        let of_others = awaited.filter(|(_, until)| now < *until).map(|(rank, _)| rank).min();
+        let recovery_class = self.recovery_class;
+        let has_turn = |pair: &Pair| match of_others {
+            _ if !is_routine => pair.class <= recovery_class,
+            Some(rank) => pair.rank <= rank,
+            None => true,
+        };
         let first_class = self.find_first_class(index, &row.name);
-        let last_class = self.level.max(if is_rare { self.rare_level } else { 0 });
-        let mut best: Option<(u64, CallEffect)> = None;
+        let mut pairs = self.list_untried(index, first_class, row, fair);
+        // The further classes leave a call's first occurrences to the seed's own, since later calls are not known yet.
+        let is_due = |pair: &Pair| pair.class < row.made && !(pair.effect.kills() && health.is_other_down);
+        let chosen = pairs.iter().position(|pair| is_due(pair) && has_turn(pair));
+        let effect = chosen.map(|place| pairs.remove(place).effect);
+        if is_routine && is_well {
+            let patience = Duration(AWAITED_MAX.0.min(2 * elapsed / row.made));
+            let next = pairs.iter().find(|pair| pair.class <= row.made);
+            self.calls[index].awaited = next.map(|pair| (pair.rank, now + patience));
+        }
+        match effect {
+            Some(effect) => self.begin_trial(index, effect, fair, now),
+            None if is_well && pairs.is_empty() && of_others.is_none() => self.renew_if_idle(now),
+            None => {}
+        }
+        effect
+    }
+
+    /// Returns the pairs of a call that this run may still try, the lowest rank first.
+    fn list_untried(&self, index: usize, first_class: u64, row: &Row, fair: Effects) -> Vec<Pair> {
+        let mut pairs = Vec::new();
         for (place, effect) in (0..).zip(row.fair.list()) {
-            let class = (first_class + place) % CLASSES;
-            // The further classes leave a call's first occurrences to the pairs of the seed's own class. A strike at
-            // the first of a few calls in a row often keeps the others from being made.
-            let level = if self.favours(effect) && !is_rare {
-                class / FAVOUR
-            } else {
-                class
-            };
-            let is_due = level <= last_class && class < row.made && !self.calls[index].tried.has(effect);
             let has_reply = !needs_reply(effect) || row.is_answered || row.made == 1;
-            let is_allowed = fair.has(effect) && self.allows(effect) && !(effect.kills() && health.is_other_down);
-            // A request of HTTP has more effects than there are classes. Its errors come last, and so lose each tie.
-            let is_best = best.is_none_or(|(other, _)| level < other || level == other && self.shape == Shape::Errors);
-            if is_due && has_reply && is_allowed && is_best {
-                best = Some((level, effect));
+            if has_reply && fair.has(effect) && self.allows(effect) && !self.calls[index].tried.has(effect) {
+                let class = (first_class + place) % CLASSES;
+                let rank = if self.favours(effect) {
+                    class
+                } else {
+                    FAVOUR * class + 1
+                };
+                pairs.push(Pair { effect, class, rank });
             }
         }
-        let (_, effect) = best?;
+        // A request of HTTP has more effects than there are classes. Its errors come last, and would lose each tie.
+        if self.shape == Shape::Errors {
+            pairs.reverse();
+        }
+        pairs.sort_by_key(|pair| pair.rank);
+        pairs
+    }
+
+    fn begin_trial(&mut self, index: usize, effect: CallEffect, fair: Effects, now: Time) {
         self.calls[index].tried.add(effect);
         self.chain += u32::from(!is_slowing(effect));
         let is_error = matches!(effect, CallEffect::IoError | CallEffect::TooManyFiles);
         self.failed_open = (is_error && fair.has(CallEffect::TooManyFiles)).then_some((index, effect));
         self.struck_at = Some(now);
-        self.idle_since = None;
-        self.effect_ends_at = self.effect_ends_at.max(now + PAUSE);
-        Some(effect)
+        self.wait_for(effect, Duration::ZERO, now);
     }
 
     /// Makes the trial last for as long as a strike that has its effect now.
-    pub(super) fn wait_for(&mut self, choice: Choice, now: Time) {
-        self.effect_ends_at = self.effect_ends_at.max(now + choice.lasts + PAUSE);
-        self.idle_since = None;
+    pub(super) fn wait_for(&mut self, effect: CallEffect, lasts: Duration, now: Time) {
+        // A hold leaves nothing to recover from, and the calls that follow it may not come by again soon.
+        if effect != CallEffect::Hold {
+            self.effect_ends_at = self.effect_ends_at.max(now + lasts + PAUSE);
+            self.is_well = false;
+        }
+    }
+
+    fn renew_if_idle(&mut self, now: Time) {
+        if now >= self.effect_ends_at.max(self.patient_until) + RENEWED_AFTER {
+            self.effect_ends_at = now;
+            self.recovery_class = 0;
+            for state in &mut self.calls {
+                state.tried = Effects::default();
+            }
+        }
     }
 
     /// Follows the system's recovery, and returns whether all is well.
     fn follow(&mut self, health: Health, now: Time) -> bool {
         if std::mem::replace(&mut self.is_all_ready, health.is_all_ready) != health.is_all_ready {
-            self.rare_level += u64::from(health.is_all_ready && self.chain < CHAIN_MAX);
+            self.recovery_class += u64::from(health.is_all_ready && self.chain < CHAIN_MAX);
             self.changed_at = now;
-            self.idle_since = None;
+            self.is_well = false;
         }
-        let since = self.effect_ends_at.max(self.changed_at);
-        let is_over = if health.is_all_ready {
-            health.served_at > since || now >= since + self.patience
-        } else {
-            now >= since + READY_WITHIN
-        };
-        let idle_since = match self.idle_since {
-            Some(idle_since) => idle_since,
-            None if is_over => *self.idle_since.insert(now),
-            None => return false,
-        };
-        self.chain = 0;
-        let classes = (now.0 - idle_since.0) / CLASS_TIME.0;
-        if classes > 0 {
-            self.idle_since = Some(now);
-            self.level += classes;
-        }
-        // All pairs of a small system have had their trial, so they get another, in another state.
-        if self.level > 2 * CLASSES {
-            self.level = 0;
-            self.rare_level = 0;
-            for state in &mut self.calls {
-                state.tried = Effects::default();
+        if !self.is_well {
+            let since = self.effect_ends_at.max(self.changed_at);
+            self.is_well = if health.is_all_ready {
+                health.served_at > since || now >= since + self.patience
+            } else {
+                now >= since + READY_WITHIN
+            };
+            if self.is_well {
+                self.resume(now);
             }
         }
-        true
+        self.is_well && !health.is_stopping
+    }
+
+    /// Ends a trial. The calls that were awaited could not come by in it, so the wait for them goes on.
+    fn resume(&mut self, now: Time) {
+        self.chain = 0;
+        let began = self.struck_at.take().unwrap_or(now);
+        for (_, until) in self.calls.iter_mut().filter_map(|it| it.awaited.as_mut()) {
+            if *until > began {
+                *until += Duration(now.0 - began.0);
+            }
+        }
     }
 
     fn allows(&self, effect: CallEffect) -> bool {

@@ -37,8 +37,16 @@ pub(crate) struct Reply {
     pub unsent: usize,
 }
 
-/// The name of the request for each prepared statement of a connection to PostgreSQL.
-pub(crate) type Statements = BTreeMap<Vec<u8>, String>;
+/// What the earlier bytes of one direction of a connection tell about the next.
+#[derive(Default)]
+pub(crate) struct Dialect {
+    /// Whether a request was one of HTTP, Redis or PostgreSQL. A word is then only the rest of a partial write.
+    is_framed: bool,
+    /// The name of the request for each prepared statement of PostgreSQL.
+    statements: Statements,
+}
+
+type Statements = BTreeMap<Vec<u8>, String>;
 
 impl Request {
     pub(crate) fn verb(&self) -> &str {
@@ -47,17 +55,19 @@ impl Request {
 }
 
 /// Returns the request with which some bytes begin, if they can be decoded.
-pub(crate) fn read_request(bytes: &[u8], statements: &mut Statements) -> Option<Request> {
-    if let Some(request) = read_http(bytes) {
-        return Some(request);
-    }
-    let name = name_redis(bytes)
-        .or_else(|| name_postgres(bytes, statements))
-        .or_else(|| read_verb(bytes).map(str::to_owned))?;
-    Some(Request {
+pub(crate) fn read_request(bytes: &[u8], dialect: &mut Dialect) -> Option<Request> {
+    let named = |name| Request {
         name,
         ..Request::default()
-    })
+    };
+    let framed = read_http(bytes)
+        .or_else(|| name_redis(bytes).map(named))
+        .or_else(|| name_postgres(bytes, &mut dialect.statements).map(named));
+    dialect.is_framed |= framed.is_some();
+    if dialect.is_framed {
+        return framed;
+    }
+    read_verb(bytes).map(|verb| named(verb.to_owned()))
 }
 
 pub(crate) fn read_reply(bytes: &[u8]) -> Reply {
@@ -175,8 +185,7 @@ fn name_command(words: &[&[u8]]) -> Option<String> {
         }
         // Their first argument may be a password.
         "AUTH" | "ECHO" | "HELLO" | "MIGRATE" | "PING" => None,
-        "EVAL" | "EVALSHA" | "FCALL" if word(2) != Some("0") => word(3),
-        "EVAL" | "EVALSHA" | "FCALL" => None,
+        "EVAL" | "EVALSHA" | "FCALL" => word(3).filter(|_| word(2) != Some("0")),
         _ => word(1),
     };
     // Applications name their kinds of key with colons. Any other key may be a mere value.

@@ -11,6 +11,7 @@ use squall_scenario::mixing::{Group, add_fault};
 use squall_scenario::scenario::{
     DurationRange, Fault, FaultKind, Impaired, Impairment, Scenario, Side, Signalling, Target, Trigger, When,
 };
+use std::ops::Range;
 
 /// A long fault phase gets no more, and is left to its timers afterwards.
 const EPISODES_MAX: usize = 12;
@@ -270,23 +271,21 @@ impl Episodes<'_> {
         }
     }
 
-    /// Stops processes gently for one half of the fault phase, so that the calls of a shutdown and of an outage come
-    /// by. The first outage is long enough for the others to miss the process, which each `turn` is another.
-    pub(super) fn stop_in_background(&mut self, turn: u64) {
+    /// Stops one process after another gently, so that the calls of a shutdown and of an outage come by. `steps` has the
+    /// times, in 32nds of the fault phase. The first outage is long enough for the others to miss the process, which
+    /// each `turn` is another.
+    pub(super) fn stop_in_background(&mut self, turn: u64, steps: Range<u64>) {
         let chaos = self.scenario.time.chaos_ns;
         let outage = exactly(self.count_elections(150).min(round(chaos / 8)));
         let processes = self.file.processes.iter().filter(|it| !it.is_fixture).cycle();
         let victims = processes.skip((turn % self.file.processes.len() as u64) as usize);
-        let first = if self.file.has_work_of_fixed_length() { 1 } else { 8 };
-        for (sixteenths, process) in (first..first + 7).zip(victims) {
+        // Several processes take longer to be back in service than one.
+        let is_lone = self.file.nodes == 1 && self.file.processes.len() == 1;
+        for (step, process) in steps.clone().step_by(if is_lone { 1 } else { 3 }).zip(victims) {
             let mut target = Signalling::new(Target::Any, StopSignal::Term);
             target.process = Some(&process.name);
-            let lasts = if sixteenths == first { outage } else { OUTAGE_SHORT };
-            self.add(
-                Group::Plain,
-                round(chaos / 16 * sixteenths),
-                stop(target, lasts, Some(1)),
-            );
+            let lasts = if step == steps.start { outage } else { OUTAGE_SHORT };
+            self.add(Group::Plain, round(chaos / 32 * step), stop(target, lasts, Some(1)));
         }
     }
 

@@ -88,9 +88,16 @@ impl Mix<'_> {
     fn apply(mut self) {
         let name = self.given.name.as_str();
         if name == CALLS.0 {
-            if Shape::of(self.seed) == Shape::Patient && self.has_own_faults() {
-                let turn = self.seed / SHAPES;
-                self.open_episodes().stop_in_background(turn);
+            let turn = self.seed / SHAPES;
+            if Shape::of(self.seed) == Shape::Kills && turn > 0 && self.has_own_faults() {
+                self.open_episodes().stop_in_background(turn, 24..31);
+            } else if Shape::of(self.seed) == Shape::Patient && self.has_own_faults() {
+                let steps = if self.file.has_work_of_fixed_length() {
+                    2..16
+                } else {
+                    16..30
+                };
+                self.open_episodes().stop_in_background(turn, steps);
                 // The drawn victims of `kills` and `deploys` may leave a process out, and such a run restarts all.
                 if turn % SOAK_EVERY == 1 {
                     self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));

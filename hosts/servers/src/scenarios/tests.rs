@@ -23,6 +23,7 @@ fn try_load(catalogue: &Catalogue, name: &str, set: &[(&str, &str)]) -> Result<S
         name: "store",
         nodes: &[simulator::NodeId(0)],
         is_dependency: false,
+        is_fixture: false,
         has_upgrade: false,
         situations: &[],
     }]);
