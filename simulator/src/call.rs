@@ -1,7 +1,8 @@
 //! Faults that wait for a call of a real program, such as a write to a file or a request. This is no stable interface.
 //!
-//! Only a host sees calls. So the world only keeps these faults, and none of them is an event: a run is the same whether
-//! the host has chosen a strike by itself, or has found it here. A run plan has only the [strikes](Strike) that have hit.
+//! Only a host sees calls. So the world only keeps these faults, and none of them is an event: a run is the same
+//! whether the host has chosen a strike by itself, or has found it here. A run plan has only the [strikes](Strike) that
+//! have hit.
 
 use crate::fault::{FaultAction, PlannedFault};
 use crate::id::NodeId;

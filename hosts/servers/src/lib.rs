@@ -16,8 +16,8 @@
 //! | `order`, `dependencies` | what those with `after` wait for, and the dependencies that have not come back |
 //! | `loops`, `races` | starting a run again for an endless loop, and what holds have covered |
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
-//! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `calls` | the calls that programs make, and the faults that strike them |
+//! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |

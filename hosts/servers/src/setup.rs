@@ -1,6 +1,6 @@
 //! What the machines of one run share.
 
-use crate::calls::Calls;
+use crate::calls::{Calls, Surroundings};
 use crate::file::{File, Names};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
@@ -147,5 +147,13 @@ impl Setup {
 
     pub(crate) fn calls(&self) -> RefMut<'_, Calls> {
         self.calls.borrow_mut()
+    }
+
+    pub(crate) fn surroundings(&self) -> Surroundings<'_> {
+        Surroundings {
+            file: self.file,
+            scenario: &self.scenario,
+            record: &self.record,
+        }
     }
 }

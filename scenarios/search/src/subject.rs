@@ -70,7 +70,7 @@ fn is_pattern(name: &str) -> bool {
 }
 
 /// Returns whether the system file adds this override to the scenario `name` by itself, and the user has not given it.
-fn is_from_system_file(system: &Info, name: &str, pair: &(String, String)) -> bool {
+fn is_declared(system: &Info, name: &str, pair: &(String, String)) -> bool {
     let Some(file) = binding::find_declaration(system.name) else {
         return false;
     };
@@ -203,7 +203,7 @@ impl Loader<'_> {
         let is_users = self.system.scenario(name).is_err();
         // The overrides of a stored run include those of its system file.
         let mut set = self.set.to_vec();
-        set.retain(|pair| !is_from_system_file(self.system, name, pair));
+        set.retain(|pair| !is_declared(self.system, name, pair));
         let is_given = |key: &str| set.iter().any(|(path, _)| path == key) || is_users && scenario::has_key(text, key);
         let before = &scenario.recovery.firm_deadlines;
         let mut firm = scenario::DEADLINES.to_vec();
@@ -503,7 +503,7 @@ impl Subject {
 /// Formats the overrides of the scenario `name` as options, each with a leading space. A command names the system file,
 /// and must not repeat what that adds: a deadline would then be the user's own, and so be firm.
 pub fn format_overrides(system: &Info, name: &str, set: &[(String, String)]) -> String {
-    let given = set.iter().filter(|pair| !is_from_system_file(system, name, pair));
+    let given = set.iter().filter(|pair| !is_declared(system, name, pair));
     let options = given.map(|(key, value)| match key.as_str() {
         scenario::SKIP_ALSO => format!(" --skip-property {}", quote(value)),
         _ => format!(" --set {}", quote(&format!("{key}={value}"))),

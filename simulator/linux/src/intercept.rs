@@ -1,7 +1,8 @@
 //! The calls at which a host may inject a fault, and what it can do to them.
 //!
-//! The host is shown each access of a job to a file on the simulated disk or to a TCP connection, just before it has its
-//! effect. An access that would fail or wait in any case is mostly left out. `syscall/caller/intercept` asks the host.
+//! The host is shown each access of a job to a file on the simulated disk or to a TCP connection, just before it has
+//! its effect. An access that would fail or wait in any case is mostly left out. `syscall/caller/intercept` asks the
+//! host.
 
 use simulator::Endpoint;
 use std::net::SocketAddr;

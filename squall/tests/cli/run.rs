@@ -68,7 +68,7 @@ fn a_trace_is_run_again_from_its_header_alone() {
         std::fs::remove_file(&scenario).unwrap();
         let again = squall(&["replay", trace]);
         again.assert_out(0, &["comparison  same digest"]);
-        assert_contains(&again.out, &["--set network.loss='5%' --bug D7\n"]);
+        assert_contains(&again.out, &[&format!("squall replay {trace}\n")]);
     }
 }
 

@@ -153,9 +153,9 @@ impl<'a> Timeline<'a> {
         let mut open: BTreeMap<usize, (Floor, i128)> = BTreeMap::new();
         for &(_, edge, index) in &self.edges {
             let Operation { op, output, .. } = self.operations[index];
-            let number = match (op, output) {
-                (Op::Add { value, .. }, _) | (Op::Read { .. }, Some(Output::Value(value))) => value,
-                _ => continue,
+            let ((Op::Add { value: number, .. }, _) | (Op::Read { .. }, Some(Output::Value(number)))) = (op, output)
+            else {
+                continue;
             };
             let Atom::Integer(number) = number else { continue };
             let number = bound.sign() * i128::from(number);

@@ -2,7 +2,7 @@
 
 use super::call::{Call, Claims};
 use super::trials::{Health, Trials};
-use super::{Calls, Occasion, pattern};
+use super::{Calls, Occasion, Surroundings, pattern};
 use simulator::internal::call::{CallEffect, CallFaults, StandingOrder, Strike};
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 use squall_scenario::scenario::Scenario;
@@ -22,13 +22,10 @@ impl Calls {
     /// Returns the strike for a call that has just been counted in `row`, if it gets one.
     pub(super) fn choose(&mut self, call: &Call<'_>, row: usize, occasion: &mut Occasion<'_>) -> Option<Choice> {
         let now = occasion.now;
-        let setup = occasion.setup;
+        let run = occasion.run;
         let node = call.caller.at.node();
         // No fault begins once a majority is healed.
-        let end = setup
-            .scenario
-            .majority_healed_ns()
-            .unwrap_or(setup.scenario.time.chaos_ns);
+        let end = run.scenario.majority_healed_ns().unwrap_or(run.scenario.time.chaos_ns);
         let time_left = end.checked_sub(now.0)?;
         let (faults, _) = occasion.context.call_faults();
         let name = crate::secrets::mask(&self.table[row].name).into_owned();
@@ -36,13 +33,13 @@ impl Calls {
             // A capsule may have been edited, or the call may differ after a rebuild.
             Some(strike) => call.can_get(strike.effect).then_some((strike.effect, strike.lasts))?,
             None => {
-                let (standing, effect) = self.follow_orders(&mut faults.orders, call, row, now, setup)?;
+                let (standing, effect) = self.follow_orders(&mut faults.orders, call, row, now, run)?;
                 standing.has_struck = true;
                 let stream = &mut Stream::new(standing.order.seed, "call-lengths", faults.struck.len() as u64);
                 let lasts = standing.order.lasts.filter(|_| effect.has_length());
                 (
                     effect,
-                    lasts.unwrap_or_else(|| draw_length(effect, &setup.scenario, setup.file.nodes, stream)),
+                    lasts.unwrap_or_else(|| draw_length(effect, run.scenario, run.file.nodes, stream)),
                 )
             }
         };
@@ -73,7 +70,7 @@ impl Calls {
         call: &Call<'_>,
         row: usize,
         now: Time,
-        setup: &crate::setup::Setup,
+        run: Surroundings<'_>,
     ) -> Option<(&'o mut StandingOrder, CallEffect)> {
         let is_scripted = |it: &StandingOrder| {
             let effect = it.order.effect.filter(|_| it.since <= now && !it.has_struck);
@@ -95,9 +92,9 @@ impl Calls {
         let standing = orders.iter_mut().find(is_of_trials)?;
         let trials = self
             .trials
-            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, &setup.scenario, setup.file));
-        let health = Health::of(call.caller, setup, self.served_at);
-        let fair = call.list_fair_effects(Claims::of(setup.file, &setup.scenario));
+            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, run.scenario, run.file));
+        let health = Health::of(call.caller, run, self.served_at);
+        let fair = call.list_fair_effects(Claims::of(run.file, run.scenario));
         let effect = trials.choose(row, &self.table[row], fair, health, now)?;
         Some((standing, effect))
     }

@@ -3,7 +3,7 @@
 
 use super::call::{Action, Call, Callee, Turn};
 use super::choice::Choice;
-use super::{Calls, Occasion, words};
+use super::{Calls, Occasion, Setback, words};
 use crate::file::Process;
 use crate::packets::requests::{self, Dialect};
 use simulator::internal::call::CallEffect;
@@ -66,9 +66,9 @@ fn find_answer(effect: CallEffect) -> &'static [u8] {
 
 /// Finds who listens on a port of a machine. Returns `None` if nobody ever has.
 fn find_listener(machine: Endpoint, port: u16, occasion: &Occasion<'_>) -> Option<Callee> {
-    let setup = occasion.setup;
+    let run = occasion.run;
     let process = match machine.node() {
-        Some(node) => Some(setup.record().contacts.find_listener(setup.file, node, port)?),
+        Some(node) => Some(run.record().contacts.find_listener(run.file, node, port)?),
         None => None,
     };
     Some(describe_peer(process, machine, port, occasion))
@@ -134,7 +134,7 @@ impl Calls {
         {
             return None;
         }
-        let caller = occasion.setup.record().contacts.callers.get(&end.id).copied();
+        let caller = occasion.run.record().contacts.callers.get(&end.id).copied();
         let mut callee = describe_peer(caller.and_then(|(_, process)| process), end.peer, end.port, occasion);
         callee.name = caller.map_or(callee.name, |(name, _)| name);
         self.intercept_message(end, bytes, callee, Turn::Unasked, occasion)
@@ -177,6 +177,11 @@ impl Calls {
         }
         self.conversations.entry(end.id).or_default().waiting = Some(Waiting { choice, request });
         if choice.effect == CallEffect::LateReply {
+            let of_server = occasion
+                .party
+                .process
+                .map(|_| (occasion.party.job, Setback::Wait(choice.lasts)));
+            self.setbacks.extend(of_server);
             return Some(Interference::DelayInput(std::time::Duration::from_nanos(
                 choice.lasts.0,
             )));

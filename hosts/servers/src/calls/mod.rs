@@ -28,8 +28,9 @@ mod words;
 pub(crate) use call::{Party, Stage};
 pub(crate) use trials::{SHAPES, Shape};
 
+use crate::file::File;
+use crate::record::Record;
 use crate::settings::has_first_boot_faults;
-use crate::setup::Setup;
 use call::{Action, Call};
 use choice::Choice;
 use connections::Conversation;
@@ -38,6 +39,8 @@ use simulator::{Duration, Endpoint, FaultClass, Time};
 use squall_hosting::hosted::MachineContext;
 use squall_linux::{Access, CallError, FileOperation, Interference, JobId};
 use squall_run::run::activity::Activity;
+use squall_scenario::scenario::Scenario;
+use std::cell::{RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use table::Table;
 use trials::Trials;
@@ -53,8 +56,8 @@ pub(crate) struct Calls {
     /// When a client or a test has last read an answer.
     served_at: Time,
     kills: BTreeMap<(Endpoint, JobId), Kill>,
-    /// The calls on files that have failed since their machine last asked.
-    errors: Vec<(JobId, FailedCall)>,
+    /// What strikes have done to the jobs of the current event, as far as verdicts depend on that.
+    setbacks: Vec<(JobId, Setback)>,
 }
 
 /// A kill that waits for the end of its call, and of the event.
@@ -65,20 +68,36 @@ pub(crate) struct Kill {
     before: Option<String>,
 }
 
-/// An error that a process has got at a call on a file.
+/// Something that a strike has done to a process which lives on.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FailedCall {
-    /// A change has failed with `EIO`. A server may refuse all writes from then on.
-    Change,
-    /// Any other, which a server must get over by itself, or exit.
-    Passing,
+pub(crate) enum Setback {
+    /// A change of a file has failed with `EIO`. A server may refuse all writes from then on.
+    FailedChange,
+    /// A call on a file has got any other error, which a server must get over by itself, or exit.
+    FailedCall,
+    /// One of its threads must wait for this long.
+    Wait(Duration),
+}
+
+/// What calls need to know of their run.
+#[derive(Clone, Copy)]
+pub(crate) struct Surroundings<'a> {
+    pub file: &'static File,
+    pub scenario: &'a Scenario,
+    pub record: &'a RefCell<Record>,
+}
+
+impl<'a> Surroundings<'a> {
+    fn record(self) -> RefMut<'a, Record> {
+        self.record.borrow_mut()
+    }
 }
 
 /// An access, with all that a strike at it needs.
 struct Occasion<'a> {
     party: Party,
     now: Time,
-    setup: &'a Setup,
+    run: Surroundings<'a>,
     context: &'a mut dyn MachineContext,
 }
 
@@ -94,7 +113,7 @@ impl Calls {
         &mut self,
         party: Party,
         access: Access<'_>,
-        setup: &Setup,
+        run: Surroundings<'_>,
         context: &mut dyn MachineContext,
     ) -> Option<Interference> {
         // The record outlives the boot, in which many lasting connections are opened.
@@ -102,18 +121,18 @@ impl Calls {
             && end.is_unused
             && !end.has_accepted
         {
-            let callers = &mut setup.record().contacts.callers;
+            let callers = &mut run.record().contacts.callers;
             callers.insert(end.id, (party.name, party.process));
         }
-        let now = context.true_time().filter(|now| now.0 < setup.scenario.time.chaos_ns)?;
+        let now = context.true_time().filter(|now| now.0 < run.scenario.time.chaos_ns)?;
         // A first boot has faults in one scenario, but it is a boot all the same.
-        if !setup.record().was_ready && has_first_boot_faults(&setup.scenario) && !is_awaited(context) {
+        if !run.record().was_ready && has_first_boot_faults(run.scenario) && !is_awaited(context) {
             return None;
         }
         let occasion = &mut Occasion {
             party,
             now,
-            setup,
+            run,
             context,
         };
         match access {
@@ -134,7 +153,7 @@ impl Calls {
         // The files of tests and clients have no faults.
         process?;
         // Python lists the folder of its code, and keeps a cache there. Code is no data, wherever it is.
-        if path.contains("/__pycache__") || operation == FileOperation::Open && path == occasion.setup.file.seen_here {
+        if path.contains("/__pycache__") || operation == FileOperation::Open && path == occasion.run.file.seen_here {
             return None;
         }
         let is_first = match operation {
@@ -161,11 +180,11 @@ impl Calls {
         };
         let is_lasting = choice.effect == CallEffect::IoError && call.is_change();
         let failure = if is_lasting {
-            FailedCall::Change
+            Setback::FailedChange
         } else {
-            FailedCall::Passing
+            Setback::FailedCall
         };
-        self.errors.push((job, failure));
+        self.setbacks.push((job, failure));
         self.land(choice, occasion);
         self.tell(choice, &words::describe_error(&call, choice.effect), occasion);
         Some(interference)
@@ -176,6 +195,7 @@ impl Calls {
         self.land(choice, occasion);
         let party = occasion.party;
         if !choice.effect.kills() {
+            self.setbacks.push((party.job, Setback::Wait(choice.lasts)));
             self.tell(choice, &words::describe_hold(party, choice.lasts, &done), occasion);
             return Interference::Hold(std::time::Duration::from_nanos(choice.lasts.0));
         }
@@ -230,9 +250,9 @@ impl Calls {
         Some((effect, lasts))
     }
 
-    /// Returns the errors of the event that has just ended.
-    pub(crate) fn take_errors(&mut self) -> Vec<(JobId, FailedCall)> {
-        std::mem::take(&mut self.errors)
+    /// Returns the setbacks of the event that has just ended.
+    pub(crate) fn take_setbacks(&mut self) -> Vec<(JobId, Setback)> {
+        std::mem::take(&mut self.setbacks)
     }
 
     /// Adds the table to a run's activity.

@@ -54,8 +54,8 @@ impl Table {
         let index = self.find_or_add(call.name());
         let row = &mut self.rows[index];
         row.made += 1;
-        let setup = occasion.setup;
-        for effect in call.list_fair_effects(Claims::of(setup.file, &setup.scenario)).list() {
+        let run = occasion.run;
+        for effect in call.list_fair_effects(Claims::of(run.file, run.scenario)).list() {
             row.fair.add(effect);
         }
         let at = occasion.now;

@@ -7,10 +7,10 @@
 //!
 //! Seeds take three [shapes](Shape) in turn, so a round has 24 seeds.
 
+use super::Surroundings;
 use super::call::{Effects, Party, Stage, needs_reply};
 use super::table::Row;
 use crate::file::File;
-use crate::setup::Setup;
 use simulator::internal::call::CallEffect;
 use simulator::{Duration, Stream, Time};
 use squall_scenario::scenario::Scenario;
@@ -71,14 +71,14 @@ pub(super) struct Health {
 }
 
 impl Health {
-    pub(super) fn of(caller: Party, setup: &Setup, served_at: Time) -> Self {
+    pub(super) fn of(caller: Party, run: Surroundings<'_>, served_at: Time) -> Self {
         let mut health = Self {
             is_all_ready: caller.stage != Stage::Starting,
             is_stopping: caller.stage == Stage::Stopping,
             is_other_down: false,
             served_at,
         };
-        for (node, job, process) in setup.record().order.list_unready(setup.file) {
+        for (node, job, process) in run.record().order.list_unready(run.file) {
             health.is_all_ready = false;
             let is_caller = caller.at == node.into() && caller.job == job;
             health.is_other_down |= !process.is_dependency && !is_caller;

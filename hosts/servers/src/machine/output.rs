@@ -300,7 +300,9 @@ impl Owner for EventOwner<'_> {
                 (false, false) => Stage::Starting,
             },
         };
-        self.setup.calls().intercept(party, access, self.setup, self.context)
+        self.setup
+            .calls()
+            .intercept(party, access, self.setup.surroundings(), self.context)
     }
 
     fn note_prevented(&mut self, id: JobId, access: Access<'_>) {

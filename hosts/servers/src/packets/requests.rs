@@ -40,7 +40,7 @@ pub(crate) struct Reply {
 /// What the earlier bytes of one direction of a connection tell about the next.
 #[derive(Default)]
 pub(crate) struct Dialect {
-    /// Whether a request was one of HTTP, Redis or PostgreSQL. A word is then only the rest of a partial write.
+    /// Whether a request was one of HTTP, Redis or PostgreSQL. A word is then only a part of a body.
     is_framed: bool,
     /// The name of the request for each prepared statement of PostgreSQL.
     statements: Statements,
@@ -63,7 +63,8 @@ pub(crate) fn read_request(bytes: &[u8], dialect: &mut Dialect) -> Option<Reques
     let framed = read_http(bytes)
         .or_else(|| name_redis(bytes).map(named))
         .or_else(|| name_postgres(bytes, &mut dialect.statements).map(named));
-    dialect.is_framed |= framed.is_some();
+    // HTTP/2 begins with a line of text too.
+    dialect.is_framed |= framed.is_some() || bytes.starts_with(b"PRI * HTTP/2");
     if dialect.is_framed {
         return framed;
     }

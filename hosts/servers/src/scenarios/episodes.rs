@@ -271,9 +271,9 @@ impl Episodes<'_> {
         }
     }
 
-    /// Stops one process after another gently, so that the calls of a shutdown and of an outage come by. `steps` has the
-    /// times, in 32nds of the fault phase. The first outage is long enough for the others to miss the process, which
-    /// each `turn` is another.
+    /// Stops one process after another gently, so that the calls of a shutdown and of an outage come by. `steps` has
+    /// the times, in 32nds of the fault phase. The first outage is long enough for the others to miss the process,
+    /// which each `turn` is another.
     pub(super) fn stop_in_background(&mut self, turn: u64, steps: Range<u64>) {
         let chaos = self.scenario.time.chaos_ns;
         let outage = exactly(self.count_elections(150).min(round(chaos / 8)));

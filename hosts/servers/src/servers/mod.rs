@@ -240,7 +240,7 @@ impl Servers {
             slot.life.has_io_error |=
                 kernel.take_io_error(slot.job) || has_failed_sync && kernel.has_met_disk_error(slot.job, GRACE.0);
         }
-        self.note_failed_calls();
+        self.note_setbacks();
         for notice in notices {
             match notice {
                 Notice::Crashed(job, crash) => {

@@ -76,7 +76,7 @@ impl Slot {
 
     fn follows_disk_error(&self, machine: &Machine, moment: Moment) -> bool {
         let kernel = &machine.kernel;
-        is_recent(self.life.call_failed_at, moment.now)
+        self.follows_failed_call(moment.now)
             || is_recent(kernel.disk_failed_at(), moment.reading.local) && kernel.has_met_disk_error(self.job, GRACE.0)
     }
 

@@ -8,9 +8,9 @@ use crate::machine::Machine;
 use serde_json::json;
 use simulator::{Duration, LocalTime};
 use squall_base::names::DISTURBANCE;
+use squall_hosting::RESTART_AFTER;
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
-use squall_hosting::{RESTART_AFTER, is_recent};
 
 /// The pause before a restart doubles this often, for a process that keeps exiting.
 const DOUBLINGS_MAX: u32 = 3;
@@ -28,11 +28,12 @@ impl Slot {
             self.state = State::Stopped { restarts_at };
             return;
         }
+        let follows_failed_call = self.follows_failed_call(now);
         let restarts_at = LocalTime(now.0 + self.find_pause().0);
         self.state = State::BackingOff { restarts_at };
         self.history.stable_at = self.history.stable_at.map(|at| at.max(restarts_at));
         // Long pauses after the errors of strikes would leave a run little time for other trials.
-        self.history.exits += u32::from(!is_recent(self.life.call_failed_at, now));
+        self.history.exits += u32::from(!follows_failed_call);
     }
 
     /// Leaves a process down whose end has no excuse. If a fault has stopped it, the end of that fault still starts it.

@@ -149,8 +149,8 @@ pub(super) struct Life {
     pub earlier_tail: String,
     /// Whether it has got `EIO` or seen a sync fail.
     pub has_io_error: bool,
-    /// When a strike has last given it an error at a call on a file. Such an error damages nothing.
-    pub call_failed_at: Option<LocalTime>,
+    /// Until when it may exit for an error that a strike has given it at a call on a file. That damages nothing.
+    pub may_exit_until: Option<LocalTime>,
     /// Whether one of those was an `EIO` at a change.
     pub has_failed_change: bool,
     /// When it is restarted for that, unless the run is over by then.

@@ -205,8 +205,8 @@ impl Servers {
 }
 
 /// Returns how long after the faults a process is left alone whose single change has failed with `EIO`. A restart would
-/// cure whatever that error has broken in its memory, so a server that still serves gets none. But a test of `end` would
-/// not wait for a server that has turned read-only.
+/// cure whatever that error has broken in its memory, so a server that still serves gets none. But a test of `end`
+/// would not wait for a server that has turned read-only.
 fn find_patience(machine: &Machine) -> Duration {
     let setup = &machine.setup;
     if setup.file.tests.iter().any(|test| test.phase == Phase::End) {

@@ -1,21 +1,28 @@
 //! What the strikes at calls mean for a node's supervisor: the kills to carry out, and the errors that excuse an exit.
 
-use super::state::Step;
-use super::{Servers, find_slot};
-use crate::calls::FailedCall;
-use simulator::FaultClass;
+use super::state::{State, Step};
+use super::{Servers, Slot, find_slot};
+use crate::calls::Setback;
 use simulator::internal::call::CallEffect;
 use simulator::internal::supervisor::StopSignal;
+use simulator::{FaultClass, LocalTime};
+use squall_hosting::GRACE;
 use squall_hosting::hosted::MachineContext;
 
 impl Servers {
-    /// Notes the errors that calls have got in this event. That comes before any verdict on the event's exits.
-    pub(super) fn note_failed_calls(&mut self) {
+    /// Notes the errors and the waits that strikes have caused in this event. That comes before any verdict on its exits.
+    pub(super) fn note_setbacks(&mut self) {
         let now = self.moment.now;
-        for (job, failure) in self.machine.setup.calls().take_errors() {
+        for (job, setback) in self.machine.setup.calls().take_setbacks() {
             let life = &mut find_slot(&mut self.slots, job).life;
-            life.call_failed_at = Some(now);
-            life.has_failed_change |= failure == FailedCall::Change;
+            let until = life.may_exit_until.unwrap_or(LocalTime::ZERO);
+            life.may_exit_until = match setback {
+                Setback::FailedChange | Setback::FailedCall => Some(until.max(LocalTime(now.0 + GRACE.0))),
+                // The time in which a strike keeps the process from exiting does not count against it.
+                Setback::Wait(length) if now <= until => Some(LocalTime(until.0 + length.0)),
+                Setback::Wait(_) => life.may_exit_until,
+            };
+            life.has_failed_change |= setback == Setback::FailedChange;
         }
     }
 
@@ -42,5 +49,16 @@ impl Servers {
             }
             slot.state.stop(Step::Ordered(StopSignal::Kill));
         }
+    }
+}
+
+impl Slot {
+    /// Returns whether an exit at this time may be its answer to an error that a strike has given it.
+    pub(super) fn follows_failed_call(&self, now: LocalTime) -> bool {
+        // A start may take any time to give up. If it fails for another reason, the next one will too.
+        let is_starting = matches!(self.state, State::Starting { .. });
+        self.life
+            .may_exit_until
+            .is_some_and(|until| now <= until || is_starting)
     }
 }

@@ -10,14 +10,12 @@
 //! or so many that the other kinds of operation would have succeeded 14 times. A `cas` that was answered with a
 //! mismatch takes 900 mismatches.
 
-mod calls;
 mod faults;
 mod progress;
 mod servers;
 mod sizes;
 
-pub use calls::CALLS_MAX;
-pub(crate) use calls::bound_calls;
+pub use crate::tally::CALLS_MAX;
 pub use faults::{list_idle_faults, list_unapplied_faults, list_untested_faults};
 pub use progress::ProgressCount;
 #[doc(hidden)]

@@ -11,7 +11,7 @@ pub const CALLS_MAX: usize = 1_000;
 ///
 /// The choice must not depend on counts. A name that stays in the whole sweep then stays in each part of it, so its
 /// counts are exact in whichever order runs and shards are added up.
-pub(crate) fn bound_calls(activity: &mut Activity) {
+pub(super) fn bound_calls(activity: &mut Activity) {
     if Counter::CallMade.list(activity).count() <= CALLS_MAX {
         return;
     }

@@ -1,7 +1,11 @@
 //! Totals over many runs of one scenario.
 
-use crate::account::bound_calls;
+mod calls;
+
+pub use calls::CALLS_MAX;
+
 use crate::pairs::Pairs;
+use calls::bound_calls;
 use simulator::Exposure;
 use squall_run::run::RunReport;
 use squall_run::run::activity::{Activity, Counter};

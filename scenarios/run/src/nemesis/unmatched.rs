@@ -1,6 +1,6 @@
 //! Says why a fault `call` has struck nothing, and names the calls that it may have meant.
 
-use crate::run::activity::{Activity, Counter};
+use crate::activity::{Activity, Counter};
 use checker::internal::sort;
 use squall_base::plain;
 use squall_scenario::scenario::FaultKind;

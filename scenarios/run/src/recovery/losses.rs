@@ -1,6 +1,7 @@
 //! Chooses the nodes that stay unavailable during recovery. The system decides which losses it can tolerate.
 
 use crate::operation::Operation;
+use crate::out_of_line::collect_nodes;
 use crate::system::quorums::Quorums;
 use crate::system::{Inspector, Runnable, Survivors};
 use crate::workloads::WorldOf;
@@ -142,11 +143,4 @@ impl<'a, S: Runnable> LossChooser<'a, S> {
         }
         self.system.inspector().can_do_without(&lost, &all, (&asked, &scripted))
     }
-}
-
-/// Collects nodes into a set. In generic code, `collect` would compile a sort again for every system.
-pub(crate) fn collect_nodes(nodes: &mut dyn Iterator<Item = NodeId>) -> BTreeSet<NodeId> {
-    let mut set = BTreeSet::new();
-    set.extend(nodes);
-    set
 }

@@ -17,8 +17,8 @@ mod remaining;
 mod unanswered;
 
 pub use crate::system::quorums::keeps_majority;
+pub(crate) use losses::LossChooser;
 pub use losses::losses;
-pub(crate) use losses::{LossChooser, collect_nodes};
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 
 use crate::system::{Cluster, Inspector, Obstacle, Runnable, Survivors};

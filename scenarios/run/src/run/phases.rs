@@ -5,6 +5,7 @@
 use super::watch::links;
 use super::{Branch, Checked, Phase, Recovering, Run};
 use crate::nemesis::PendingAction;
+use crate::out_of_line::collect_nodes;
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
 use crate::setup;
 use crate::system::hooks::{HostHooks, TestScript};
@@ -172,7 +173,7 @@ impl<S: Runnable> Run<'_, S> {
         self.phase = Phase::Recovery(Box::new(Recovering {
             faults_applied,
             progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
-            lost: recovery::collect_nodes(&mut retired),
+            lost: collect_nodes(&mut retired),
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;

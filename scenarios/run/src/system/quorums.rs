@@ -1,7 +1,7 @@
 //! The nodes that a system can lose, if it has no rule of its own in `System::can_do_without`.
 
 use crate::operation::Operation;
-use crate::recovery::collect_nodes;
+use crate::out_of_line::collect_nodes;
 use simulator::NodeId;
 use squall_scenario::scenario::Assumptions;
 use std::collections::BTreeSet;

@@ -254,7 +254,8 @@ pub(super) fn put(
                     return Ok(bytes.len());
                 }
                 let (network, host) = caller.network_and_host();
-                tcp.send(bytes, offered, blocks(open, flags), open, network, host)
+                let sent = tcp.send(bytes, offered, blocks(open, flags), open, network, host);
+                sent.inspect(|len| tcp.is_mid_send = *len < bytes.len())
             }
             Protocol::Udp(udp) => {
                 // Sending binds the socket, after which `epoll` has something to watch.

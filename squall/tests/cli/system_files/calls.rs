@@ -1,6 +1,7 @@
 //! The scenario `calls` finds what lies between two calls, with no fault scripted.
 
 use super::Lab;
+use super::processes::TEST;
 use crate::{Called, assert_contains};
 
 fn open_lab(mistake: &str) -> Lab {
@@ -45,6 +46,20 @@ fn an_error_of_http_from_a_dependency_is_found_in_a_run_without_restarts() {
     let called = open_lab("drops").squall("run calls --seed 1");
     called.assert_ends(100, &["a confirmed number is lost"]);
     assert!(!called.out.contains("sigkill"), "{}", called.out);
+}
+
+#[test]
+fn a_hold_between_an_error_and_the_exit_for_it_keeps_the_excuse() {
+    let script = "echo up; sleep 1; echo a >/first; status=$?; echo b >/second; [ $status = 0 ] || exit 1; sleep 999";
+    let process = format!("[[process]]\nname = 'app'\nready = 'up'\ncommand = \"sh -c '{script}'\"\n");
+    let lab = Lab::new(&format!("{process}{TEST}"));
+    let fault = |keys: &str| format!("[[fault]]\nkind = 'call'\nmatch = 'write'\n{keys}\n");
+    let error = fault("path = 'first'\ndo = 'ENOSPC'");
+    let delay = fault("path = 'second'\ndo = 'delay'\nfor = '3s'");
+    let head = "schema = 'squall-scenario/1'\nname = 'faults'\ntime.chaos = '8s'\n";
+    lab.write("faults.toml", &format!("{head}{error}{delay}"));
+    let called = lab.squall("run faults.toml --seed 0");
+    called.assert_ends(0, &["PASS", "call 2", "after a disk error"]);
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl<S: Runnable> Run<'_, S> {
         // Once the nodes have reported a change of members, the voters are known. `can_do_without` would allow for
         // every set that an operator has ever asked for.
         if self.watcher.current_members().index > 0 {
-            let others = crate::recovery::collect_nodes(&mut others.into_iter());
+            let others = crate::out_of_line::collect_nodes(&mut others.into_iter());
             return assumptions.allows_loss(&others) != Some(false);
         }
         LossChooser::new(self.system, &self.world, assumptions, self.draw.nodes).can_go_on_without(&others)

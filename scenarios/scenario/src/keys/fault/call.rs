@@ -57,9 +57,16 @@ fn find_subject(effect: CallEffect) -> Subject {
     match effect {
         E::Kill | E::Hold => Subject::Both,
         E::PowerCut | E::Delay | E::IoError | E::NoSpace | E::ShortWrite | E::TooManyFiles => Subject::Files,
-        E::LoseRequest | E::LoseReply | E::LateReply => Subject::Requests,
-        E::KillAfterReply | E::KillCallee | E::KillCalleeAfterReply => Subject::Requests,
-        E::TooManyRequests | E::Unavailable | E::InternalError | E::GatewayTimeout => Subject::Requests,
+        E::LoseRequest
+        | E::LoseReply
+        | E::LateReply
+        | E::KillAfterReply
+        | E::KillCallee
+        | E::KillCalleeAfterReply
+        | E::TooManyRequests
+        | E::Unavailable
+        | E::InternalError
+        | E::GatewayTimeout => Subject::Requests,
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) struct Tcp {
     peeked: Option<usize>,
     /// Whether a fault has answered the peer in the program's place. The program then talks to nobody.
     is_bypassed: bool,
+    /// Whether the latest send has taken only a part of its bytes, so that the next one offers the rest again.
+    pub is_mid_send: bool,
 }
 
 #[derive(Clone, Copy, Default)]

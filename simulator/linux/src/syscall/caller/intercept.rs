@@ -93,7 +93,8 @@ impl Caller<'_> {
 
     /// Comes before a send. Returns whether the bytes are gone, although the call is to succeed.
     pub(crate) fn intercept_send(&mut self, tcp: &mut Tcp, bytes: &[u8]) -> Outcome<bool> {
-        let Some(key) = tcp.key().filter(|_| !tcp.is_bypassed()) else {
+        // The host has seen the rest of a partial send already.
+        let Some(key) = tcp.key().filter(|_| !tcp.is_bypassed() && !tcp.is_mid_send) else {
             return Ok(tcp.is_bypassed());
         };
         let connection = self.network().sockets.get(key);
