@@ -23,7 +23,7 @@ pub(crate) struct Party {
     pub is_beside_fixture: bool,
 }
 
-/// Where a job stands in its life. A change of a file in a recovery is not the same call as one in service.
+/// Where a job stands in its life.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
     Starting,
@@ -212,10 +212,6 @@ impl Call<'_> {
         }
         if is_first_write {
             own += " (first)";
-        }
-        // A shutdown gets no such mark, since most of its calls only finish the requests that were under way.
-        if self.caller.stage == Stage::Starting {
-            own += " (starting)";
         }
         let of_group = format!("{process}: {verb} (other files)");
         Names {

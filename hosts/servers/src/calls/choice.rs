@@ -1,9 +1,9 @@
 //! Finds the strike for a call, and records it for the run's plan.
 
 use super::call::{Call, Claims};
-use super::trials::{Health, Trials};
-use super::{Calls, Occasion, Surroundings, pattern};
-use simulator::internal::call::{CallEffect, CallFaults, StandingOrder, Strike};
+use super::trials::{Candidate, Health, Scope, Trials};
+use super::{Calls, Occasion, Surroundings, UNUSUAL, pattern};
+use simulator::internal::call::{CallEffect, CallFaults, CallPattern, StandingOrder, Strike};
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 use squall_scenario::scenario::Scenario;
 
@@ -86,17 +86,39 @@ impl Calls {
         }
         let is_of_trials = |it: &&mut StandingOrder| {
             let pattern = &it.order.pattern;
-            let is_for_all = *pattern == Default::default();
-            it.order.effect.is_none() && it.since <= now && (is_for_all || pattern::is_for(pattern, call))
+            let is_selected = || find_scope(pattern) != Scope::Chosen || pattern::is_for(pattern, call);
+            it.order.effect.is_none() && it.since <= now && is_selected()
         };
         let standing = orders.iter_mut().find(is_of_trials)?;
-        let trials = self
-            .trials
-            .get_or_insert_with(|| Trials::new(standing.order.seed, standing.since, run.scenario, run.file));
+        let trials = self.trials.get_or_insert_with(|| {
+            let scope = find_scope(&standing.order.pattern);
+            Trials::new(standing.order.seed, scope, standing.since, run.scenario, run.file)
+        });
         let health = Health::of(call.caller, run, self.served_at);
-        let fair = call.list_fair_effects(Claims::of(run.file, run.scenario));
-        let effect = trials.choose(row, &self.table[row], fair, health, now)?;
+        let candidate = Candidate {
+            index: row,
+            row: &self.table[row],
+            fair: call.list_fair_effects(Claims::of(run.file, run.scenario)),
+            is_on_file: call.callee().is_none(),
+        };
+        let effect = trials.choose(candidate, health, now)?;
         Some((standing, effect))
+    }
+}
+
+fn find_scope(pattern: &CallPattern) -> Scope {
+    match pattern {
+        CallPattern {
+            from: None,
+            to: None,
+            path: None,
+            text,
+        } => match text.as_deref() {
+            None => Scope::All,
+            Some(UNUSUAL) => Scope::Unusual,
+            Some(_) => Scope::Chosen,
+        },
+        _ => Scope::Chosen,
     }
 }
 

@@ -45,6 +45,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use table::Table;
 use trials::Trials;
 
+/// The `match` that selects the unusual calls on files.
+pub(crate) const UNUSUAL: &str = "(unusual)";
+
 #[derive(Default)]
 pub(crate) struct Calls {
     table: Table,

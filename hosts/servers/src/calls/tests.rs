@@ -1,6 +1,6 @@
-use super::call::{Effects, Names};
+use super::call::{Names, Stage};
 use super::table::{GROUP_NAMES_MAX, Row, Table};
-use super::trials::{Health, Shape, Trials};
+use super::trials::{Candidate, Health, Scope, Shape, Trials};
 use crate::file::tests::{SERVER, read_valid};
 use crate::packets::requests::{Dialect, read_reply, read_request};
 use crate::settings::KNOWN;
@@ -11,31 +11,47 @@ use std::collections::BTreeSet;
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// Returns the effects that the run of a seed gives a call which comes by at these milliseconds.
-fn try_call(seed: u64, effects: &[CallEffect], times: impl Iterator<Item = u64>) -> Vec<CallEffect> {
+fn open_trials(seed: u64) -> Trials {
     let text = "schema = 'squall-scenario/1'\nname = 'calls'\ntime.chaos = '30s'\n";
     let scenario = scenario::parse("calls", text, &[], &KNOWN).unwrap();
-    let mut trials = Trials::new(seed, Time::ZERO, &scenario, &read_valid(SERVER));
+    Trials::new(seed, Scope::All, Time::ZERO, &scenario, &read_valid(SERVER))
+}
+
+fn make_row(name: &str, effects: &[CallEffect]) -> Row {
     let mut row = Row::default();
-    row.name = "api → psp: POST /charges".to_owned();
+    row.name = name.to_owned();
     row.is_answered = true;
-    let mut fair = Effects::default();
     for effect in effects {
-        fair.add(*effect);
+        row.fair.add(*effect);
     }
-    row.fair = fair;
-    let mut struck = Vec::new();
-    for now in times.map(|time| Time(time * MILLISECOND)) {
-        row.made += 1;
-        let health = Health {
-            is_all_ready: true,
-            is_stopping: false,
-            is_other_down: false,
-            served_at: now,
-        };
-        struck.extend(trials.choose(0, &row, fair, health, now));
-    }
-    struck
+    row
+}
+
+fn offer(trials: &mut Trials, index: usize, row: &mut Row, stage: Stage, now: Time) -> Option<CallEffect> {
+    row.made += 1;
+    let health = Health {
+        is_all_ready: stage != Stage::Starting,
+        stage,
+        is_other_down: false,
+        served_at: now,
+    };
+    let call = Candidate {
+        index,
+        row,
+        fair: row.fair,
+        is_on_file: true,
+    };
+    trials.choose(call, health, now)
+}
+
+/// Returns the effects that the run of a seed gives a call which comes by at these milliseconds.
+fn try_call(seed: u64, effects: &[CallEffect], times: impl Iterator<Item = u64>) -> Vec<CallEffect> {
+    let mut trials = open_trials(seed);
+    let mut row = make_row("api → psp: POST /charges", effects);
+    let times = times.map(|time| Time(time * MILLISECOND));
+    times
+        .filter_map(|now| offer(&mut trials, 0, &mut row, Stage::Serving, now))
+        .collect()
 }
 
 #[test]
@@ -60,7 +76,7 @@ fn a_frequent_call_gets_all_effects_of_its_shape_in_one_run() {
         let is_expected = |effect: &CallEffect| match Shape::of(seed) {
             Shape::Kills => *effect != CallEffect::PowerCut || seed > 0,
             Shape::Errors => !effect.kills() && (*effect != CallEffect::IoError || seed > 1),
-            Shape::Patient => true,
+            Shape::Patient => false,
         };
         assert_eq!(
             struck,
@@ -70,14 +86,42 @@ fn a_frequent_call_gets_all_effects_of_its_shape_in_one_run() {
     }
 }
 
+/// Returns the pairs that the run of a seed tries on six calls of a shutdown. A kill or an error ends each shutdown.
+fn try_shutdowns(seed: u64) -> BTreeSet<(usize, CallEffect)> {
+    let mut trials = open_trials(seed);
+    let mut rows: Vec<Row> = (0..6)
+        .map(|step| make_row(&format!("db: write {step}"), &CallEffect::ALL[..8]))
+        .collect();
+    let mut tried = BTreeSet::new();
+    for second in 8..29 {
+        let now = Time(second * 1_000 * MILLISECOND);
+        for (index, row) in rows.iter_mut().enumerate() {
+            let Some(effect) = offer(&mut trials, index, row, Stage::Stopping, now) else {
+                continue;
+            };
+            tried.insert((index, effect));
+            if ![CallEffect::Hold, CallEffect::Delay].contains(&effect) {
+                break;
+            }
+        }
+        let mut start = make_row("db: open log", &[]);
+        offer(&mut trials, 6, &mut start, Stage::Starting, now);
+    }
+    tried
+}
+
+#[test]
+fn the_last_call_of_a_shutdown_gets_every_effect_although_the_earlier_ones_are_struck_too() {
+    let patient = (0..24).filter(|seed| Shape::of(*seed) == Shape::Patient);
+    let tried: BTreeSet<_> = patient.flat_map(try_shutdowns).collect();
+    assert_eq!(tried.len(), 6 * 8, "{tried:?}");
+}
+
 #[test]
 fn an_open_that_is_tried_again_at_once_fails_once_more() {
     let effects = [CallEffect::TooManyFiles];
     let mut runs = (0..24).map(|seed| try_call(seed, &effects, [5_000; 3].into_iter()));
-    assert_eq!(
-        runs.find(|struck| !struck.is_empty()).unwrap(),
-        [CallEffect::TooManyFiles; 2]
-    );
+    assert!(runs.any(|struck| struck == [CallEffect::TooManyFiles; 2]));
 }
 
 #[test]

@@ -5,6 +5,10 @@
 //! that its call comes by, so a call that a run makes only once gets all its effects within a round of seeds. A call
 //! that comes by again is given the effects of the further classes. Each round has another hash.
 //!
+//! An *unusual* call first comes by in a shutdown, or after the run's first restart, as those of a snapshot's transfer
+//! do. Such calls come in a sequence, which a program often begins again after a strike. Each gets the effects of a few
+//! classes at once, and then lets the sequence go on to the next call.
+//!
 //! Seeds take three [shapes](Shape) in turn, so a round has 24 seeds.
 
 use super::Surroundings;
@@ -13,6 +17,7 @@ use super::table::Row;
 use crate::file::File;
 use simulator::internal::call::CallEffect;
 use simulator::{Duration, Stream, Time};
+use squall_hosting::workload::Durability;
 use squall_scenario::scenario::Scenario;
 
 const CLASSES: u64 = 8;
@@ -48,7 +53,7 @@ pub(crate) enum Shape {
     /// None that ends a process, since a restart would cure a server that has not got over an error. In every other
     /// such run there is no `EIO` either, after which a server is restarted in the end.
     Errors,
-    /// All. The first half of the run strikes only rare calls, which a process may make only once it has run for long.
+    /// All, but only at rare calls, which a process may make only once it has run for long.
     Patient,
 }
 
@@ -58,12 +63,22 @@ impl Shape {
     }
 }
 
+/// Which calls the trials are for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    All,
+    /// Those that the user's pattern selects.
+    Chosen,
+    /// The unusual calls on files, beside the faults of another scenario.
+    Unusual,
+}
+
 /// How the system is at a call.
 #[derive(Clone, Copy)]
 pub(super) struct Health {
     pub is_all_ready: bool,
-    /// Whether the caller is shutting down, for which it counts as ready.
-    pub is_stopping: bool,
+    /// That of the caller. A process that is shutting down counts as ready.
+    pub stage: Stage,
     /// Whether a process under test is down, other than the caller.
     pub is_other_down: bool,
     /// When a client or a test was last served.
@@ -74,7 +89,7 @@ impl Health {
     pub(super) fn of(caller: Party, run: Surroundings<'_>, served_at: Time) -> Self {
         let mut health = Self {
             is_all_ready: caller.stage != Stage::Starting,
-            is_stopping: caller.stage == Stage::Stopping,
+            stage: caller.stage,
             is_other_down: false,
             served_at,
         };
@@ -87,18 +102,40 @@ impl Health {
     }
 }
 
+/// A call that has just come by.
+#[derive(Clone, Copy)]
+pub(super) struct Candidate<'a> {
+    /// The place of its row in the table.
+    pub index: usize,
+    pub row: &'a Row,
+    /// The effects that it may get.
+    pub fair: Effects,
+    pub is_on_file: bool,
+}
+
 pub(super) struct Trials {
     shape: Shape,
+    scope: Scope,
     /// The number of earlier seeds with this shape.
     turn: u64,
     begins_at: Time,
     ends_at: Time,
-    /// Until when only rare calls are struck.
-    patient_until: Time,
+    /// Whether only rare calls are struck, and none that every start makes.
+    is_patient: bool,
     /// How long a system that is ready gets to serve a client.
     patience: Duration,
-    /// By the rows of the table.
+    /// Whether the servers claim to survive a kill of all at once.
+    survives_outage: bool,
+    /// Two for each row of the table: a file is used for something else in a start than in service.
     calls: Vec<CallState>,
+    /// Whether the run has been through a restart, after which a new call is an unusual one.
+    has_recovered: bool,
+    /// How many classes of effects the unusual calls get.
+    unusual_classes: u64,
+    /// Whether the system has yet to recover from a strike at an unusual call. Other calls are spared until then.
+    is_pursuing: bool,
+    /// When the shutdown that is under way got an error.
+    shutdown_failed_at: Option<Time>,
     /// The last of the classes whose effects the calls of a recovery get, counted from the seed's own. It rises with
     /// each recovery that had no pair left to try.
     recovery_class: u64,
@@ -120,8 +157,10 @@ pub(super) struct Trials {
 struct CallState {
     /// The class of its first effect, counted from the seed's own. The others follow one by one.
     first_class: Option<u64>,
-    /// How often it has come by while all was well.
+    /// How often it has come by, and how often while all was well.
+    made: u64,
     made_in_service: u64,
+    is_unusual: bool,
     tried: Effects,
     /// The rank of the pair that it would get next, and until when it is expected to come by for that.
     awaited: Option<(u64, Time)>,
@@ -137,24 +176,26 @@ struct Pair {
 }
 
 impl Trials {
-    pub(super) fn new(seed: u64, begins_at: Time, scenario: &Scenario, file: &File) -> Self {
+    pub(super) fn new(seed: u64, scope: Scope, begins_at: Time, scenario: &Scenario, file: &File) -> Self {
         let election = Duration(scenario.cluster.election.max_ns);
         let chaos = scenario.time.chaos_ns;
         let shape = Shape::of(seed);
-        // A test that runs once may be over long before the middle of the run.
-        let is_patient = shape == Shape::Patient && !file.has_work_of_fixed_length();
         Self {
             shape,
-            patient_until: if is_patient {
-                Time(begins_at.0.midpoint(chaos))
-            } else {
-                begins_at
-            },
+            scope,
+            // A test that runs once is over too soon for that.
+            is_patient: scope == Scope::All && shape == Shape::Patient && !file.has_work_of_fixed_length(),
             turn: seed / SHAPES,
             begins_at,
             ends_at: Time(chaos - LAST_PAUSE.0.min(chaos / 10)),
             patience: if file.nodes > 1 { election } else { SERVED_WITHIN },
+            survives_outage: Durability::of(scenario) >= Durability::Kill,
             calls: Vec::new(),
+            // Trials that begin late leave the restarts before them to show what is usual.
+            has_recovered: begins_at > Time::ZERO,
+            unusual_classes: STRIDE,
+            is_pursuing: false,
+            shutdown_failed_at: None,
             recovery_class: 0,
             is_well: true,
             struck_at: None,
@@ -166,16 +207,10 @@ impl Trials {
         }
     }
 
-    /// Returns the effect that a call gets now, out of the `fair` ones. `row` has the place `index` in the table.
-    pub(super) fn choose(
-        &mut self,
-        index: usize,
-        row: &Row,
-        fair: Effects,
-        health: Health,
-        now: Time,
-    ) -> Option<CallEffect> {
+    /// Returns the effect that a call gets now.
+    pub(super) fn choose(&mut self, call: Candidate<'_>, health: Health, now: Time) -> Option<CallEffect> {
         let is_well = self.follow(health, now);
+        let index = self.count(call, health.stage);
         // Whatever has kept a file from opening is still there a moment later. A program that tries again at once often
         // asks for less, as SQLite does, and would take its success for a file that is read-only.
         if let Some((_, error)) = self.failed_open.take().filter(|(failed, _)| *failed == index)
@@ -183,22 +218,74 @@ impl Trials {
         {
             return Some(error);
         }
-        if self.calls.len() <= index {
-            self.calls.resize(index + 1, CallState::default());
-        }
         let elapsed = now.0 - self.begins_at.0;
         let state = &mut self.calls[index];
         // The calls of a recovery, a shutdown or an outage would never be struck if they had to wait for its end.
-        let is_rare = elapsed >= WARM_UP.0 && (state.made_in_service == 0 || row.made * RARE_EVERY.0 < elapsed);
+        let is_rare = elapsed >= WARM_UP.0 && (state.made_in_service == 0 || state.made * RARE_EVERY.0 < elapsed);
         state.made_in_service += u64::from(is_well);
         let is_routine = state.made_in_service >= 2;
-        let may_overlap = is_rare && self.chain < CHAIN_MAX && self.struck_at != Some(now);
-        if now >= self.ends_at || !is_well && !may_overlap || now < self.patient_until && !is_rare {
-            return None;
+        let is_unusual = state.is_unusual && !is_routine;
+        // A rare call often comes from all nodes at once, or only while one of them is down.
+        let may_kill = !health.is_other_down || self.survives_outage && (is_rare || is_unusual);
+        let may_overlap = is_rare && self.chain < CHAIN_MAX && self.struck_at != Some(now) && !self.is_pursuing;
+        let must_wait = self.is_patient && (!is_rare || health.stage == Stage::Starting);
+        let effect = if now >= self.ends_at {
+            None
+        } else if is_unusual {
+            self.choose_for_unusual(index, call, health.stage, may_kill, now)
+        } else if self.is_shutdown_given_up(health.stage, now) && call.fair.has(CallEffect::Kill) {
+            Some(CallEffect::Kill)
+        } else if self.scope == Scope::Unusual || must_wait || !is_well && !may_overlap {
+            None
+        } else {
+            self.choose_in_turn(index, call, is_well, may_kill, now)
+        }?;
+        self.begin_trial(index, effect, call.fair, now);
+        Some(effect)
+    }
+
+    /// Counts a call, and returns the place of its state.
+    fn count(&mut self, call: Candidate<'_>, stage: Stage) -> usize {
+        let first = 2 * call.index;
+        if self.calls.len() <= first {
+            self.calls.resize(first + 2, CallState::default());
         }
+        let may_be_unusual = match self.scope {
+            Scope::All => self.has_recovered || stage == Stage::Stopping,
+            Scope::Chosen => false,
+            // After another scenario's faults, an application makes many new requests.
+            Scope::Unusual => (self.has_recovered || stage == Stage::Stopping) && call.is_on_file,
+        };
+        self.calls[first].is_unusual |= may_be_unusual && call.row.made == 1;
+        let is_of_start = stage == Stage::Starting && call.is_on_file && !self.calls[first].is_unusual;
+        let index = first + usize::from(is_of_start);
+        self.calls[index].made += 1;
+        index
+    }
+
+    /// Returns whether a process serves on after an error in its shutdown, as Redis does if it cannot save. The wait
+    /// for its SIGKILL would leave a patient run few further shutdowns.
+    fn is_shutdown_given_up(&self, stage: Stage, now: Time) -> bool {
+        let is_overdue = self.shutdown_failed_at.is_some_and(|at| now >= at + SERVED_WITHIN);
+        self.is_patient && stage == Stage::Stopping && is_overdue
+    }
+
+    /// Returns the effect for a call that is not unusual, if it has a pair whose turn has come.
+    fn choose_in_turn(
+        &mut self,
+        index: usize,
+        call: Candidate<'_>,
+        is_well: bool,
+        may_kill: bool,
+        now: Time,
+    ) -> Option<CallEffect> {
+        let elapsed = now.0 - self.begins_at.0;
+        let state = &mut self.calls[index];
+        let is_routine = state.made_in_service >= 2;
+        let made = state.made;
         // A strike at the first of a few calls in a row often keeps the others from being made. So a call lets those
         // go first whose pairs have a lower rank.
-        self.calls[index].awaited = None;
+        state.awaited = None;
         let awaited = self.calls.iter().filter_map(|it| it.awaited);
         let of_others = awaited.filter(|(_, until)| now < *until).map(|(rank, _)| rank).min();
         let recovery_class = self.recovery_class;
@@ -207,27 +294,54 @@ impl Trials {
             Some(rank) => pair.rank <= rank,
             None => true,
         };
-        let first_class = self.find_first_class(index, &row.name);
-        let mut pairs = self.list_untried(index, first_class, row, fair);
+        let mut pairs = self.list_untried(index, call);
         // The further classes leave a call's first occurrences to the seed's own, since later calls are not known yet.
-        let is_due = |pair: &Pair| pair.class < row.made && !(pair.effect.kills() && health.is_other_down);
+        let is_due = |pair: &Pair| pair.class < made && (may_kill || !pair.effect.kills());
         let chosen = pairs.iter().position(|pair| is_due(pair) && has_turn(pair));
         let effect = chosen.map(|place| pairs.remove(place).effect);
         if is_routine && is_well {
-            let patience = Duration(AWAITED_MAX.0.min(2 * elapsed / row.made));
-            let next = pairs.iter().find(|pair| pair.class <= row.made);
+            let patience = Duration(AWAITED_MAX.0.min(2 * elapsed / made));
+            let next = pairs.iter().find(|pair| pair.class <= made);
             self.calls[index].awaited = next.map(|pair| (pair.rank, now + patience));
         }
-        match effect {
-            Some(effect) => self.begin_trial(index, effect, fair, now),
-            None if is_well && pairs.is_empty() && of_others.is_none() => self.renew_if_idle(now),
-            None => {}
+        if effect.is_none() && is_well && pairs.is_empty() && of_others.is_none() {
+            self.renew_if_idle(now);
         }
         effect
     }
 
+    fn choose_for_unusual(
+        &mut self,
+        index: usize,
+        call: Candidate<'_>,
+        stage: Stage,
+        may_kill: bool,
+        now: Time,
+    ) -> Option<CallEffect> {
+        // No other run may ever have the damage that this start repairs, and each strike makes it begin again.
+        let is_last_chance = self.scope == Scope::Unusual && stage == Stage::Starting;
+        // A sequence that begins again after a quiet time has been through all its calls.
+        let has_struck = self.calls[index].tried != Effects::default();
+        if self.scope == Scope::All && has_struck && now >= self.effect_ends_at + RARE_EVERY {
+            self.unusual_classes += STRIDE;
+            self.effect_ends_at = now;
+        }
+        let classes = if is_last_chance { CLASSES } else { self.unusual_classes };
+        let mut pairs = self.list_untried(index, call);
+        pairs.retain(|pair| pair.class < classes && (may_kill || !pair.effect.kills()));
+        // An effect that lets the sequence go on comes last, since it may then never begin again.
+        let first = pairs.iter().min_by_key(|pair| (is_slowing(pair.effect), pair.class));
+        let effect = first?.effect;
+        self.is_pursuing |= !is_slowing(effect);
+        if stage == Stage::Stopping && !is_slowing(effect) {
+            self.shutdown_failed_at = Some(now);
+        }
+        Some(effect)
+    }
+
     /// Returns the pairs of a call that this run may still try, the lowest rank first.
-    fn list_untried(&self, index: usize, first_class: u64, row: &Row, fair: Effects) -> Vec<Pair> {
+    fn list_untried(&mut self, index: usize, Candidate { row, fair, .. }: Candidate<'_>) -> Vec<Pair> {
+        let first_class = self.find_first_class(index, &row.name);
         let mut pairs = Vec::new();
         for (place, effect) in (0..).zip(row.fair.list()) {
             let has_reply = !needs_reply(effect) || row.is_answered || row.made == 1;
@@ -268,7 +382,7 @@ impl Trials {
     }
 
     fn renew_if_idle(&mut self, now: Time) {
-        if now >= self.effect_ends_at.max(self.patient_until) + RENEWED_AFTER {
+        if now >= self.effect_ends_at + RENEWED_AFTER {
             self.effect_ends_at = now;
             self.recovery_class = 0;
             for state in &mut self.calls {
@@ -281,6 +395,8 @@ impl Trials {
     fn follow(&mut self, health: Health, now: Time) -> bool {
         if std::mem::replace(&mut self.is_all_ready, health.is_all_ready) != health.is_all_ready {
             self.recovery_class += u64::from(health.is_all_ready && self.chain < CHAIN_MAX);
+            self.has_recovered |= health.is_all_ready;
+            self.shutdown_failed_at = None;
             self.changed_at = now;
             self.is_well = false;
         }
@@ -295,12 +411,13 @@ impl Trials {
                 self.resume(now);
             }
         }
-        self.is_well && !health.is_stopping
+        self.is_well && health.stage != Stage::Stopping
     }
 
     /// Ends a trial. The calls that were awaited could not come by in it, so the wait for them goes on.
     fn resume(&mut self, now: Time) {
         self.chain = 0;
+        self.is_pursuing = false;
         let began = self.struck_at.take().unwrap_or(now);
         for (_, until) in self.calls.iter_mut().filter_map(|it| it.awaited.as_mut()) {
             if *until > began {
@@ -311,6 +428,7 @@ impl Trials {
 
     fn allows(&self, effect: CallEffect) -> bool {
         match self.shape {
+            _ if self.scope == Scope::Unusual => true,
             Shape::Kills => effect != CallEffect::PowerCut || self.turn > 0,
             Shape::Errors => !effect.kills() && (effect != CallEffect::IoError || self.turn % 2 == 1),
             Shape::Patient => true,
@@ -329,9 +447,10 @@ impl Trials {
         let round = self.turn / CLASSES;
         // The shapes begin at classes far apart, so that the first few seeds overlap little.
         let own = (STRIDE * (self.turn % CLASSES) + [0, 2, 4][self.shape as usize]) % CLASSES;
+        let hash = || Stream::new(round, name, index as u64 % 2).below(CLASSES);
         *self.calls[index]
             .first_class
-            .get_or_insert_with(|| (Stream::new(round, name, 0).below(CLASSES) + CLASSES - own) % CLASSES)
+            .get_or_insert_with(|| (hash() + CLASSES - own) % CLASSES)
     }
 }
 

@@ -294,10 +294,10 @@ impl Owner for EventOwner<'_> {
             job: id,
             name: job.name,
             process: job.process,
-            stage: match (job.is_stopping, job.is_ready) {
-                (true, _) => Stage::Stopping,
-                (false, true) => Stage::Serving,
-                (false, false) => Stage::Starting,
+            stage: match (job.is_ready, job.is_stopping) {
+                (false, _) => Stage::Starting,
+                (true, false) => Stage::Serving,
+                (true, true) => Stage::Stopping,
             },
         };
         self.setup

@@ -1,9 +1,10 @@
-//! The faults that a seed adds to a built-in scenario: stalls, chains, aimed crashes and a last restart.
+//! The faults that a seed adds to a built-in scenario: stalls, chains, strikes and a last restart.
 //!
 //! An *episode* is one fault or one chain of them that is long enough for a failover. Episodes follow each other with
 //! just enough time between them for the cluster to serve again, and most hit the leader.
 
 use super::{MILLISECOND, SECOND, millis, round};
+use crate::calls::UNUSUAL;
 use crate::file::File;
 use simulator::{StopSignal, Stream};
 use squall_hosting::workload::Durability;
@@ -19,6 +20,8 @@ const EPISODES_MAX: usize = 12;
 /// has just been logged is still under way.
 const OPERATIONS_MAX: u32 = 20;
 const OPERATIONS_FEW: u32 = 5;
+/// A longer absence would leave too little of the run for the catching up.
+const ABSENCE_MAX: u64 = 10 * SECOND;
 const NEW_LEADER: &str = "leader:new";
 const HALF: u32 = 500_000;
 /// A lone server has no peer to catch up with, so a longer outage would only waste the run.
@@ -231,36 +234,18 @@ impl Episodes<'_> {
         }
     }
 
-    /// Crashes nodes at a disk operation soon after a situation, and again while they recover. The run that finds
-    /// etcd's crash at the arrival of a snapshot (`pauses` 2) has no other crashes.
-    pub(super) fn aim_crashes(&mut self) {
-        let situations = self.file.list_situations();
-        let never = &self.scenario.expect.never;
-        let mut awaited: Vec<&'static str> = situations.iter().map(|situation| situation.name).collect();
-        awaited.retain(|name| never.iter().all(|forbidden| forbidden != name));
-        self.stream.shuffle(&mut awaited);
-        awaited.truncate(4);
-        for situation in awaited.into_iter().chain(["node:restarted"]) {
-            let within = *self
-                .stream
-                .pick(&[OPERATIONS_FEW, OPERATIONS_MAX])
-                .expect("there are two");
-            let when = When::Reached(Trigger {
-                situation,
-                probability_ppm: HALF,
-                after: exactly(0),
-                limit: 3,
-            });
-            let fault = Fault::optional(when, crash_at_disk(Target::Observed, OUTAGE_SHORT, within));
-            add_fault(self.scenario, Group::Plain, fault);
-        }
-        // The scenario's own faults may restart no node.
-        let at = round(self.stream.below(self.scenario.time.chaos_ns * 3 / 4 + 1));
-        self.add(
-            Group::Plain,
-            at,
-            crash_at_disk(Target::Any, OUTAGE_SHORT, OPERATIONS_MAX),
-        );
+    /// Strikes the calls on files that this run's other faults bring about, and that no run of `calls` may meet, such as
+    /// those that repair a torn log.
+    pub(super) fn strike_unusual_calls(&mut self) {
+        let kind = FaultKind::Call {
+            from: None,
+            to: None,
+            path: None,
+            text: Some(UNUSUAL),
+            effect: None,
+            lasts: exactly(0),
+        };
+        self.add(Group::Plain, 0, kind);
     }
 
     /// Restarts all processes just before the faults end, since some damage is read only at a start.
@@ -287,6 +272,32 @@ impl Episodes<'_> {
             let lasts = if step == steps.start { outage } else { OUTAGE_SHORT };
             self.add(Group::Plain, round(chaos / 32 * step), stop(target, lasts, Some(1)));
         }
+    }
+
+    /// Keeps one replica away from the start, and restarts the others just before it returns. They then have little of
+    /// what it has missed in memory, and must send it from their files. Returns `false` if the file has no such replicas.
+    pub(super) fn leave_one_behind(&mut self, turn: u64) -> bool {
+        let mut processes = self.file.processes.iter();
+        let replicated = processes.find(|it| it.nodes.len() >= 3 && !it.is_dependency && !it.is_fixture);
+        let Some(process) = replicated.filter(|_| self.durability >= Durability::Kill) else {
+            return false;
+        };
+        let returns_at = round(self.scenario.time.chaos_ns / 3).min(ABSENCE_MAX);
+        for (place, node) in process.nodes.iter().enumerate() {
+            let mut target = Signalling::new(Target::Node(node.0.into()), StopSignal::Kill);
+            target.process = Some(&process.name);
+            let is_behind = place as u64 == turn % process.nodes.len() as u64;
+            let at = round(returns_at / 10 * if is_behind { 1 } else { 9 });
+            let lasts = if is_behind {
+                exactly(returns_at - at)
+            } else {
+                OUTAGE_SHORT
+            };
+            self.add(Group::Plain, at, stop(target, lasts, None));
+        }
+        // A strike before then could undo what the others have saved.
+        self.scenario.faults[0].when = When::At { ns: returns_at };
+        true
     }
 
     /// Stops processes, which leaves the page cache. So a system that syncs late loses nothing by it.

@@ -26,6 +26,9 @@ const STOPS_SHAPES: u64 = 5;
 /// One of so many seeds of a scenario with restarts goes on for this long after the recovery.
 const SOAK_EVERY: u64 = 10;
 const SOAK_LENGTH: u64 = 65 * SECOND;
+/// One of so many patient runs of `calls` is this long, so that timers of half a minute fire in its first half.
+const LONG_CALLS_EVERY: u64 = 3;
+const LONG_CALLS_CHAOS: u64 = 64 * SECOND;
 /// The longest sync of a busy server.
 const BUSY_SYNC_MAX: u64 = 80 * MILLISECOND;
 const BUSY_PARTIAL_IO: u64 = 500_000;
@@ -88,22 +91,7 @@ impl Mix<'_> {
     fn apply(mut self) {
         let name = self.given.name.as_str();
         if name == CALLS.0 {
-            let turn = self.seed / SHAPES;
-            if Shape::of(self.seed) == Shape::Kills && turn > 0 && self.has_own_faults() {
-                self.open_episodes().stop_in_background(turn, 24..31);
-            } else if Shape::of(self.seed) == Shape::Patient && self.has_own_faults() {
-                let steps = if self.file.has_work_of_fixed_length() {
-                    2..16
-                } else {
-                    16..30
-                };
-                self.open_episodes().stop_in_background(turn, steps);
-                // The drawn victims of `kills` and `deploys` may leave a process out, and such a run restarts all.
-                if turn % SOAK_EVERY == 1 {
-                    self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
-                }
-            }
-            return;
+            return self.provoke_rare_calls();
         }
         let is_cluster = self.file.nodes > 1;
         let has_dependency = self.file.processes.iter().any(|it| it.is_dependency);
@@ -151,14 +139,14 @@ impl Mix<'_> {
             self.set_if_free(&RESETS, SettingValue::Number(RARE_RESETS));
         }
         let durability = Durability::of(self.drawn);
-        let aims_crashes = durability >= Durability::Kill && self.has_share("aimed-crashes", 1, 3);
         let restarts_all = durability >= Durability::Stop && self.has_share("last-restart", 1, 4);
         let mut episodes = self.open_episodes();
         if has_episodes {
             episodes.fill_fault_phase();
         }
-        if aims_crashes {
-            episodes.aim_crashes();
+        let restarts = episodes.scenario.faults.iter().any(|it| it.kind.restarts_nodes());
+        if restarts && durability >= Durability::Kill && name != FIRST_BOOT.0 {
+            episodes.strike_unusual_calls();
         }
         if restarts_all {
             episodes.restart_all();
@@ -170,6 +158,40 @@ impl Mix<'_> {
             .any(|it| matches!(it.kind, FaultKind::CrashAtDisk { .. }));
         if durability == Durability::Kill && has_crashes && self.is_free("disk.kill", |it| it.disk.model.kill) {
             keep_page_cache(self.drawn);
+        }
+    }
+
+    /// Gives a run of `calls` its background, in which the calls of shutdowns, of catching up and of timers come by.
+    fn provoke_rare_calls(&mut self) {
+        let turn = self.seed / SHAPES;
+        match Shape::of(self.seed) {
+            _ if !self.has_own_faults() => {}
+            Shape::Kills if turn > 0 => {
+                let mut episodes = self.open_episodes();
+                if turn % 2 == 1 || !episodes.leave_one_behind(turn) {
+                    episodes.stop_in_background(turn, 24..31);
+                }
+            }
+            Shape::Kills | Shape::Errors => {}
+            Shape::Patient => {
+                let is_short = self.file.has_work_of_fixed_length();
+                if !is_short && turn % LONG_CALLS_EVERY == 2 && self.is_free("time.chaos", |it| it.time.chaos_ns) {
+                    self.drawn.time.chaos_ns = LONG_CALLS_CHAOS;
+                }
+                let mut episodes = self.open_episodes();
+                let steps = if is_short {
+                    2..16
+                } else if episodes.leave_one_behind(turn) {
+                    28..30
+                } else {
+                    8..31
+                };
+                episodes.stop_in_background(turn, steps);
+                // The drawn victims of `kills` and `deploys` may leave a process out, and such a run restarts all.
+                if turn % SOAK_EVERY == 1 {
+                    self.set_if_free(&SOAK, SettingValue::Number(SOAK_LENGTH));
+                }
+            }
         }
     }
 

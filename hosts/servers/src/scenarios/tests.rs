@@ -1,5 +1,6 @@
 use super::*;
 use crate::file::tests::{SERVER, read_valid};
+use simulator::NodeId;
 use squall_run::run::activity::{Activity, Counter};
 
 const DURABLE: &str = "system.durable = true\n";
@@ -21,7 +22,7 @@ fn try_load(catalogue: &Catalogue, name: &str, set: &[(&str, &str)]) -> Result<S
     known.situations = [known.situations, &["failover"]].concat().leak();
     known.processes = Some(&[scenario::HostedProcess {
         name: "store",
-        nodes: &[simulator::NodeId(0)],
+        nodes: &[NodeId(0), NodeId(1), NodeId(2), NodeId(3), NodeId(4)],
         is_dependency: false,
         is_fixture: false,
         has_upgrade: false,
@@ -288,6 +289,26 @@ fn some_seeds_have_one_node_away_at_all_times() {
         spans.len() >= 4 && spans.windows(2).all(|pair| pair[1].start <= pair[0].end)
     };
     assert!(mix_seeds(CLUSTER, "partitions", &[]).iter().any(is_relay));
+}
+
+#[test]
+fn half_the_runs_of_calls_leave_a_replica_behind_if_all_may_be_killed() {
+    let count = |keys: &str| {
+        let seeds = mix_seeds(keys, "calls", &[]);
+        let late = seeds.iter().filter(|it| it.faults[0].when != When::At { ns: 0 });
+        late.count()
+    };
+    assert_eq!(count(&format!("{CLUSTER}{DURABLE}")), 11);
+    assert_eq!([count(CLUSTER), count(DURABLE)], [0, 0]);
+}
+
+#[test]
+fn unusual_calls_are_struck_only_in_runs_with_restarts() {
+    let seeds = mix_seeds(&format!("{CLUSTER}{DURABLE}"), "pauses", &[]);
+    let has = |mixed: &Scenario, is_it: fn(&FaultKind) -> bool| mixed.faults.iter().any(|it| is_it(&it.kind));
+    let (struck, spared): (Vec<_>, Vec<_>) = seeds.iter().partition(|it| has(it, |kind| kind.name() == "call"));
+    assert!(!struck.is_empty() && !spared.is_empty());
+    assert!(struck.iter().all(|it| has(it, FaultKind::restarts_nodes)));
 }
 
 #[test]

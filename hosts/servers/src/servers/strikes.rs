@@ -10,7 +10,7 @@ use squall_hosting::GRACE;
 use squall_hosting::hosted::MachineContext;
 
 impl Servers {
-    /// Notes the errors and the waits that strikes have caused in this event. That comes before any verdict on its exits.
+    /// Notes the errors and the waits that strikes have caused in this event, before any verdict on its exits.
     pub(super) fn note_setbacks(&mut self) {
         let now = self.moment.now;
         for (job, setback) in self.machine.setup.calls().take_setbacks() {
