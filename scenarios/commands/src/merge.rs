@@ -65,14 +65,14 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        circumstances: Circumstances::of_parts(shards.len(), missing, header, &subjects),
+        circumstances: Circumstances {
+            seeds: headers().map(|header| header.seeds.clone()).collect(),
+            ..Circumstances::of_parts(shards.len(), missing, header, &subjects)
+        },
         shrink: args.shrink.options(header.shrinks, processors()),
         out: &args.out,
         drafts,
     };
     let copy = |group: &Group| stored::copy_failure(&shards, group, &args.out, global);
-    let seeds = headers().map(|header| &header.seeds);
-    Ok(ended.publish(global, &copy, |result| {
-        result.with_seeds(seeds).with_conformance(samples)
-    }))
+    Ok(ended.publish(global, &copy, |result| result.with_conformance(samples)))
 }

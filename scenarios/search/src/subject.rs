@@ -636,10 +636,7 @@ mod tests {
         raft_kv::known();
         let mut subject = Loader::new(registry::default()).load("calm").unwrap();
         subject.scenario.known.system = "another one";
-        assert_eq!(
-            subject.replay_line(1),
-            "squall run calm --seed 0x0000000000000001 --system 'another one'"
-        );
+        assert_eq!(system_option(&subject.scenario), " --system 'another one'");
     }
 
     #[test]

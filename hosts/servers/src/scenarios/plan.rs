@@ -66,10 +66,11 @@ const OPENING_OF_CLUSTER: &[&str] = &[
     "calm", "calls", "kills", "partitions", "pauses", "unlike-links", "bad-network", "calls", "races", "deploys",
     "calls", "pauses", "pauses", "crashes", "power-loss", "crash-in-a-write", "calls",
 ];
-/// An application has a dependency. The finds in its libraries need the long outages of `kills` and `deploys`.
+/// An application has a dependency, whose errors the second seed of `calls` is for. The finds in its libraries need the
+/// long outages of `kills` and `deploys`.
 #[rustfmt::skip]
 const OPENING_OF_APPLICATION: &[&str] = &[
-    "calm", "calls", "kills", "deploys", "calls", "kills", "deploys", "calls", "kills", "deploys", "races", "calls",
+    "calm", "calls", "calls", "kills", "deploys", "kills", "deploys", "calls", "kills", "deploys", "races", "calls",
     "partitions", "broken-connections", "calls", "impaired-links", "calls",
 ];
 

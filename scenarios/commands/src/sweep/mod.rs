@@ -194,6 +194,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         // Without a journal, the header names no code.
         code: journal.is_some().then(|| header.code(&subjects)),
         unfinished,
+        seeds: vec![header.seeds.clone()],
         signal: report.interrupted.then(signals::exit_code),
         ..Circumstances::new(if is_shard { Policy::Shard } else { Policy::Sweep }, args.jobs())
     };
@@ -227,7 +228,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         drafts,
     };
     Ok(ended.publish(global, &|_| None, |result| {
-        let result = result.with_figures(&subjects, first_seed).with_seeds([&header.seeds]);
+        let result = result.with_figures(&subjects, first_seed);
         result.with_conformance([header.own_sample()])
     }))
 }

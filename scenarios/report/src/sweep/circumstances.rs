@@ -7,7 +7,7 @@ use squall_search::code::Code;
 use squall_search::findings::retry::RetryResult;
 use squall_search::store::header::Header;
 use squall_search::subject::Subject;
-use squall_search::sweep::SweepReport;
+use squall_search::sweep::{Seeds, SweepReport};
 
 /// How a sweep was made, and how it has ended.
 #[derive(Debug)]
@@ -22,6 +22,8 @@ pub struct Circumstances {
     pub run_by: Option<String>,
     /// The code that made the runs. Without it, a report names the code that is here now.
     pub code: Option<Code>,
+    /// The seeds of each part, in ascending order. A campaign and a retry have none, since each scenario has its own.
+    pub seeds: Vec<Seeds>,
     /// The runs that were cut off.
     pub unfinished: Vec<UnfinishedRow>,
     /// A line for each part that should have run and did not.
@@ -45,6 +47,7 @@ impl Circumstances {
             missing: Vec::new(),
             retried: Vec::new(),
             signal: None,
+            seeds: Vec::new(),
         }
     }
 
@@ -53,6 +56,7 @@ impl Circumstances {
         Self {
             is_merged: true,
             missing,
+            seeds: vec![header.seeds.clone()],
             run_by: header.other_writer(),
             code: Some(header.code(subjects)),
             ..Self::new(Policy::Sweep, parts)

@@ -391,7 +391,7 @@ impl SweepResult {
                 .iter()
                 .all(|subject| subject.scenario.known.properties.contains(&"election-safety")),
             scope,
-            setup: Setup::new(&swept, scope),
+            setup: Setup::new(&swept, circumstances.seeds, scope),
             recovery_unit: Unit::of(&swept, scope),
             interrupted_saving: false,
             unfinished: circumstances.unfinished,

@@ -23,7 +23,7 @@ use squall_engine::internal::judge::Judgement;
 use squall_run::binding;
 use squall_search::findings::record::ReplaySpec;
 use squall_search::subject::Subject;
-use squall_search::sweep::{Group, Seeds, SweepReport};
+use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
 
 /// Writes the results to a directory as JSON and HTML, and reports the page's path.
@@ -85,13 +85,6 @@ fn list_variants(subjects: &[Subject], group: &Group) -> Vec<VariantRow> {
 }
 
 impl SweepResult {
-    /// Records the seeds of each part of the sweep, in ascending order.
-    #[must_use]
-    pub fn with_seeds<'a>(mut self, parts: impl IntoIterator<Item = &'a Seeds>) -> Self {
-        self.setup.seeds = parts.into_iter().cloned().collect();
-        self
-    }
-
     /// Adds the figures of `seed`, which is run once more for them.
     #[must_use]
     pub fn with_figures(mut self, subjects: &[Subject], seed: Option<u64>) -> Self {

@@ -23,15 +23,18 @@ const PROPERTIES_SHOWN: usize = 8;
 pub(super) struct Setup {
     /// The name of each system, with its file and its description.
     systems: Vec<String>,
-    /// The seeds of each part of the sweep. A campaign and a retry have none, since each scenario has its own.
-    pub seeds: Vec<Seeds>,
+    /// The seeds of each part of the sweep.
+    seeds: Vec<Seeds>,
     /// Each property that some scenario checks, with its meaning.
     properties: Vec<(&'static str, &'static str)>,
 }
 
 impl Setup {
-    pub(super) fn new(scenarios: &[Scenario], scope: Scope) -> Self {
-        let mut setup = Self::default();
+    pub(super) fn new(scenarios: &[Scenario], seeds: Vec<Seeds>, scope: Scope) -> Self {
+        let mut setup = Self {
+            seeds,
+            ..Self::default()
+        };
         for scenario in scenarios {
             let system = describe_system(scenario);
             if !setup.systems.contains(&system) {

@@ -66,7 +66,6 @@ pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
         drafts: args.reports.drafts(global),
     };
     Ok(ended.publish(global, &|_| None, |result| {
-        let result = result.with_seeds([&header.seeds]);
         result.with_conformance([header.conformance_every])
     }))
 }
