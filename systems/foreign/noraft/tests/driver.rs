@@ -1,6 +1,5 @@
 //! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
-
 use noraft_kv::register;
 
 #[test]

@@ -1,7 +1,6 @@
 //! Tests that the service is correct and deterministic with all features, and that the capsules of the library's
 //! defects still fail.
 
-
 /// The hash maps in the library's cache must not affect the run.
 #[test]
 fn one_seed_is_one_run() {

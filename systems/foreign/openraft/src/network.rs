@@ -2,10 +2,10 @@
 
 use crate::host::Host;
 use crate::machine::State;
-use crate::{observer, workarounds};
 use crate::runtime::Runtime;
 use crate::settings::Mutant;
 use crate::types::{Raft, Snapshot, Types, Vote};
+use crate::{observer, workarounds};
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{Stream, StreamExt};

@@ -3,10 +3,10 @@
 use crate::host::{Host, Io};
 use crate::log::Stored;
 use crate::network::{self, Calls, Message};
-use crate::{observer, service};
 use crate::runtime::Executor;
 use crate::settings::{Mutant, Settings};
 use crate::types::{Raft, Types};
+use crate::{observer, service};
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Config, RaftMetrics};
 use squall::kit::{Journal, Options, Request, Response, require};

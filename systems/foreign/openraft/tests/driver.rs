@@ -1,6 +1,5 @@
 //! Tests that the runtime meets openraft's contract, that runs are deterministic, and that planted bugs are found.
 
-
 use openraft_kv::{Runtime, register};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};

@@ -1,13 +1,12 @@
 //! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
-
 use raft_rs::register;
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
-use squall::situations::Situation;
-use std::collections::BTreeMap;
 use squall::simulator::internal::trace::events::{Append, Commit, Install, Recovered, Truncate};
 use squall::simulator::trace::events::TypedEvent;
+use squall::situations::Situation;
+use std::collections::BTreeMap;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_raft-rs");
 
