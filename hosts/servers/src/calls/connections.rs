@@ -113,6 +113,10 @@ impl Calls {
         occasion: &mut Occasion<'_>,
     ) -> Option<Interference> {
         let conversation = self.conversations.entry(end.id).or_default();
+        // The request has had no effect yet, and its reply is still to come.
+        if end.has_accepted && requests::is_interim_reply(bytes) {
+            return None;
+        }
         let unsent = &mut conversation.unsent[usize::from(end.has_accepted)];
         if *unsent > 0 {
             *unsent = unsent.saturating_sub(bytes.len());
@@ -239,6 +243,10 @@ impl Calls {
         }
         let conversation = self.conversations.get_mut(&end.id)?;
         if !end.has_accepted {
+            // What comes before the reply is an interim one.
+            if conversation.unanswered.is_some() {
+                return None;
+            }
             let Waiting { choice, request } = conversation.take_waiting(&[KillAfterReply])?;
             return self.kill_server(choice, format!("read the reply to {request}"), occasion);
         }

@@ -78,6 +78,8 @@ pub(crate) enum Setback {
     FailedChange,
     /// A call on a file has got any other error, which a server must get over by itself, or exit.
     FailedCall,
+    /// A write has taken only a part of its bytes. A server may write the rest, or exit.
+    ShortWrite,
     /// One of its threads must wait for this long.
     Wait(Duration),
 }
@@ -181,11 +183,10 @@ impl Calls {
             CallEffect::ShortWrite => Interference::ShortWrite,
             _ => return Some(self.strike_after(choice, words::describe_done(&call), occasion)),
         };
-        let is_lasting = choice.effect == CallEffect::IoError && call.is_change();
-        let failure = if is_lasting {
-            Setback::FailedChange
-        } else {
-            Setback::FailedCall
+        let failure = match choice.effect {
+            CallEffect::IoError if call.is_change() => Setback::FailedChange,
+            CallEffect::ShortWrite => Setback::ShortWrite,
+            _ => Setback::FailedCall,
         };
         self.setbacks.push((job, failure));
         self.land(choice, occasion);

@@ -46,7 +46,8 @@ fn is_name_of(text: &str, call: &Call<'_>) -> bool {
         return false;
     }
     let Names { own, of_group, of_rest } = call.name();
-    [own, of_group, of_rest].iter().any(|name| name == text)
+    // Few keyboards have the arrow.
+    [own, of_group, of_rest].contains(&text.replacen(" -> ", " → ", 1))
 }
 
 /// Returns whether a text is the word for an operation, perhaps followed by a part of the path.

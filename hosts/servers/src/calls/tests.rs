@@ -2,7 +2,7 @@ use super::call::{Names, Stage};
 use super::table::{GROUP_NAMES_MAX, Row, Table};
 use super::trials::{Candidate, Health, Scope, Shape, Trials};
 use crate::file::tests::{SERVER, read_valid};
-use crate::packets::requests::{Dialect, read_reply, read_request};
+use crate::packets::requests::{Dialect, is_interim_reply, read_reply, read_request};
 use crate::settings::KNOWN;
 use simulator::Time;
 use simulator::internal::call::CallEffect;
@@ -201,4 +201,13 @@ fn a_message_of_http_says_how_much_of_it_is_still_to_come() {
         read_reply(b"-READONLY You can't write\r\n").kind.as_deref(),
         Some("READONLY")
     );
+}
+
+#[test]
+fn only_a_continue_by_itself_is_an_interim_reply() {
+    assert!(is_interim_reply(b"HTTP/1.1 100 Continue\r\n\r\n"));
+    assert!(!is_interim_reply(b"HTTP/1.1 101 Switching Protocols\r\n\r\n"));
+    assert!(!is_interim_reply(
+        b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n"
+    ));
 }

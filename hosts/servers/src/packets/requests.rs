@@ -256,3 +256,14 @@ fn name_statement(statement: &[u8]) -> Option<String> {
         None => verb,
     })
 }
+
+/// Returns whether the bytes are just an interim reply of HTTP, such as `100 Continue`. `101` is a final one.
+pub(crate) fn is_interim_reply(bytes: &[u8]) -> bool {
+    if !bytes.starts_with(b"HTTP/1.1 10") {
+        return false;
+    }
+    let mut headers = [EMPTY_HEADER; HEADERS_MAX];
+    let mut response = httparse::Response::new(&mut headers);
+    let is_whole = response.parse(bytes) == Ok(Status::Complete(bytes.len()));
+    is_whole && response.code != Some(101)
+}

@@ -151,10 +151,20 @@ pub(super) struct Life {
     pub has_io_error: bool,
     /// Until when it may exit for an error that a strike has given it at a call on a file. That damages nothing.
     pub may_exit_until: Option<LocalTime>,
+    /// The worst of those errors.
+    pub struck_error: Option<StruckError>,
     /// Whether one of those was an `EIO` at a change.
     pub has_failed_change: bool,
     /// When it is restarted for that, unless the run is over by then.
     pub reset_at: Option<LocalTime>,
+}
+
+/// An error that a strike has given a process, the mildest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum StruckError {
+    ShortWrite,
+    Failure,
+    FailureInShutdown,
 }
 
 /// What has become of a crash.
@@ -175,11 +185,15 @@ impl Life {
 
     /// Returns how harsh the end of the process was. That decides which writes it may have lost.
     pub(super) fn find_shutdown(&self, state: State, end: &End, follows_disk_error: bool) -> Shutdown {
+        // A process that exits with 0 claims to have written the rest.
+        let has_made_good = self.struck_error == Some(StruckError::ShortWrite) && *end == End::Exited(0);
         match state {
             // A failed sync loses writes from the page cache.
             _ if self.has_io_error => Shutdown::PowerCut,
             // It had no room for what it was to save.
-            _ if follows_disk_error => Shutdown::Kill,
+            _ if follows_disk_error && !has_made_good => Shutdown::Kill,
+            // The rest of a shutdown may take any time.
+            _ if self.struck_error == Some(StruckError::FailureInShutdown) => Shutdown::Kill,
             State::Stopping {
                 step: Step::Killed(shutdown),
                 ..

@@ -1,11 +1,11 @@
 //! What the strikes at calls mean for a node's supervisor: the kills to carry out, and the errors that excuse an exit.
 
-use super::state::{State, Step};
-use super::{Servers, Slot, find_slot};
+use super::state::{State, Step, StruckError};
+use super::{READY_WITHIN, Servers, Slot, find_slot};
 use crate::calls::Setback;
 use simulator::internal::call::CallEffect;
 use simulator::internal::supervisor::StopSignal;
-use simulator::{FaultClass, LocalTime};
+use simulator::{Duration, FaultClass, LocalTime};
 use squall_hosting::GRACE;
 use squall_hosting::hosted::MachineContext;
 
@@ -14,14 +14,19 @@ impl Servers {
     pub(super) fn note_setbacks(&mut self) {
         let now = self.moment.now;
         for (job, setback) in self.machine.setup.calls().take_setbacks() {
-            let life = &mut find_slot(&mut self.slots, job).life;
-            let until = life.may_exit_until.unwrap_or(LocalTime::ZERO);
-            life.may_exit_until = match setback {
-                Setback::FailedChange | Setback::FailedCall => Some(until.max(LocalTime(now.0 + GRACE.0))),
-                // The time in which a strike keeps the process from exiting does not count against it.
-                Setback::Wait(length) if now <= until => Some(LocalTime(until.0 + length.0)),
-                Setback::Wait(_) => life.may_exit_until,
+            let slot = find_slot(&mut self.slots, job);
+            let error = match setback {
+                Setback::Wait(length) => {
+                    slot.allow_for_wait(length, now);
+                    continue;
+                }
+                Setback::ShortWrite => StruckError::ShortWrite,
+                _ if slot.is_stopped() => StruckError::FailureInShutdown,
+                Setback::FailedChange | Setback::FailedCall => StruckError::Failure,
             };
+            let life = &mut slot.life;
+            life.struck_error = life.struck_error.max(Some(error));
+            life.may_exit_until = life.may_exit_until.max(Some(LocalTime(now.0 + GRACE.0)));
             life.has_failed_change |= setback == Setback::FailedChange;
         }
     }
@@ -53,12 +58,26 @@ impl Servers {
 }
 
 impl Slot {
+    /// Moves the deadlines of a process that a strike keeps waiting, since that time does not count against it.
+    fn allow_for_wait(&mut self, length: Duration, now: LocalTime) {
+        if let Some(until) = self.life.may_exit_until.as_mut().filter(|until| now <= **until) {
+            until.0 += length.0;
+        }
+        if let State::Stopping {
+            step: Step::Terminated { killed_at, .. },
+            ..
+        } = &mut self.state
+        {
+            killed_at.0 += length.0;
+        }
+    }
+
     /// Returns whether an exit at this time may be its answer to an error that a strike has given it.
     pub(super) fn follows_failed_call(&self, now: LocalTime) -> bool {
-        // A start may take any time to give up. If it fails for another reason, the next one will too.
-        let is_starting = matches!(self.state, State::Starting { .. });
-        self.life
-            .may_exit_until
-            .is_some_and(|until| now <= until || is_starting)
+        // A start may take long to give up. If it fails for another reason, the next one will too. But a process
+        // need not print its `ready` line twice.
+        let is_starting = matches!(self.state, State::Starting { .. }) && self.life.find_age(now) <= READY_WITHIN;
+        let has_failed_start = is_starting && self.life.struck_error > Some(StruckError::ShortWrite);
+        has_failed_start || self.life.may_exit_until.is_some_and(|until| now <= until)
     }
 }

@@ -17,7 +17,7 @@ use squall_engine::internal::capsule::{Capsule, Comparison, Outcome, compare_rec
 use squall_engine::internal::judge::write_footer;
 use squall_engine::internal::{divergence, real_files};
 use squall_report::run::RunResult;
-use squall_run::run::{RunOptions, RunReport, RunRequest, guarded};
+use squall_run::run::{Deviation, RunOptions, RunReport, RunRequest, guarded};
 use squall_run::setup::Parameters;
 use squall_run::verdict::Failure;
 use squall_run::watchdog::Cut;
@@ -268,6 +268,9 @@ pub(crate) fn replay_and_record(
     let mut result = RunResult::new(&subject, &report);
     (result.seed, result.scenario, result.replay) = (run.seed, run.scenario, run.replay);
     result.digest_note = Some(CAPSULE_DIGEST);
+    if comparison.outcome == Outcome::Gone {
+        result.deviations = Deviation::list_gone_strikes(&capsule.run_plan, &report.activity);
+    }
     if global.format == OutputFormat::Human {
         output::ahead(&headline(&comparison));
     }

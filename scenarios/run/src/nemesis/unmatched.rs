@@ -40,6 +40,15 @@ pub fn explain_unmatched(kind: &FaultKind, counts: &Activity) -> Option<String> 
     );
     let with = if keys.is_empty() { "" } else { " with " };
     let effect = effect.map_or_else(|| "a fault".to_owned(), |effect| format!("`{}`", effect.name()));
+    if let Some(own) = names
+        .first()
+        .filter(|name| !parts.is_empty() && parts.iter().all(|part| name.contains(part)))
+    {
+        return Some(format!(
+            "`{}` was made, but not while it waited, or {effect} does not suit that call or its processes",
+            plain::line(own)
+        ));
+    }
     Some(format!(
         "while it waited, no call{with}{} was made that can get {effect}. The nearest calls: {}",
         keys.join(", "),

@@ -7,10 +7,13 @@
 //! end. A fault without a `target` may hit a spare that has not joined. It then has no effect, and is not reported.
 
 use super::Run;
+use crate::activity::{Activity, Counter};
 use crate::nemesis::{EffectEvidence, FaultOrigin, explain_unmatched};
+use crate::run_plan::RunPlan;
 use crate::system::Runnable;
 use serde::Serialize;
-use simulator::{Duration, NodeId, SkipReason};
+use simulator::{Duration, FaultAction, NodeId, SkipReason};
+use squall_base::plain;
 use squall_scenario::scenario::{FaultKind, Fires, Order, When, order_path};
 use std::fmt;
 
@@ -29,6 +32,26 @@ pub struct Deviation {
 impl fmt::Display for Deviation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{}` ({}) {}", self.path, self.event, self.outcome)
+    }
+}
+
+impl Deviation {
+    /// Returns the strikes of a plan whose call its run has never made. A change of the program may have renamed it.
+    #[inline]
+    pub fn list_gone_strikes(plan: &RunPlan, counts: &Activity) -> Vec<Self> {
+        let mut gone = Vec::new();
+        for fault in &plan.faults {
+            if let FaultAction::Call(strike) = &fault.action
+                && Counter::CallMade.get(counts, &strike.call) == 0
+            {
+                gone.push(Self {
+                    path: "plan".to_owned(),
+                    event: format!("{} at `{}`", strike.effect.name(), plain::line(&strike.call)),
+                    outcome: "never struck: this run did not make that call".to_owned(),
+                });
+            }
+        }
+        gone
     }
 }
 

@@ -62,6 +62,46 @@ fn a_hold_between_an_error_and_the_exit_for_it_keeps_the_excuse() {
     called.assert_ends(0, &["PASS", "call 2", "after a disk error"]);
 }
 
+/// Runs a shell script as a server, which gets SIGTERM after a second, with these keys of faults `call`.
+fn run_script(script: &str, strikes: &[&str]) -> Called {
+    let process = "[[process]]\nname = 'app'\nready = 'up'\ncommand = 'sh {here}/app.sh'\n";
+    let lab = Lab::new(&format!("{process}{TEST}"));
+    lab.write("app.sh", script);
+    let mut scenario = "schema = 'squall-scenario/1'\nname = 'faults'\ntime.chaos = '30s'\n".to_owned();
+    scenario += "[[fault]]\nkind = 'stop'\nat = '1s'\nfor = '100ms'\n";
+    for keys in strikes {
+        scenario += &format!("[[fault]]\nkind = 'call'\n{keys}\n");
+    }
+    lab.write("faults.toml", &scenario);
+    lab.squall("run faults.toml --seed 0")
+}
+
+#[test]
+fn the_delays_of_a_shutdown_do_not_use_up_its_grace_period() {
+    let script = "trap 'echo a >/one; echo b >/two; exit 0' TERM; echo up; while :; do sleep 0.5; done";
+    let delay = |path: &str| format!("match = 'write {path}'\ndo = 'delay'\nfor = '6s'");
+    let called = run_script(script, &[&delay("one"), &delay("two")]);
+    called.assert_ends(0, &["PASS", "call 2"]);
+    assert!(!called.out.contains("did not end after SIGTERM"), "{}", called.out);
+}
+
+#[test]
+fn a_short_write_in_a_start_does_not_excuse_a_much_later_exit() {
+    let script = "[ -e /db ] || { : >/db; echo up; sleep 999; }
+        [ -e /log ] || { echo started >/log; sleep 5; exit 1; }; sleep 999";
+    let called = run_script(script, &["match = 'write log'\ndo = 'short-write'"]);
+    called.assert_ends(100, &["has exited with code 1"]);
+}
+
+#[test]
+fn a_replay_names_the_strike_whose_call_is_gone() {
+    let lab = open_lab("truncates");
+    lab.squall("run calls --seed 0 --capsule run.json")
+        .assert_ends(100, &[]);
+    lab.write("run.json", &lab.read("run.json").replace(" count", " total"));
+    assert_contains(&lab.squall("replay run.json").out, &["total`) never struck"]);
+}
+
 #[test]
 fn the_relay_without_a_mistake_passes() {
     let called = open_lab("none").squall_unsaved("sweep calls --seeds 0..2");

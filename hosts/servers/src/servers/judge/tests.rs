@@ -1,7 +1,7 @@
 //! Holds the verdicts to the manual's table of excuses. Each row has a test here, and each excuse a row.
 
 use super::super::READY_WITHIN;
-use super::super::state::Step;
+use super::super::state::{Step, StruckError};
 use super::super::stops::GRACE_PERIOD;
 use super::*;
 use crate::endings::RecentCrash;
@@ -224,11 +224,17 @@ fn lost_writes(row: &Row) {
     let mut life = Life::default();
     let after_sigterm = life.find_shutdown(stopping(TERMINATED), &End::Exited(143), false);
     let after_sigkill = life.find_shutdown(stopping(Step::Killed(Shutdown::Kill)), &End::Killed(SIGKILL), false);
+    life.struck_error = Some(StruckError::ShortWrite);
+    let after_short_write = life.find_shutdown(stopping(TERMINATED), &End::Exited(0), true);
+    life.struck_error = Some(StruckError::FailureInShutdown);
+    let after_failed_save = life.find_shutdown(stopping(TERMINATED), &End::Exited(1), false);
     life.has_io_error = true;
     let after_io_error = life.find_shutdown(State::Ready, &End::Exited(0), false);
     for (shutdown, too_weak, enough) in [
         (after_sigterm, Durability::Nothing, Durability::Stop),
         (after_sigkill, Durability::Stop, Durability::Kill),
+        (after_short_write, Durability::Nothing, Durability::Stop),
+        (after_failed_save, Durability::Stop, Durability::Kill),
         (after_io_error, Durability::Kill, Durability::PowerCut),
     ] {
         assert!(!too_weak.survives(shutdown), "{shutdown:?}");
