@@ -61,7 +61,7 @@ impl Network {
         if arrived.is_none() && sent == NONE {
             return set;
         }
-        let key = (set, arrived.map_or(u32::MAX, |arrived| arrived), sent);
+        let key = (set, arrived.unwrap_or(u32::MAX), sent);
         if let Some(after) = self.changes.get(&key) {
             return *after;
         }

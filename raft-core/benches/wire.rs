@@ -220,12 +220,8 @@ fn postcard(what: &str, message: &Message, payload: usize) {
     let message = plain(message);
     let mut bytes = Vec::new();
     let encode = measure(|| {
-        bytes = postcard::to_extend(black_box(&message), {
-            let mut buffer = std::mem::take(&mut bytes);
-            buffer.clear();
-            buffer
-        })
-        .expect("it serialises");
+        bytes.clear();
+        postcard::to_extend(black_box(&message), &mut bytes).expect("it serialises");
     });
     let decode = measure(|| {
         let decoded: PlainMessage = postcard::from_bytes(black_box(&bytes)).expect("it was serialised");

@@ -63,8 +63,8 @@ mod tests {
         let json = serde_json::to_string(&content).unwrap();
         assert_eq!(json, serde_json::to_string(&derived).unwrap());
         assert_eq!(serde_json::from_str::<Content>(&json).unwrap(), content);
-        let plain = postcard::to_allocvec(&content).unwrap();
-        assert_eq!(plain, postcard::to_allocvec(&derived).unwrap());
+        let plain = postcard::to_vec(&content).unwrap();
+        assert_eq!(plain, postcard::to_vec(&derived).unwrap());
         assert_eq!(postcard::from_bytes::<Content>(&plain).unwrap(), content);
         assert!(serde_json::from_str::<Content>(r#"{"command": [256]}"#).is_err());
     }

@@ -163,9 +163,9 @@ impl Process for Node {
             in_doubt: BTreeSet::new(),
             outcomes: BTreeMap::new(),
         };
-        for record in disk.to_vec().chunks_exact(5) {
-            let tx = Tx::from_le_bytes([record[1], record[2], record[3], record[4]]);
-            match record[0] {
+        for &[tag, ref tx @ ..] in disk.to_vec().as_chunks::<5>().0 {
+            let tx = Tx::from_le_bytes(*tx);
+            match tag {
                 1 => {
                     node.in_doubt.insert(tx);
                 }

@@ -275,15 +275,15 @@ fn note_files(words: &[String]) {
 
 /// Hashes those words of a command that name files, such as its script. What those import is not covered.
 fn hash_files(words: &[String]) -> String {
-    let mut hash = Sha256::new();
+    let mut hash = digest_io::IoWrapper(Sha256::new());
     for word in words.iter().filter(|word| Path::new(word).is_file()) {
         if let Ok(mut file) = std::fs::File::open(word) {
             let _ = std::io::copy(&mut file, &mut hash);
         }
     }
-    format_hash(hash)
+    format_hash(hash.0)
 }
 
 fn format_hash(hash: Sha256) -> String {
-    format!("{:x}", hash.finalize())
+    hex::encode(hash.finalize())
 }

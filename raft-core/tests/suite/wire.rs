@@ -181,7 +181,7 @@ proptest! {
     #[cfg(feature = "serde")]
     #[test]
     fn every_message_comes_back_from_serde_formats_with_and_without_names(message in message()) {
-        let plain = postcard::to_allocvec(&(&message, 7_u8)).unwrap();
+        let plain = postcard::to_vec(&(&message, 7_u8)).unwrap();
         prop_assert_eq!(postcard::from_bytes(&plain), Ok((message.clone(), 7_u8)));
         prop_assert!(postcard::from_bytes::<Message>(&plain[..plain.len() - 2]).is_err());
         // A `Value` sorts its keys, so the kind does not come first.
@@ -510,7 +510,9 @@ fn node_ids_are_counted_however_they_are_written() {
 fn two_bytes_that_ask_for_an_entry_each_are_refused_before_they_get_it() {
     let mut body = vec![0x42, 0x80, 0x80, 0x80, 0x08]; // AppendEntries of 16 MiB
     body.resize(body.len() + (16 << 20), 0);
-    body[5..].chunks_exact_mut(2).for_each(|entry| entry[0] = 0x12);
+    for [tag, _] in body[5..].as_chunks_mut().0 {
+        *tag = 0x12;
+    }
     let refused = read(forge(1, 0, &body), &Limits::default());
     assert_eq!(
         refused,

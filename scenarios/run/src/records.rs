@@ -166,7 +166,7 @@ mod tests {
     fn file(records: &[u64]) -> Vec<u8> {
         let (mut bytes, mut chain) = (Vec::new(), 0);
         for record in records {
-            let body = postcard::to_allocvec(record).unwrap();
+            let body = postcard::to_vec(record).unwrap();
             chain = xxhash_rust::xxh3::xxh3_64_with_seed(&body, chain);
             bytes.extend((body.len() as u32).to_le_bytes());
             bytes.extend(chain.to_le_bytes());

@@ -190,7 +190,7 @@ impl Benefits {
             cold_path();
             report_if(role == Role::Leader && term == leader + 1, TRANSFERRED);
             let is_over = term > leader + 1 || matches!(role, Role::Leader | Role::Follower);
-            self.told_to_take_over = Some(leader).filter(|_| !is_over);
+            self.told_to_take_over = (!is_over).then_some(leader);
         }
         if self.was_quiet != raft.is_quiet() {
             cold_path();

@@ -138,7 +138,7 @@ fn encode(outgoing: &Outgoing, encoder: &mut Encoder, bytes: &mut Vec<u8>) -> io
             encoder.encode(message, bytes).map_err(io::Error::other)
         }),
         Outgoing::Note(note) => {
-            let note = postcard::to_allocvec(note).map_err(io::Error::other)?;
+            let note = postcard::to_vec(note).map_err(io::Error::other)?;
             if note.len() > NOTE_BYTES_MAX {
                 return Ok(());
             }

@@ -52,7 +52,9 @@ impl Machine for Store {
 
     fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
         // Most entries fit, and so need no second allocation.
-        postcard::to_extend(value, Vec::with_capacity(256)).map_err(|error| error.to_string())
+        let mut bytes = Vec::with_capacity(256);
+        postcard::to_extend(value, &mut bytes).map_err(|error| error.to_string())?;
+        Ok(bytes)
     }
 
     fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {

@@ -61,7 +61,7 @@ pub(super) fn push_register(flows: &mut Vec<Flow<'_>>, history: &History, operat
         (Op::Read { .. }, Some(Output::Value(value))) => (Some(value), None),
         (Op::Write { value, .. }, _) => (None, Some(value)),
         (Op::Cas { from, to, .. } | Op::Transition { from, to, .. }, output) if output != Some(Output::Done(false)) => {
-            (Some(from).filter(|_| output == Some(Output::Done(true))), Some(to))
+            ((output == Some(Output::Done(true))).then_some(from), Some(to))
         }
         _ => (None, None),
     };

@@ -158,7 +158,7 @@ pub(super) fn read_as_altered(
             (Op::Enqueue { .. } | Op::Push { .. }, _) => {
                 let may_expire =
                     field.column.is_named_as_lifetime() && survey.flows().is_seen[id.index()] != Some(true);
-                ranked = Some(history.row(id)).filter(|_| !field.column.is_named_as_lifetime());
+                ranked = (!field.column.is_named_as_lifetime()).then(|| history.row(id));
                 unknown.extend(may_expire.then_some(id));
                 continue;
             }

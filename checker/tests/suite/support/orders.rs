@@ -68,8 +68,7 @@ impl<'a, M: Model> Orders<'a, M> {
         }
         let mut first_return = u64::MAX;
         let mut is_anything_due = false;
-        for place in first..self.placed.len() {
-            let Placed { operation, is_required } = self.placed[place];
+        for (place, &Placed { operation, is_required }) in self.placed.iter().enumerate().skip(first) {
             // An operation that is called later also returns later.
             if operation.call > first_return {
                 break;
@@ -104,8 +103,8 @@ impl<'a, M: Model> Orders<'a, M> {
             let mut done = done.clone();
             put(&mut done, place);
             // An unplaced operation that returned before this call can never take effect.
-            for other in first..place {
-                if self.placed[other]
+            for (other, earlier) in (first..).zip(&self.placed[first..place]) {
+                if earlier
                     .operation
                     .returned
                     .is_some_and(|returned| returned < operation.call)

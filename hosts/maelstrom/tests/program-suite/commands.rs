@@ -86,7 +86,7 @@ fn an_isolated_run_is_the_same_run() {
 #[test]
 fn a_capsule_and_a_trace_hold_the_hash_and_replay_without_options() {
     let lab = record_failure();
-    let hash = format!("{:x}", Sha256::digest(build_broken().build()));
+    let hash = hex::encode(Sha256::digest(build_broken().build()));
     for (file, code, verdict) in [
         ("bug.capsule.json", 0, "REPRODUCED"),
         ("trace.jsonl", exit::PANIC, "same digest"),

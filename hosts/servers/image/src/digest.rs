@@ -87,12 +87,7 @@ impl<R> Hashing<R> {
     pub(crate) fn finish(self) -> Digest {
         Digest {
             algorithm: self.algorithm,
-            hex: self
-                .hasher
-                .finalize()
-                .iter()
-                .map(|byte| format!("{byte:02x}"))
-                .collect(),
+            hex: hex::encode(self.hasher.finalize()),
         }
     }
 }

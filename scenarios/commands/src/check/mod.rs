@@ -190,7 +190,7 @@ fn print(global: &Global, question: &Question<'_>, source: &Source, checked: &Ch
             let document = IsolationResult::new(checked, findings);
             output::verdict(global, &document, &document.verdict, || {
                 let words = document.verdict.replacen("not-", "not ", 1);
-                let keys = Some(findings.keys).filter(|_| !findings.is_out_of_memory);
+                let keys = (!findings.is_out_of_memory).then_some(findings.keys);
                 checked.render(&words, keys, &render_anomalies(findings), layout())
             });
         }

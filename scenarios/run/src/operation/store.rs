@@ -159,14 +159,14 @@ mod tests {
     fn commands_and_stores_are_read_back_from_the_encoding_of_records() {
         let add = Call::Counter(CounterCall::Add(3));
         let add = command(1, 1, Operation::Call { key: 2, call: add });
-        let read: Command = postcard::from_bytes(&postcard::to_allocvec(&add).unwrap()).unwrap();
+        let read: Command = postcard::from_bytes(&postcard::to_vec(&add).unwrap()).unwrap();
         assert_eq!(read, add);
         let read: Command = serde_json::from_str(&serde_json::to_string(&add).unwrap()).unwrap();
         assert_eq!(read, add);
         let mut store = Store::default();
         store.apply(&command(3, 1, cas("", "a")));
         assert!(matches!(store.apply(&add), Some(Reply::Answer { .. })));
-        let read: Store = postcard::from_bytes(&postcard::to_allocvec(&store).unwrap()).unwrap();
+        let read: Store = postcard::from_bytes(&postcard::to_vec(&store).unwrap()).unwrap();
         assert_eq!(read, store);
     }
 
@@ -174,6 +174,6 @@ mod tests {
     fn an_operators_order_is_refused() {
         let mut store = Store::default();
         assert_eq!(store.apply(&command(1, 1, Operation::Campaign)), Some(Reply::Refused));
-        assert!(postcard::to_allocvec(&command(1, 1, Operation::Campaign)).is_err());
+        assert!(postcard::to_vec(&command(1, 1, Operation::Campaign)).is_err());
     }
 }

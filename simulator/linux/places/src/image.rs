@@ -225,7 +225,7 @@ impl Image {
             for Section { header, .. } in &self.sections {
                 if header.sh_type == abi::SHT_RELA && header.sh_flags & u64::from(abi::SHF_ALLOC) != 0 {
                     let table = self.read_section(header);
-                    relocations.extend(table.chunks_exact(24).filter_map(parse_relocation));
+                    relocations.extend(table.as_chunks().0.iter().filter_map(parse_relocation));
                 }
             }
             relocations.sort_by_key(|it| it.address);
@@ -254,7 +254,7 @@ impl Image {
 }
 
 /// Parses an `Elf64_Rela`, if it writes a plain address.
-fn parse_relocation(record: &[u8]) -> Option<Relocation> {
+fn parse_relocation(record: &[u8; 24]) -> Option<Relocation> {
     let mut record = Cursor::new(record, 0);
     let address = record.u64()?;
     let kind = record.u32()?;

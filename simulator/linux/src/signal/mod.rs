@@ -171,7 +171,7 @@ impl Actions {
 
     /// Forgets the handlers, as a new program does. What was ignored stays so.
     pub(crate) fn reset(&mut self) {
-        for action in self.0.iter_mut() {
+        for action in &mut self.0 {
             *action = Sigaction {
                 handler: if action.has_handler() {
                     libc::SIG_DFL as u64

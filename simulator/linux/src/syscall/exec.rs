@@ -198,7 +198,8 @@ fn check_elf(header: &[u8]) -> Outcome<()> {
 /// below. A script has other arguments than were given, too.
 fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path_len: usize) -> Outcome<()> {
     let vector = std::fs::read(format!("/proc/{}/auxv", caller.thread().tracee.id())).map_err(lose_control)?;
-    let mut vector: Vec<[u64; 2]> = vector.chunks_exact(16).map(bytemuck::pod_read_unaligned).collect();
+    let (entries, _) = vector.as_chunks::<16>();
+    let mut vector: Vec<[u64; 2]> = entries.iter().copied().map(bytemuck::cast).collect();
     for [key, value] in &mut vector {
         if AT_ADDRESSES.contains(key) {
             *value = caller.thread().tracee.find_moved(*value);

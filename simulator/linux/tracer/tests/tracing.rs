@@ -23,7 +23,7 @@ struct Guest {
 impl Guest {
     fn start(main: fn()) -> Self {
         let filter = Filter {
-            trapped: vec![TRAPPED as u32..=TRAPPED as u32],
+            trapped: std::iter::once(TRAPPED as u32..=TRAPPED as u32).collect(),
             ..Filter::default()
         };
         // Another test may hold a lock of `std` at the instant of the fork.

@@ -25,7 +25,7 @@ impl Pair {
     fn show(&mut self, state: &impl Serialize) -> Vec<String> {
         let update = self.show_after(1, state).unwrap_or_default();
         let truth: Value = serde_json::from_str(&self.shown.text).unwrap();
-        assert_eq!(self.known, Some(truth).filter(|_| !self.shown.owes_whole));
+        assert_eq!(self.known, (!self.shown.owes_whole).then_some(truth));
         update.changes.iter().map(ToString::to_string).collect()
     }
 }

@@ -100,7 +100,7 @@ fn a_follower_that_is_synchronized_during_a_batch_decides_other_entries() {
 fn the_cache_that_a_leader_sends_cannot_be_read_from_a_binary_format() {
     let mut leader = Letters::new();
     leader.try_encode(&Letter('a'));
-    let sent = postcard::to_allocvec(&leader.clone()).unwrap();
+    let sent = postcard::to_vec(&leader.clone()).unwrap();
     let _ = postcard::from_bytes::<Letters>(&sent);
 }
 

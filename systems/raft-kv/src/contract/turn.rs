@@ -63,7 +63,7 @@ impl<'a> Kind<'a> {
                     message.body,
                     Body::AppendAccepted { .. } | Body::AppendEntries { quiesce: true, .. }
                 );
-                (Some(message).filter(|_| !before.failed), None, !is_idle)
+                ((!before.failed).then_some(message), None, !is_idle)
             }
             Input::Propose { id, .. }
             | Input::Read { id }

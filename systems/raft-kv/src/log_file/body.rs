@@ -124,7 +124,7 @@ mod tests {
                 entries: contents.iter().map(entry).collect(),
             };
             let mut bytes = squall_run::kit::encode(&record);
-            prop_assert_eq!(&bytes, &postcard::to_allocvec(&record).unwrap());
+            prop_assert_eq!(&bytes, &postcard::to_vec(&record).unwrap());
             prop_assert_eq!(decode(&bytes), Some(record));
             let length = bytes.len();
             match damage {

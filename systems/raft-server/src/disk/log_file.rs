@@ -146,7 +146,7 @@ pub(super) fn decode(bytes: &[u8], format: Format, id: NodeId) -> io::Result<Con
     };
     let mut records = Records { bytes, offset };
     for body in records.by_ref() {
-        let record: postcard::Result<(u64, Vec<Change>)> = match format {
+        let record: Result<(u64, Vec<Change>), _> = match format {
             Format::First => postcard::from_bytes(body).map(|changes| (0, changes)),
             Format::Second => postcard::from_bytes(body),
         };

@@ -22,7 +22,8 @@ pub(super) fn frame(body: &[u8], offset: usize) -> io::Result<Vec<u8>> {
 
 /// Returns a record of `value` in postcard, filled with zeros to the end of a sector.
 pub(super) fn encode(value: &impl Serialize, offset: usize) -> io::Result<Vec<u8>> {
-    let mut body = postcard::to_extend(value, Vec::with_capacity(SECTOR_BYTES)).map_err(Error::other)?;
+    let mut body = Vec::with_capacity(SECTOR_BYTES);
+    postcard::to_extend(value, &mut body).map_err(Error::other)?;
     let begin = offset + HEADER_BYTES;
     body.resize((begin + body.len()).next_multiple_of(SECTOR_BYTES) - begin, 0);
     frame(&body, offset)

@@ -52,7 +52,7 @@ pub(super) fn remark(
             Op::Remove { value, .. } => {
                 let of = asked.entry(value).or_default();
                 of.is_removed = true;
-                of.removed_from = of.removed_from.max(Some(other.call).filter(|_| is_before));
+                of.removed_from = of.removed_from.max(is_before.then_some(other.call));
             }
             _ => {}
         }

@@ -297,7 +297,7 @@ impl SuffixMin {
         let mut at = self.tree.len() - 1 - place;
         while let Some(least) = self.tree.get_mut(at) {
             *least = number.min(*least);
-            at += at & at.wrapping_neg();
+            at += at.isolate_lowest_one();
         }
     }
 

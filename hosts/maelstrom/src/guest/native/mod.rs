@@ -145,7 +145,7 @@ fn start_kernel(
 
 impl Guest for Native {
     fn push(&mut self, line: &str) {
-        self.input.extend(line.bytes().chain([b'\n']));
+        self.input.extend(line.bytes().chain(*b"\n"));
     }
 
     fn begin_event(&mut self, clocks: Clocks) {

@@ -14,7 +14,7 @@ pub(crate) const MANIFEST_TYPE: &str = "application/vnd.oci.image.manifest.v1+js
 pub(crate) const INDEX_TYPE: &str = "application/vnd.oci.image.index.v1+json";
 
 pub(crate) fn hex(bytes: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(bytes))
+    hex::encode(Sha256::digest(bytes))
 }
 
 pub(crate) fn gzip(bytes: &[u8]) -> Vec<u8> {

@@ -1,9 +1,9 @@
 //! The real file system, and standard input. A process may read real files, as for its certificates, but not change
 //! them. Those that describe the system are the kernel's, and standard input is empty.
 
-use super::{Text, fail, refuse};
+use super::{Symbol, Text, fail, refuse};
 use crate::{Escape, Kernel};
-use libc::{STDIN_FILENO, c_int, c_uint, c_void};
+use libc::{STDIN_FILENO, c_char, c_int, c_uint, c_void};
 use std::fs::File;
 use std::os::fd::{FromRawFd, IntoRawFd};
 use std::os::unix::fs::FileExt;
@@ -11,13 +11,29 @@ use std::os::unix::fs::FileExt;
 /// Writing to these leaves nothing behind.
 const HARMLESS: [&str; 3] = ["/dev/null", "/dev/stdout", "/dev/stderr"];
 
-interpose! {
-    fn open(path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
-    fn open64(path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
-    fn openat(base: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
-    fn openat64(base: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int =
-        |kernel| check_open(kernel, path, flags);
+/// As `interpose!`, for the variadic functions that open a file.
+macro_rules! interpose_open {
+    ($($name:ident($($base:ident)?)),*) => {$(
+        // SAFETY: This is meant to replace the library's symbol, and has its signature.
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($base: c_int,)? path: *const c_char, flags: c_int, mut rest: ...) -> c_int {
+            static REAL: Symbol = Symbol::new(concat!(stringify!($name), "\0"));
+            type Function = unsafe extern "C" fn($($base: c_int,)? *const c_char, c_int, ...) -> c_int;
+            if let Some(Some(result)) = crate::thread::ask(|kernel| check_open(kernel, Text(path), flags)) {
+                return result;
+            }
+            let has_mode = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+            // SAFETY: open(2) demands a mode with these flags.
+            let mode: c_uint = if has_mode { unsafe { rest.next_arg() } } else { 0 };
+            // SAFETY: The symbol is the library's function of this name, and gets our caller's arguments unchanged.
+            unsafe { std::mem::transmute::<*mut c_void, Function>(REAL.find())($($base,)? path, flags, mode) }
+        }
+    )*};
+}
 
+interpose_open!(open(), open64(), openat(base), openat64(base));
+
+interpose! {
     fn fopen(path: Text, mode: Text) -> *mut c_void = |kernel| check_fopen(kernel, path, mode);
     fn fopen64(path: Text, mode: Text) -> *mut c_void = |kernel| check_fopen(kernel, path, mode);
 

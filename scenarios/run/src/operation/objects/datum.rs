@@ -32,7 +32,7 @@ pub enum CallResult {
 impl CallResult {
     /// Returns a hash of the result, for hashing the session table.
     pub fn code(&self) -> u64 {
-        xxh3_64(&postcard::to_allocvec(self).expect("an answer of numbers and names can be encoded"))
+        xxh3_64(&postcard::to_vec(self).expect("an answer of numbers and names can be encoded"))
     }
 
     /// A list of numbers.

@@ -122,7 +122,8 @@ impl Object {
 
     /// Returns a hash of the whole state, seeded with `seed`.
     pub fn hash(&self, seed: u64) -> u64 {
-        let bytes = postcard::to_extend(self, Vec::with_capacity(1_000)).expect("an object of numbers can be encoded");
+        let mut bytes = Vec::with_capacity(1_000);
+        postcard::to_extend(self, &mut bytes).expect("an object of numbers can be encoded");
         xxh3_64_with_seed(&bytes, seed)
     }
 }

@@ -151,7 +151,7 @@ pub(crate) fn select(past: Past<'_>, lines: usize) -> (Selection, Vec<Sentence>)
 fn list_moments(past: Past<'_>, evidence: &[Row], healed: Option<Row>) -> Vec<u64> {
     let end = match healed {
         None => Some(past.focus),
-        Some(healed) => Some(healed).filter(|_| evidence.is_empty()),
+        Some(healed) => evidence.is_empty().then_some(healed),
     };
     evidence
         .iter()

@@ -232,11 +232,11 @@ impl<'a> InFlightSet<'a> {
     }
 
     fn first_to_return(&self, candidates: Slots) -> Slots {
-        let mut first = candidates & candidates.wrapping_neg();
+        let mut first = candidates.isolate_lowest_one();
         let mut rest = candidates & !first;
         let returned = |slot| (self.op_in(slot).returned, self.op_in(slot).at);
         while rest != 0 {
-            let slot = rest & rest.wrapping_neg();
+            let slot = rest.isolate_lowest_one();
             rest &= !slot;
             if returned(slot) < returned(first) {
                 first = slot;
@@ -256,7 +256,7 @@ impl<'a> InFlightSet<'a> {
     pub(crate) fn plain_writes(&self, from: &RegisterConfig, add: &mut impl FnMut(WriteCandidate)) {
         let mut rest = from.usable & self.plain;
         while rest != 0 {
-            let one = rest & rest.wrapping_neg();
+            let one = rest.isolate_lowest_one();
             let value = self.op_in(one).what.writes().expect("a write writes");
             let equal = from.usable & self.writers[value as usize];
             rest &= !equal;
@@ -290,7 +290,7 @@ impl<'a> InFlightSet<'a> {
         let takers = from.usable & self.takers[from.value as usize];
         let mut rest = takers;
         while rest != 0 {
-            let one = rest & rest.wrapping_neg();
+            let one = rest.isolate_lowest_one();
             let value = self.op_in(one).what.writes().expect("a compare-and-set writes");
             let equal = takers & self.setters[value as usize];
             rest &= !equal;
