@@ -288,7 +288,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
         match item {
             Item::Fn(ItemFn { attrs, sig, block, .. }) => self.function(attrs, sig, block),
             Item::Impl(of) => {
-                let is_showing = of.trait_.as_ref().is_some_and(|(_, path, _)| {
+                let is_showing = of.trait_.as_ref().is_some_and(|(path, _)| {
                     path.segments
                         .last()
                         .is_some_and(|last| SHOWING.iter().any(|name| last.ident == name))
@@ -381,19 +381,20 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
             Pat::Ident(of) => of.subpat.is_none() && is_name(&of.ident),
             _ => false,
         };
-        let has_rest = of
-            .arms
-            .last()
-            .is_some_and(|arm| is_open(&arm.pat) && arm.guard.is_none());
+        let has_rest = of.arms.last().is_some_and(|arm| is_open(&arm.pat));
         self.visit_expr(&of.expr);
         for (number, arm) in of.arms.iter().enumerate() {
-            if is_left_out(&arm.attrs) || is_planted_arm(&of.expr, &arm.pat) {
+            let (pattern, guard) = match &arm.pat {
+                Pat::Guard(guarded) => (&*guarded.pat, Some(&*guarded.guard)),
+                pattern => (pattern, None),
+            };
+            if is_left_out(&arm.attrs) || is_planted_arm(&of.expr, pattern) {
                 continue;
             }
-            let end = arm.pat.span().byte_range().end;
-            match &arm.guard {
-                Some((_, guard)) => {
-                    let probes = vec![format!("!({})", self.of(&**guard))];
+            let end = pattern.span().byte_range().end;
+            match guard {
+                Some(guard) => {
+                    let probes = vec![format!("!({})", self.of(guard))];
                     self.add(guard.span().byte_range(), Form::Guard, vec!["true".to_owned()], probes);
                     self.visit_expr(guard);
                 }

@@ -1,6 +1,6 @@
 //! The ways to keep the texts.
 
-use redb::{Database, Durability, ReadableDatabase, TableDefinition};
+use redb::{Database, Durability, ReadableDatabase, ReadableTable, TableDefinition};
 use rusqlite::{Connection, OptionalExtension};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -134,7 +134,8 @@ impl Redb {
 
 impl Engine for Redb {
     fn get(&mut self, key: &str) -> Result<String> {
-        let found = self.database.begin_read()?.open_table(TABLE)?.get(key)?;
+        let table = self.database.begin_read()?.open_table(TABLE)?;
+        let found = table.get(key)?;
         Ok(found.map(|text| text.value().to_owned()).unwrap_or_default())
     }
 
