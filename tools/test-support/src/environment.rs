@@ -9,9 +9,10 @@ use std::process::{Command, Stdio};
 
 /// Returns a command for `program` with a fixed environment. A test that is about a variable sets it afterwards.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
-    // Cargo tells `CARGO_TARGET_TMPDIR` only to the compiler of a test, which lies in `target/PROFILE/deps`.
+    // Cargo tells `CARGO_TARGET_TMPDIR` only to the compiler of a test, which lies in
+    // `target/PROFILE/build/PACKAGE/HASH/out`.
     let test = std::env::current_exe().expect("a test has a path");
-    let scratch = &*test.ancestors().nth(3).expect("Cargo has built the test").join("tmp");
+    let scratch = &*test.ancestors().nth(6).expect("Cargo has built the test").join("tmp");
     let mut command = Command::new(program);
     command.env_clear();
     command.env("PATH", std::env::var_os("PATH").expect("tests need a PATH"));

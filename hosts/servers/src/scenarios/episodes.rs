@@ -234,8 +234,8 @@ impl Episodes<'_> {
         }
     }
 
-    /// Strikes the calls on files that this run's other faults bring about, and that no run of `calls` may meet, such as
-    /// those that repair a torn log.
+    /// Strikes the calls on files that this run's other faults bring about, and that no run of `calls` may meet, such
+    /// as those that repair a torn log.
     pub(super) fn strike_unusual_calls(&mut self) {
         let kind = FaultKind::Call {
             from: None,
@@ -275,7 +275,7 @@ impl Episodes<'_> {
     }
 
     /// Keeps one replica away from the start, and restarts the others just before it returns. They then have little of
-    /// what it has missed in memory, and must send it from their files. Returns `false` if the file has no such replicas.
+    /// what it has missed in memory, and must send it from their files. Returns `false` without such replicas.
     pub(super) fn leave_one_behind(&mut self, turn: u64) -> bool {
         let mut processes = self.file.processes.iter();
         let replicated = processes.find(|it| it.nodes.len() >= 3 && !it.is_dependency && !it.is_fixture);

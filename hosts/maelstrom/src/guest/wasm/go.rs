@@ -108,9 +108,9 @@ impl<'a> Outline<'a> {
             if let Some((id, content)) = payload.as_section() {
                 if id == CODE_SECTION {
                     // `content` leaves out the section's header, which begins where the previous section ends.
-                    outline.code_section = Some(previous_end..content.end);
+                    outline.code_section = Some(previous_end..content.end as usize);
                 }
-                previous_end = content.end;
+                previous_end = content.end as usize;
             }
             match payload {
                 Payload::ImportSection(section) => {
@@ -129,7 +129,10 @@ impl<'a> Outline<'a> {
                         outline.read_names(names)?;
                     }
                 }
-                Payload::DataSection(section) => outline.is_go = has_go_runtime(&module[section.range()]),
+                Payload::DataSection(section) => {
+                    let range = section.range();
+                    outline.is_go = has_go_runtime(&module[range.start as usize..range.end as usize]);
+                }
                 _ => {}
             }
         }
@@ -154,7 +157,7 @@ impl<'a> Outline<'a> {
         let name = self.names.get(&index).copied().unwrap_or_default();
         let start = body.get_binary_reader_for_operators()?.original_position() - body.range().start;
         let shortened = jumps::shorten(body)?;
-        let (locals, instructions) = shortened.split_at(start);
+        let (locals, instructions) = shortened.split_at(start as usize);
         if SIGNAL_WAITS.contains(&name) {
             return Ok([locals, &RETURN].concat());
         }

@@ -50,7 +50,7 @@ pub(super) fn shorten(body: &FunctionBody<'_>) -> Result<Vec<u8>, BinaryReaderEr
     let mut seen = Seen::Other;
     let mut open = 0;
     while !reader.eof() {
-        let start = reader.original_position() - body.range().start;
+        let start = (reader.original_position() - body.range().start) as usize;
         let operator = reader.read()?;
         match (&operator, seen) {
             (Operator::Block { .. } | Operator::Loop { .. } | Operator::If { .. }, _) => open += 1,
@@ -81,7 +81,7 @@ pub(super) fn shorten(body: &FunctionBody<'_>) -> Result<Vec<u8>, BinaryReaderEr
                     .as_ref()
                     .filter(|it| Some(it.depth) == target && it.local == local);
                 if let Some(block) = dispatch.and_then(|it| it.find_open_block(label)) {
-                    let end = reader.original_position() - body.range().start;
+                    let end = (reader.original_position() - body.range().start) as usize;
                     overwrite_number(&mut bytes[start + 1..end], open - 1 - block);
                 }
             }

@@ -18,11 +18,16 @@ const LEFT_OUT: &[&str] = &[
     "implements!(File: FromRawHandle)",
 ];
 
-/// Returns Tokio's `src/fs`, from the newest of the lists of inputs that the compiler has left beside this program.
+/// Returns Tokio's `src/fs`, from the newest of the lists of inputs that the compiler has left in its folders.
 fn find_source() -> PathBuf {
     let program = std::env::current_exe().unwrap();
     let mut found = Vec::new();
-    for entry in program.parent().unwrap().read_dir().unwrap().flatten() {
+    let builds = program.ancestors().nth(4).unwrap().join("tokio").read_dir().unwrap();
+    for entry in builds
+        .flat_map(|build| build.unwrap().path().join("out").read_dir())
+        .flatten()
+        .flatten()
+    {
         let name = entry.file_name().to_string_lossy().into_owned();
         if name.starts_with("tokio-") && name.ends_with(".d") {
             let inputs = std::fs::read_to_string(entry.path()).unwrap();
