@@ -78,7 +78,7 @@ PROGRAMS = $(CARGO_TEST) --workspace --exclude squall-queue $(NO_TOKIO) --featur
 # A copy, because the next `make test` puts a binary without the feature in its place.
 PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
 
-test-programs: ## the tests of `--program`, which compile wasmtime (needs python3 and node)
+test-programs: ## the tests of `--program`, which compile wasmtime (needs python3 and Node.js 26)
 	$(PROGRAMS) --no-run --test guide
 	install -D "$${CARGO_TARGET_DIR:-target}/debug/squall" $(PROGRAMS_SQUALL)
 	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite $(ARGS)
@@ -166,7 +166,7 @@ test-fleet: ## sweeps on Slurm, PostgreSQL and SQLite under faults, and a campai
 	fleet/drills/crowd "$${CARGO_TARGET_DIR:-target}/debug/squall" target/drills
 	fleet/drills/nights target/drills
 
-test-page: ## test the `squall view` page in headless Chromium (needs node, npm and Debian's chromium, or CHROMIUM=path)
+test-page: ## test the `squall view` page in headless Chromium (needs Node.js 26, npm and Debian's chromium, or CHROMIUM=path)
 	@test -x "$${CHROMIUM:-/usr/bin/chromium}" || { echo "no chromium: apt-get install chromium, or set CHROMIUM"; exit 1; }
 	$(if $(SQUALL_BINARY),,cargo build -p squall-cli)
 	npm install --silent --no-audit --no-fund --prefix target/page playwright-core@1

@@ -23,12 +23,12 @@ jobs:
           persist-credentials: false
           # The check of released nodes takes them from the history.
           fetch-depth: 0
-      - name: Rust, protoc and Node.js
+      - name: Rust and protoc
         run: |
           rustup toolchain install stable --profile minimal --component clippy,rustfmt
           rustup default stable
           sudo apt-get update
-          sudo apt-get install --yes protobuf-compiler jq shellcheck nodejs npm
+          sudo apt-get install --yes protobuf-compiler jq shellcheck
       # It keeps the compiled dependencies, of which wasmtime takes longest.
       - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
       # `.ci/run --all` installs Debian 12's postgresql-15, which Ubuntu lacks.
@@ -44,6 +44,9 @@ jobs:
             golang:1.26-bookworm sh -ec 'apt-get update
               apt-get install --yes --no-install-recommends golang-github-hashicorp-raft-dev golang-etcd-server-dev
               cp -R /usr/local/go /tools'
+      # Ubuntu's is too old. `.ci/run` looks in this folder first.
+      - name: Node.js 26
+        run: sudo docker run --rm --volume "$PWD/target/ci-tools:/tools" node:26-bookworm cp -RT /usr/local /tools/node
       - name: Everything
         run: bash .ci/run --all
       - name: Keep what the sweep found

@@ -35,6 +35,7 @@ fs.renameSync('data/new', 'data/b'); assert.equal(fs.readFileSync('data/b', 'utf
 fs.closeSync(fs.openSync('data/c', 'w'));
 fs.truncateSync('data/d'); fs.chmodSync('data/d', 0o600); fs.utimesSync('data/d', 0, 0); fs.unlinkSync('data/d');
 fs.symlinkSync('a', 'data/link'); fs.copyFileSync('data/a', 'data/copy'); fs.mkdtempSync('data/t');
+if (fs.mkstempSync) fs.closeSync(fs.mkstempSync('data/t').fd); fs.mkdtempDisposableSync('data/t').remove();
 fs.createWriteStream('data/e').end('log');
 require('net').createServer().listen('data/socket').unref();
 execSync('touch data/touched'); spawn('rm', ['data/f']);
@@ -113,6 +114,17 @@ fn a_change_is_refused_in_its_less_usual_forms_too() {
         (NODE, "fs.readFileSync('data/a', { flag: 'w+', encoding: 'utf8' })"),
         (NODE, "fs.utimesSync('data/a', 0, 0)"),
         (NODE, "fs.promises.open('data/a', 'w')"),
+        // Node.js 26.10 has no `mkstemp`.
+        (NODE, "(fs.mkstempSync ?? fs.mkdtempSync)('data/t')"),
+        (NODE, "(fs.promises.mkstemp ?? fs.promises.mkdtemp)('data/t')"),
+        (NODE, "fs.mkdtempDisposableSync('data/t')"),
+        (NODE, "new fs.Utf8Stream({ dest: 'data/a' }).write('new')"),
+        (NODE, "process.execve('/usr/bin/env', ['env', 'rm', 'data/a'])"),
+        (NODE, "process.getBuiltinModule('child_process').execSync('rm data/a')"),
+        (NODE, "new (require('node:sqlite').Database)('data/db')"),
+        (NODE, "require('./database.mjs')"),
+        (NODE, "new (require('net').BoundSocket)({ path: 'data/socket' })"),
+        ("node --localstorage-file data/storage node.js", "localStorage.a = 1"),
         (
             NODE,
             "import('node:fs/promises').then(({ unlink }) => unlink('data/a'))",
@@ -123,8 +135,19 @@ fn a_change_is_refused_in_its_less_usual_forms_too() {
         ),
     ] {
         let lab = write_node_and_data(&format!("{text}; serve()"));
+        lab.write(
+            "database.mjs",
+            "import { DatabaseSync } from 'node:sqlite'; new DatabaseSync('data/db');",
+        );
         assert_refused_unharmed(&lab, program, "which Squall cannot simulate");
     }
+}
+
+#[test]
+fn javascript_runs_without_its_cache_of_compiled_code() {
+    let lab = write_node_and_data("require('module').enableCompileCache('data/cache'); serve()");
+    run(&lab, NODE).passes();
+    assert!(!lab.path("data/cache").exists());
 }
 
 #[test]

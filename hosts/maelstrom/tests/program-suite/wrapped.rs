@@ -36,6 +36,27 @@ exports.serve = (onEcho) => require('readline').createInterface({ input: process
 });
 ";
 
+/// What `order/modules.js` loads.
+const MODULES: [(&str, &str); 14] = [
+    ("state.mjs", "export const state = {}; console.error('evaluated');"),
+    ("default.mjs", "export default 1; export { state } from './state.mjs';"),
+    ("whole.mjs", "const it = [1]; export { it as 'module.exports' };"),
+    ("meta.mjs", "export const { dirname, filename, main } = import.meta;"),
+    ("throws.mjs", "throw new RangeError();"),
+    ("lacks.mjs", "import './missing.mjs';"),
+    ("first.mjs", "export * from './second.mjs'; export const first = 1;"),
+    ("second.mjs", "export * from './first.mjs'; export const second = 2;"),
+    (
+        "cycle.mjs",
+        "import { createRequire } from 'module'; createRequire(import.meta.url)('./cycle.mjs');",
+    ),
+    ("awaits.js", "console.error(await 'awaited');"),
+    ("declares.js", "const module = 'declared'; console.error(module);"),
+    ("typed.ts", "export const typed: number = 1;"),
+    ("common.cjs", "exports.state = require('./state.mjs').state;"),
+    ("wrong.cjs", "export const wrong = 1;"),
+];
+
 /// Returns a lab in which `node.py` and `node.js` have this text from their second line on.
 pub(crate) fn write_node(text: &str) -> Lab {
     let lab = Lab::new();
@@ -64,9 +85,13 @@ fn events_and_objects_are_those_of_the_real_interpreter() {
         ("node", "events.js", include_str!("order/events.js")),
         ("python3", "objects.py", include_str!("order/objects.py")),
         ("node", "objects.js", include_str!("order/objects.js")),
+        ("node", "modules.js", include_str!("order/modules.js")),
     ] {
         let lab = Lab::new();
         lab.write(script, text);
+        for (name, text) in MODULES {
+            lab.write(name, text);
+        }
         lab.write("input", "{\"body\":{\"type\":\"init\"}}\n");
         let script = lab.path(script).display().to_string();
         let real = environment::command(interpreter)
@@ -136,6 +161,8 @@ fn javascript_may_read_and_write_in_any_way() {
         "fs.createReadStream('/dev/stdin').map(answer).pipe(fs.createWriteStream('', { fd: 1 }));",
         "(async () => { for await (const line of require('readline').createInterface(process.stdin))
            await fs.promises.writeFile('/dev/stdout', answer(line)); })();",
+        "const output = new fs.Utf8Stream({ fd: 1, minLength: 999 });
+         process.stdin.on('data', (line) => { output.write(answer(line)); output.flush(() => {}); });",
         "const next = () => fs.read(0, (_, size, bytes) => fs.write(1, answer(bytes.subarray(0, size)), next));
          next();",
         "for (const bytes = Buffer.alloc(999); ; Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5))
@@ -175,11 +202,16 @@ open(glob.glob('venv/lib/*/site-packages')[0] + '/installed.py', 'w').close()";
         "import { argv } from 'installed'; console.error(argv[2]); (await import('./echo.cjs')).serve();",
     );
     lab.write("node.js", "import('./node.mjs');");
+    lab.write(
+        "node.ts",
+        "const main: boolean = import.meta.main; if (main) await import('./node.mjs');",
+    );
     for program in [
         "venv/bin/python -u -W error node.py",
         "venv/bin/python -um pkg",
         "./script",
         "node.mjs",
+        "node.ts",
         NODE,
     ] {
         run(&lab, &format!("{program} -m")).passes();
@@ -247,6 +279,28 @@ setTimeout(() => {
 }
 
 #[test]
+fn temporal_and_uuids_of_version_7_have_the_simulators_time() {
+    let lab = write_node(
+        "const assert = require('assert'), id = require('crypto').randomUUIDv7();
+assert.match(id, /^.{8}-.{4}-7.{3}-[89ab].{3}-.{12}$/);
+assert(Math.abs(parseInt(id.replace('-', '').slice(0, 12), 16) - Date.now()) <= 1);
+console.error(id);
+// Some builds of Node.js have no `Temporal`.
+if (globalThis.Temporal) setTimeout(() => {
+  const { Now } = Temporal, day = Now.plainDateISO('+09:00'), time = Now.plainTimeISO('+09:00');
+  const zoned = [day.toPlainDateTime(time).toZonedDateTime('+09:00'), Now.plainDateTimeISO().toZonedDateTime('UTC')];
+  for (const it of [Now.instant(), Now.zonedDateTimeISO(), ...zoned]) {
+    assert(Math.abs(it.epochMilliseconds - Date.now()) <= 1, String(it));
+  }
+}, 100);
+serve();",
+    );
+    let log = run_nodes(&lab, NODE);
+    assert_eq!(log.iter().collect::<BTreeSet<_>>().len(), 5, "{log:?}");
+    assert_eq!(log, run_nodes(&lab, NODE));
+}
+
+#[test]
 fn the_seed_chooses_how_threads_take_turns() {
     let lab = write_node(
         "order, lock, start = [], threading.Lock(), threading.Barrier(3)
@@ -274,7 +328,14 @@ fn a_boot_remembers_nothing_of_those_before_it() {
 }); serve();";
     let permanent = "console.error([].seen ?? 0);
 Object.defineProperty(Array.prototype, 'seen', { value: 1 }); serve();";
-    for (program, text) in [(PYTHON, python), (NODE, javascript), (NODE, permanent)] {
+    let required = "const { state } = require('./state.mjs'); console.error(state.seen ?? 0); state.seen = 1; serve();";
+    let clock = "const now = globalThis.Temporal?.Now ?? {}; console.error(now.seen ?? 0); now.seen = 1; serve();";
+    let session = "console.error(sessionStorage.length); sessionStorage.seen = 1; serve();";
+    let lock = "navigator.locks.request('held', () => new Promise(() => console.error(0))); serve();";
+    let capture = "process.addUncaughtExceptionCaptureCallback(() => console.error(0));
+process.on('uncaughtException', () => {}); setImmediate(() => missing); serve();";
+    let nodes = [javascript, permanent, required, clock, session, lock, capture].map(|text| (NODE, text));
+    for (program, text) in [(PYTHON, python)].into_iter().chain(nodes) {
         let lab = write_node(text);
         lab.write("state.mjs", "export const state = {};");
         run(&lab, program).passes();
@@ -347,6 +408,24 @@ fn a_node_that_leaves_the_simulation_gets_no_verdict() {
             "serve(() => require('zlib').gzip('', () => {}))",
             "in the background",
         ),
+        (NODE, "serve(() => require('node:ffi').dlopen('missing'))", "dlopen"),
+        (
+            NODE,
+            "serve(() => new (require('node:ffi').DynamicLibrary)('missing'))",
+            "DynamicLibrary",
+        ),
+        (NODE, "serve(() => new (require('wasi').WASI)())", "`WASI`"),
+        (
+            NODE,
+            "serve(() => require('util').throttle(() => {}, 1, 5))",
+            "throttle",
+        ),
+        (NODE, "serve(() => require('crypto').encapsulate())", "`encapsulate`"),
+        (
+            NODE,
+            "serve(() => require('module').registerHooks({}))",
+            "registerHooks",
+        ),
     ] {
         let lab = write_node(text);
         let ran = run(&lab, program);
@@ -355,6 +434,18 @@ fn a_node_that_leaves_the_simulation_gets_no_verdict() {
         assert_eq!(ran.json()["failure"]["kind"], "inconclusive");
         assert!(!lab.path("state").exists());
     }
+}
+
+#[test]
+fn an_old_version_of_node_js_is_refused() {
+    let lab = write_node("serve()");
+    lab.write(
+        "old.cjs",
+        "Object.defineProperty(process.versions, 'node', { value: '25.9.0' });",
+    );
+    run(&lab, "env NODE_OPTIONS=--require=./old.cjs node node.js")
+        .exits(exit::BAD_FILE)
+        .says("needs Node.js 26 or later");
 }
 
 #[test]

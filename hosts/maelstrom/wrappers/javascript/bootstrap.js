@@ -3,8 +3,8 @@
 
 // In a block, because the node would see any name of the outermost scope.
 {
-  if (parseInt(process.versions.node) < 18) {
-    console.error(`Squall needs Node.js 18 or later, and this is ${process.version}`);
+  if (parseInt(process.versions.node) < 26) {
+    console.error(`Squall needs Node.js 26 or later, and this is ${process.version}`);
     process.exit(1);
   }
   const builtin = require;

@@ -1,4 +1,4 @@
-// Puts `Date`, `performance` and `process.hrtime` on the simulator's clocks.
+// Puts `Date`, `Temporal.Now`, `performance` and `process.hrtime` on the simulator's clocks.
 'use strict';
 
 const os = require('node:os');
@@ -15,6 +15,15 @@ function read() {
 
 function readWall() {
   return Math.floor((state.wall + (read() - state.now) / 1000) / 1000);
+}
+
+function readInstant() {
+  return new Temporal.Instant(BigInt(state.wall) * 1000n + BigInt(read() - state.now));
+}
+
+/** @param {Temporal.TimeZoneLike} [zone] */
+function readZoned(zone = Temporal.Now.timeZoneId()) {
+  return readInstant().toZonedDateTimeISO(zone);
 }
 
 function readUptime() {
@@ -35,6 +44,13 @@ function install() {
   replace(Date, { now: readWall });
   replace(Date.prototype, { constructor: simulated });
   replace(globalThis, { Date: simulated });
+  // Some builds of Node.js, such as conda-forge's, have no `Temporal`.
+  if (globalThis.Temporal) {
+    replace(Temporal.Now, { instant: readInstant, zonedDateTimeISO: readZoned });
+    intercept(Temporal.Now, 'plainDateTimeISO', (_, zone) => readZoned(zone).toPlainDateTime());
+    intercept(Temporal.Now, 'plainDateISO', (_, zone) => readZoned(zone).toPlainDate());
+    intercept(Temporal.Now, 'plainTimeISO', (_, zone) => readZoned(zone).toPlainTime());
+  }
   replace(performance, { now: readUptime });
   intercept(performance, 'mark', (real, name, options) => real(name, { startTime: readUptime(), ...options }));
   replace(process, { hrtime, uptime: () => readUptime() / 1000 });
@@ -48,4 +64,4 @@ function boot() {
   performance.clearMeasures();
 }
 
-module.exports = { install, boot };
+module.exports = { install, boot, readWall };

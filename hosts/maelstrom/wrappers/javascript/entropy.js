@@ -2,12 +2,13 @@
 'use strict';
 
 const crypto = require('node:crypto');
+const { readWall } = require('./clocks');
 const { replace } = require('./link');
 
 const { createCipheriv, createHash } = crypto;
 const ZEROS = Buffer.alloc(1024);
 
-/** @type {import('node:crypto').Cipher} Its key stream is the source of all random bytes. */
+/** @type {import('node:crypto').Cipheriv} Its key stream is the source of all random bytes. */
 let cipher;
 let pool = Buffer.alloc(0);
 let used = 0;
@@ -43,9 +44,11 @@ function randomInt(...bounds) {
   return min + Math.floor(random() * (max - min));
 }
 
-function randomUUID() {
+/** @param {4 | 7} version */
+function drawUuid(version) {
   const bytes = fill(Buffer.alloc(16));
-  bytes[6] = (bytes[6] & 0x0f) | 0x40;
+  if (version === 7) bytes.writeUIntBE(readWall(), 0, 6);
+  bytes[6] = (bytes[6] & 0x0f) | (version << 4);
   bytes[8] = (bytes[8] & 0x3f) | 0x80;
   return bytes.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
@@ -60,9 +63,10 @@ function allowCallback(draw) {
 
 function install() {
   const randomBytes = allowCallback((/** @type {number} */ size) => fill(Buffer.alloc(size)));
+  const randomUUID = () => drawUuid(4);
   replace(Math, { random });
   replace(crypto, { randomBytes, pseudoRandomBytes: randomBytes, randomUUID, randomInt: allowCallback(randomInt) });
-  replace(crypto, { randomFillSync: fill, randomFill: allowCallback(fill) });
+  replace(crypto, { randomFillSync: fill, randomFill: allowCallback(fill), randomUUIDv7: () => drawUuid(7) });
   replace(crypto.webcrypto, { getRandomValues: fill, randomUUID });
   replace(globalThis, { crypto: crypto.webcrypto });
 }

@@ -8,10 +8,10 @@ const { intercept, replace } = require('./link');
 
 /** The calls that change a file by its path, or its status by its descriptor. */
 const WRITES = [
-  ...'appendFile copyFile cp link mkdir mkdtemp mkdtempDisposable rename rm rmdir symlink truncate unlink'.split(' '),
-  ...'writeFile chmod chown utimes fchmod fchown futimes lchmod lchown lutimes'.split(' '),
+  ...'appendFile copyFile cp link mkdir mkdtemp mkdtempDisposable mkstemp rename rm rmdir symlink truncate'.split(' '),
+  ...'unlink writeFile chmod chown utimes fchmod fchown futimes lchmod lchown lutimes'.split(' '),
 ];
-const READS = 'access fstat lstat open opendir readdir readFile readlink realpath stat statfs'.split(' ');
+const HARMLESS = 'access fstat fsync lstat open opendir readdir readFile readlink realpath stat statfs'.split(' ');
 
 /** @type {Set<number>} The descriptors that this boot has opened. The next one closes what is left of them. */
 const opened = new Set();
@@ -110,6 +110,10 @@ class FileHandle extends EventEmitter {
     await closed;
     this.emit('close');
   }
+
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
 }
 
 /** Makes `read` and `close` of an open folder use their synchronous forms. */
@@ -136,13 +140,12 @@ function installFolders() {
 }
 
 function install() {
-  for (const name of [...READS, ...WRITES]) {
+  for (const name of [...HARMLESS, ...WRITES]) {
     intercept(fs.promises, name, (_, ...values) => promiseResult(() => callSync(name, values)));
     intercept(fs, name, (_, ...values) => callBack(() => callSync(name, values.slice(0, -1)), values.at(-1)));
   }
   replace(fs.realpath, { native: fs.realpath });
   intercept(fs.promises, 'open', async (open, ...values) => new FileHandle(await open(...values)));
-  if (Symbol.asyncDispose) Reflect.set(FileHandle.prototype, Symbol.asyncDispose, FileHandle.prototype.close);
   intercept(fs, 'createReadStream', (real, path, options) => {
     return options?.fd instanceof FileHandle ? options.fd.createReadStream(options) : real(path, options);
   });

@@ -6,14 +6,21 @@
 
 const { asyncWrapProviders, createHook } = require('node:async_hooks');
 const fs = require('node:fs');
+const Module = require('node:module');
 const { WRITES } = require('./files');
-const { intercept, listFrames, refuse, write } = require('./link');
+const { disable, intercept, listFrames, refuse, replace, write } = require('./link');
 
 const FILES = 'Log to standard error, and keep data in memory, in `lin-kv` or through messages to `disk`';
 const PROCESSES = 'Do the work in the node itself';
+const NATIVE_CODE = 'Use a package without native code';
 
-/** @type {Record<string, string[]>} The functions of built-in modules that reach files without `fs`. */
-const UNGUARDED = { sqlite: ['DatabaseSync'], v8: ['writeHeapSnapshot'], wasi: ['WASI'] };
+/** @type {Record<string, [string[], string]>} What reaches files without `fs`, by built-in module, with the remedy. */
+const UNGUARDED = {
+  ffi: [['DynamicLibrary', 'dlopen'], NATIVE_CODE],
+  sqlite: [['Database', 'DatabaseSync'], FILES],
+  v8: [['writeHeapSnapshot'], FILES],
+  wasi: [['WASI'], FILES],
+};
 /** Resources that do no work by themselves. */
 const HANDLES = ['DIRHANDLE', 'DNSCHANNEL'];
 /** A frame of a call such as `gzipSync`, whose work is announced although it is done at once. */
@@ -26,7 +33,19 @@ function isWriting(flags) {
 
 /** @param {object} owner @param {string[]} names @param {string} remedy */
 function forbid(owner, names, remedy) {
-  for (const name of names) intercept(owner, name, () => refuse(`called \`${name}\``, remedy));
+  disable(owner, names, (name) => refuse(`called \`${name}\``, remedy));
+}
+
+/**
+ * Keeps `localStorage` and the cache of compiled code from their files. A node runs as well without that cache.
+ * @param {() => unknown} stop Called for a use of `localStorage`.
+ */
+function guardStorage(stop) {
+  // Without `--localstorage-file` it is not enumerable, and undefined.
+  if (Object.keys(globalThis).includes('localStorage')) {
+    Object.defineProperty(globalThis, 'localStorage', { get: stop });
+  }
+  replace(Module, { enableCompileCache: () => ({ status: Module.constants.compileCacheStatus.DISABLED }) });
 }
 
 /**
@@ -54,7 +73,10 @@ function checkResource(_id, type) {
 function guardBuiltin(name, exported) {
   if (name === 'child_process') forbid(exported, Object.keys(exported), PROCESSES);
   if (name === 'sqlite') refuse('imported `node:sqlite`', FILES);
-  forbid(exported, UNGUARDED[name] ?? [], FILES);
+  // It reads the real clock from libuv.
+  if (name === 'util' || name === 'sys') forbid(exported, ['throttle'], 'Use `setTimeout`');
+  if (name === 'crypto') forbid(exported, ['encapsulate'], 'Use `crypto.randomBytes`');
+  if (name in UNGUARDED) forbid(exported, ...UNGUARDED[name]);
 }
 
 /**
@@ -85,14 +107,16 @@ function install() {
   forbid(process.report, ['writeReport'], FILES);
   forbid(globalThis, ['fetch'], 'Send every message through standard output');
   forbid(Atomics, ['waitAsync'], 'Use `setTimeout`');
-  forbid(process, ['dlopen'], 'Use a package without native code');
+  forbid(process, ['dlopen'], NATIVE_CODE);
+  forbid(process, ['execve'], PROCESSES);
+  // `modules` would load ES modules without these hooks.
+  forbid(Module, ['register', 'registerHooks'], 'Compile the node first');
+  guardStorage(() => refuse('used `localStorage`', FILES));
   // The node's process number is made up, and may be that of some real process.
   forbid(process, ['kill'], 'Use `process.exit`');
   // These would install a real handler for each signal that the node listens for. No signal ever comes.
   process.removeAllListeners('newListener').removeAllListeners('removeListener');
-  // The first clone of Node.js 18 opens a message port, which it then uses synchronously.
-  structuredClone(0);
   createHook({ init: checkResource }).enable();
 }
 
-module.exports = { UNGUARDED, install, isWriting, guardBuiltin };
+module.exports = { UNGUARDED, install, isWriting, guardBuiltin, guardStorage };

@@ -103,7 +103,7 @@ function replace(owner, values) {
 }
 
 /**
- * Replaces a method, if this version of Node.js has it, with one that gets the real one as its first argument.
+ * Replaces a method, if the owner has it, with one that gets the real one as its first argument.
  * @param {any} owner @param {string} name @param {(real: Function, ...rest: any[]) => unknown} method
  */
 function intercept(owner, name, method) {
@@ -115,4 +115,17 @@ function intercept(owner, name, method) {
   replace(owner, { [name]: bound });
 }
 
-module.exports = { state, receive, write, beginExit, endStep, listFrames, refuse, replace, intercept };
+/**
+ * Replaces functions or classes, and tells `stop` the name of one that is called.
+ * @param {object} owner @param {string[]} names @param {(name: string) => unknown} stop
+ */
+function disable(owner, names, stop) {
+  for (const name of names) {
+    // `new` would throw a `TypeError` for an arrow function.
+    intercept(owner, name, function () {
+      stop(name);
+    });
+  }
+}
+
+module.exports = { state, receive, write, beginExit, endStep, listFrames, refuse, replace, intercept, disable };

@@ -2,7 +2,7 @@
 'use strict';
 
 const os = require('node:os');
-const { intercept, replace } = require('./link');
+const { replace } = require('./link');
 
 let name = '';
 let cores = 1;
@@ -13,11 +13,9 @@ function describeCore() {
 
 function install() {
   replace(os, { hostname: () => name, loadavg: () => [0, 0, 0] });
-  replace(os, { cpus: () => Array.from({ length: cores }, describeCore) });
-  intercept(os, 'availableParallelism', () => cores);
-  // Node.js 21 has added this. It would remember the answer of the first boot.
-  const { navigator } = /** @type {any} */ (globalThis);
-  if (navigator) Object.defineProperty(navigator, 'hardwareConcurrency', { get: () => cores });
+  replace(os, { cpus: () => Array.from({ length: cores }, describeCore), availableParallelism: () => cores });
+  // The real one would remember the answer of the first boot.
+  if (globalThis.navigator) Object.defineProperty(navigator, 'hardwareConcurrency', { get: () => cores });
 }
 
 /** @param {number} pid @param {number} coreCount @param {string} hostName */

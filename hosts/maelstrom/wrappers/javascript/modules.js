@@ -14,6 +14,8 @@ const Module = require('node:module');
 
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
 const ES_SYNTAX = /import statement|'export'|import\.meta|await is only valid/;
+/** What `require` returns for an ES module with a default export, so that compiled code finds that. */
+const FACADE = 'export * from "it"; export { default } from "it"; export const __esModule = true;';
 
 /** @typedef {(name: string, parent: string) => string} Resolver */
 /** @type {Resolver} */
@@ -24,14 +26,15 @@ const compiled = new Map();
 const builtins = new Set();
 /** @type {Map<string, vm.Module>} What this boot has imported, by URL. */
 const imported = new Map();
-/** @type {Promise<unknown>} Graphs that share a module cannot be linked at the same time. */
-let linking = Promise.resolve();
+
+/** @param {string} code @param {string} message */
+function fail(code, message) {
+  throw Object.assign(new Error(message), { code });
+}
 
 /** @param {string} file @param {string} source */
 function stripTypes(file, source) {
-  if (!/\.[cm]?ts$/.test(file)) return source;
-  if (!Module.stripTypeScriptTypes) refuse(`loaded TypeScript from ${file}`, 'Compile it first');
-  return Module.stripTypeScriptTypes(source);
+  return /\.[cm]?ts$/.test(file) ? Module.stripTypeScriptTypes(source) : source;
 }
 
 /** @param {string} file */
@@ -39,19 +42,30 @@ function readSource(file) {
   return fs.readFileSync(file, 'utf8').replace(/^\uFEFF/, '');
 }
 
-/** @param {string} file @param {string} source @returns {Function | undefined} Nothing for an ES module. */
+/** @param {string} file @param {string} source @returns {Function} */
 function compile(file, source) {
-  if (!compiled.has(file)) {
+  return compiled.getOrInsertComputed(file, () => {
     /** @type {any} */
     const importModuleDynamically = (/** @type {string} */ name) => importModule(name, pathToFileURL(file).href);
-    const options = { filename: file, importModuleDynamically };
-    try {
-      compiled.set(file, vm.compileFunction(stripTypes(file, source), PARAMETERS, options));
-    } catch (error) {
-      if (!ES_SYNTAX.test(String(error))) throw error;
-    }
+    return vm.compileFunction(stripTypes(file, source), PARAMETERS, { filename: file, importModuleDynamically });
+  });
+}
+
+/** Tells the kind of a file that no name or package decides. @param {string} file @param {string} source */
+function hasEsSyntax(file, source) {
+  try {
+    compile(file, source);
+    return false;
+  } catch (error) {
+    if (ES_SYNTAX.test(String(error))) return true;
   }
-  return compiled.get(file);
+  // Such as `f(await x)` and `const module = 1`. If this fails too, the error of CommonJS is the one to show.
+  try {
+    new vm.SourceTextModule(stripTypes(file, source));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** @param {string} folder @returns {string | undefined} The `type` in the nearest `package.json`. */
@@ -67,13 +81,14 @@ function isEsModule(file) {
   if (/\.(c[jt]s|json|node)$/.test(file) || compiled.has(file)) return false;
   if (/\.m[jt]s$/.test(file)) return true;
   const type = findPackageType(path.dirname(file));
-  return type ? type === 'module' : !compile(file, readSource(file));
+  return type ? type === 'module' : hasEsSyntax(file, readSource(file));
 }
 
 /** @param {string} url */
 function createModule(url) {
   const file = url.startsWith('file:') ? fileURLToPath(url) : url;
   if (url.startsWith('data:')) refuse('imported a `data:` URL', 'Put the module in a file');
+  if (url.startsWith('file:') && !fs.existsSync(file)) fail('ERR_MODULE_NOT_FOUND', `Cannot find module '${file}'`);
   if (url.startsWith('node:') || !isEsModule(file)) return adaptCommonJs(file);
   return new vm.SourceTextModule(stripTypes(file, readSource(file)), {
     identifier: url,
@@ -91,32 +106,63 @@ function createModule(url) {
  */
 function adaptCommonJs(file) {
   const exported = Module._load(file);
-  const names = Object.keys(exported ?? {}).filter((name) => name !== 'default');
-  return new vm.SyntheticModule(['default', ...names], function () {
-    this.setExport('default', exported);
+  const whole = /^node:|\.json$/.test(file) ? ['default'] : ['default', 'module.exports'];
+  const names = Object.keys(exported ?? {}).filter((name) => !whole.includes(name));
+  return new vm.SyntheticModule([...whole, ...names], function () {
+    for (const name of whole) this.setExport(name, exported);
     for (const name of names) this.setExport(name, exported[name]);
   });
 }
 
-/** @param {string} name @param {string} parent */
-async function findModule(name, parent) {
-  // Before Node.js 20 the resolver returns a promise.
-  const url = await resolve(name, parent);
-  const found = imported.get(url) ?? createModule(url);
+/** Loads a module and all that it imports. @param {string} url @returns {vm.Module} */
+function findModule(url) {
+  const known = imported.get(url);
+  if (known) return known;
+  const found = createModule(url);
   imported.set(url, found);
+  try {
+    if (found instanceof vm.SourceTextModule) {
+      found.linkRequests(found.moduleRequests.map(({ specifier }) => findModule(resolve(specifier, url))));
+    }
+  } catch (error) {
+    imported.delete(url);
+    throw error;
+  }
+  return found;
+}
+
+/** @param {string} url */
+function instantiate(url) {
+  const found = findModule(url);
+  if (found instanceof vm.SourceTextModule && found.status === 'unlinked') found.instantiate();
   return found;
 }
 
 /** @param {string} name @param {string} parent */
 async function importModule(name, parent) {
-  const found = await findModule(name, parent);
-  const linked = linking.then(async () => {
-    if (found.status === 'unlinked') await found.link((name, { identifier }) => findModule(name, identifier));
-  });
-  linking = linked.catch(() => {});
-  await linked;
+  // The importer goes on first.
+  await null;
+  const found = instantiate(resolve(name, parent));
   await found.evaluate();
   return found;
+}
+
+/** @param {string} file @returns {unknown} What `require` returns for this ES module. */
+function requireEsModule(file) {
+  const found = /** @type {vm.SourceTextModule} */ (instantiate(pathToFileURL(file).href));
+  if (found.hasAsyncGraph()) fail('ERR_REQUIRE_ASYNC_MODULE', `Cannot require() ${file}, which has top-level await`);
+  if (found.status === 'evaluating') fail('ERR_REQUIRE_CYCLE_MODULE', `Cannot require() ${file} in a cycle`);
+  // Without `await`, it has run when this returns.
+  found.evaluate().catch(() => {});
+  if (found.status === 'errored') throw found.error;
+  const { namespace } = found;
+  if ('module.exports' in namespace) return namespace['module.exports'];
+  if (!('default' in namespace) || '__esModule' in namespace) return namespace;
+  const facade = new vm.SourceTextModule(FACADE);
+  facade.linkRequests([found]);
+  facade.instantiate();
+  facade.evaluate();
+  return facade.namespace;
 }
 
 /** @param {string} request @param {object} exported */
@@ -143,19 +189,17 @@ function install(resolver) {
     return Module.isBuiltin(name) ? noteBuiltin(name, real(name, ...rest)) : real(name, ...rest);
   });
   intercept(process, 'getBuiltinModule', (_, name) => (Module.isBuiltin(name) ? Module._load(name) : undefined));
-  const realCompile = Module.prototype._compile;
-  /** @param {string} source @param {string} file @param {string} [format] */
+  /** @param {string} source @param {string} file @param {string} [format] Such as `module-typescript`. */
   Module.prototype._compile = function (source, file, format) {
-    const body = format?.startsWith('module') ? undefined : compile(file, source);
-    if (!body) {
-      // Only the real loader can `require` an ES module, and it would keep that. It also bypasses `_load`.
-      state.isReusable = false;
-      Module._load('child_process');
-      Module.syncBuiltinESMExports();
-      return realCompile.call(this, source, file, format);
+    if (format?.startsWith('module') || (!format?.startsWith('commonjs') && hasEsSyntax(file, source))) {
+      // A cycle must not get the empty exports from the cache.
+      delete Module._cache[file];
+      this.exports = requireEsModule(file);
+      Module._cache[file] = this;
+      return;
     }
     const load = Object.assign(this.require.bind(this), Module.createRequire(file));
-    return body.call(this.exports, this.exports, load, this, file, path.dirname(file));
+    return compile(file, source).call(this.exports, this.exports, load, this, file, path.dirname(file));
   };
   snapshot.save(Module._extensions, 0);
 }

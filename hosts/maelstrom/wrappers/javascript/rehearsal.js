@@ -9,8 +9,8 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
 const { WRITES } = require('./files');
-const { UNGUARDED, isWriting } = require('./guard');
-const { intercept, replace } = require('./link');
+const { UNGUARDED, guardStorage, isWriting } = require('./guard');
+const { disable, intercept, replace } = require('./link');
 
 /** @type {any} Its hooks have no types. */
 const Module = require('node:module');
@@ -77,6 +77,8 @@ function rewrite(name, [file, ...rest]) {
       return [name, [chooseByFlags(file, rest[0]?.flag), ...rest]];
     case 'appendFile':
     case 'mkdtemp':
+    case 'mkdtempDisposable':
+    case 'mkstemp':
     case 'writeFile':
       return [name, [forWriting(file), ...rest]];
     case 'mkdir':
@@ -148,15 +150,16 @@ function withholdProcessesAndSockets() {
 
 /** Native code and other threads have their own ways to files. */
 function forbidUnguarded() {
-  intercept(process, 'dlopen', () => fail('dlopen'));
-  intercept(Module, 'register', () => fail('register'));
-  replace(require('node:worker_threads'), { Worker: fail.bind(null, 'Worker') });
+  disable(process, ['dlopen', 'execve'], fail);
+  disable(process.report, ['writeReport'], fail);
+  disable(Module, ['register'], fail);
+  disable(require('node:worker_threads'), ['Worker'], fail);
+  disable(require('node:net'), ['BoundSocket'], fail);
   // An `import` does not pass through `Module._load`, so the modules themselves are changed.
-  for (const [name, functions] of Object.entries(UNGUARDED)) {
-    if (!Module.isBuiltin(`node:${name}`)) continue;
-    for (const it of functions) intercept(require(`node:${name}`), it, () => fail(it));
+  for (const [name, [functions]] of Object.entries(UNGUARDED)) {
+    if (Module.isBuiltin(`node:${name}`)) disable(require(`node:${name}`), functions, fail);
   }
-  intercept(process.report, 'writeReport', () => fail('writeReport'));
+  guardStorage(() => fail('localStorage'));
 }
 
 /** @param {(name: string) => Promise<unknown>} importModule */

@@ -48,6 +48,20 @@ function isPermanent(owner, key, wanted) {
   return saved.has(owner) && !(wanted.configurable ?? describe(owner, key).configurable);
 }
 
+/**
+ * Keeps the process from another boot.
+ * @template T @param {T} result
+ */
+function spoil(result) {
+  state.isReusable = false;
+  return result;
+}
+
+/** @param {object} owner @param {string} name */
+function spoilOnCall(owner, name) {
+  intercept(owner, name, (real, ...values) => spoil(real(...values)));
+}
+
 function install() {
   // What cannot be undone costs the process.
   for (const owner of [Object, Reflect]) {
@@ -62,9 +76,15 @@ function install() {
       return real(target, key, wanted);
     });
   }
+  // Node.js keeps what these leave behind where no snapshot reaches it.
+  spoilOnCall(process, 'addUncaughtExceptionCaptureCallback');
+  spoilOnCall(globalThis.navigator?.locks ?? {}, 'request');
+  const { get } = describe(globalThis, 'sessionStorage');
+  if (get) Object.defineProperty(globalThis, 'sessionStorage', { get: () => spoil(get.call(globalThis)) });
   const shared = [Buffer, performance, crypto, console, process, process.env, EventEmitter, inspect.defaultOptions];
   process.removeAllListeners();
   for (const owner of shared) save(owner, 0);
+  save(globalThis.Temporal?.Now, 0);
   save(globalThis, 1);
 }
 

@@ -58,7 +58,7 @@ class Immediate extends Task {
     this._idleNext = null;
     /** @type {Immediate | null} */
     this._idlePrev = before;
-    /** @type {typeof callback | null} */
+    /** @type {typeof callback | undefined} */
     this._onImmediate = callback;
     this._argv = values.length > 0 ? values : undefined;
     this._destroyed = false;
@@ -66,15 +66,20 @@ class Immediate extends Task {
   }
 
   run() {
-    const callback = this._onImmediate;
+    const { _onImmediate: callback, _argv: values = [] } = this;
     this.close();
-    if (callback) this.runInAsyncScope(callback, this, ...(this._argv ?? []));
+    if (callback) this.runInAsyncScope(callback, this, ...values);
   }
 
   close() {
     if (this._idlePrev) this._idlePrev._idleNext = this._idleNext;
     if (this._idleNext) this._idleNext._idlePrev = this._idlePrev;
-    return Object.assign(this, { _idleNext: null, _idlePrev: null, _onImmediate: null, _destroyed: true });
+    this._onImmediate = this._argv = undefined;
+    return Object.assign(this, { _idleNext: null, _idlePrev: null, _destroyed: true });
+  }
+
+  [Symbol.dispose]() {
+    this.close();
   }
 }
 
@@ -100,7 +105,7 @@ class Timeout extends Task {
     /** @type {TimersList | null} */
     this._idleNext = null;
     this._idleStart = 0;
-    /** @type {((...values: any[]) => void) | null} */
+    /** @type {((...values: any[]) => void) | undefined} */
     this._onTimeout = callback;
     this._timerArgs = values.length > 0 ? values : undefined;
     this._repeat = repeats ? this._idleTimeout : null;
@@ -136,16 +141,21 @@ class Timeout extends Task {
   }
 
   close() {
-    // Node.js leaves one that has fired as it is, but no `refresh` brings it back.
+    // No `refresh` brings it back, even if it has fired.
+    this._onTimeout = this._timerArgs = undefined;
     if (!this._destroyed) this._idleTimeout = -1;
     this.#unlist();
-    return Object.assign(this, { _idlePrev: null, _idleNext: null, _onTimeout: null, _destroyed: true });
+    return Object.assign(this, { _idlePrev: null, _idleNext: null, _destroyed: true });
   }
 
   #unlist() {
     for (let place = countDue(this.#at) - 1; timeouts[place]?.at === this.#at; place--) {
       if (timeouts[place] === this) timeouts.splice(place, 1);
     }
+  }
+
+  [Symbol.dispose]() {
+    this.close();
   }
 
   [Symbol.toPrimitive]() {
@@ -243,9 +253,6 @@ function abortAfter(delay) {
 }
 
 function install() {
-  for (const { prototype } of Symbol.dispose ? [Timeout, Immediate] : []) {
-    Reflect.set(prototype, Symbol.dispose, prototype.close);
-  }
   Reflect.set(setTimeout, promisify.custom, sleep);
   Reflect.set(setImmediate, promisify.custom, pass);
   for (const owner of [globalThis, timers]) {

@@ -78,7 +78,13 @@ impl Language {
             Self::Python => matches!(option, "-W" | "-X" | "--check-hash-based-pycs"),
             Self::JavaScript => matches!(
                 option,
-                "-C" | "--conditions" | "--disable-warning" | "--env-file" | "--title" | "--unhandled-rejections"
+                "-C" | "--conditions"
+                    | "--disable-warning"
+                    | "--env-file"
+                    | "--env-file-if-exists"
+                    | "--localstorage-file"
+                    | "--title"
+                    | "--unhandled-rejections"
             ),
         }
     }
@@ -275,7 +281,7 @@ fn find_interpreter(script: &str) -> Option<Vec<String>> {
     }
     match path.extension()?.to_str()? {
         "py" => Some(vec!["python3".to_owned()]),
-        "js" | "cjs" | "mjs" => Some(vec!["node".to_owned()]),
+        "js" | "cjs" | "mjs" | "ts" | "cts" | "mts" => Some(vec!["node".to_owned()]),
         _ => None,
     }
 }

@@ -15,15 +15,15 @@
 //! In Python, the wrapper simulates `sys`, `input`, `open`, `os`, `select`, `selectors`, `asyncio`, `threading`,
 //! `queue`, `ThreadPoolExecutor`, the `ThreadPool`, locks and queues of `multiprocessing`, `time`, `datetime`,
 //! `random`, `uuid`, `secrets`, `os.urandom` and the order of sets. In JavaScript, it simulates `readline`, streams,
-//! `console`, `fs`, promises, `nextTick`, all timers, `Date`, `performance.now`, `hrtime`, `Math.random` and `crypto`.
-//! Time is in UTC.
+//! `console`, `fs`, promises, `nextTick`, all timers, `Date`, `Temporal.Now`, `performance.now`, `hrtime`,
+//! `Math.random` and `crypto`. Time is in UTC.
 //!
 //! The wrapper has these limits:
 //!
 //! - Input comes one whole line at a time, so a node that takes each chunk for one message passes.
 //! - Strings hash alike on all Python nodes, so a node that wrongly relies on that passes.
-//! - `/proc/cpuinfo`, `os.freemem()` and the like show the real machine. `Intl.DateTimeFormat` reads the real clock
-//!   unless it is given a date.
+//! - `/proc/cpuinfo`, `os.freemem()` and the like show the real machine. `Intl.DateTimeFormat`, `File` and the entries
+//!   of a ZIP archive read the real clock unless they are given a date, and so does the `timeStamp` of an `Event`.
 //! - Real addresses order a set of functions, classes, objects of a type written in C or, before Python 3.12, `None`.
 //! - A CommonJS module that an ES module imports runs before the ES modules around it.
 //!

@@ -22,7 +22,7 @@ function show(name, timer) {
 
 async function showTimers() {
   const fired = setTimeout((/** @type {string} */ name) => show(name, fired), 2, 'firing');
-  const cleared = setTimeout(log, 2);
+  const cleared = setTimeout(log, 2, 'never');
   const interval = setInterval(() => {}, 1);
   show('waiting', fired);
   clearTimeout(cleared);
@@ -34,13 +34,18 @@ async function showTimers() {
   show('stopped', interval);
   show('refreshed', fired.refresh());
   fired.close();
+  show('closed', fired);
 
   const first = setImmediate(() => {});
   show('alone', first);
-  const second = setImmediate(() => {});
+  const second = setImmediate(log, 'never');
   show('in a queue', first);
   clearImmediate(second);
   show('cleared', second);
+
+  using timeout = setTimeout(log, 1, 'never');
+  using immediate = setImmediate(log, 'never');
+  log(timeout.hasRef(), immediate.hasRef());
 }
 
 async function readFiles() {
@@ -66,6 +71,14 @@ async function readFiles() {
   for await (const entry of await fs.promises.opendir(__dirname)) {
     if (__filename.endsWith(entry.name)) log(entry.name);
   }
+  const pattern = `${__dirname}/o*.js`;
+  log(await promisify(fs.glob)(pattern), await Array.fromAsync(fs.promises.glob(pattern)));
+  let kept;
+  {
+    await using disposed = await fs.promises.open(__filename);
+    kept = disposed;
+  }
+  log(kept.fd);
   log(await fs.promises.readlink(__filename).catch((error) => error.code));
 }
 
