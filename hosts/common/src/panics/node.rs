@@ -67,9 +67,11 @@ pub(super) fn find(lines: &[&str]) -> Option<Panic> {
 fn find_code<'a>(thrown: &[&'a str]) -> Option<&'a str> {
     // A message may quote another error with its stack, so only the last properties count that begin at the margin.
     let close = thrown.iter().rposition(|line| !line.is_empty())?;
+    // An error without a stack, such as that of `fetch`, stands in brackets.
+    let is_end_of_stack = |line: &&str| line.starts_with("    at ") || line.starts_with('[');
     let open = thrown
         .iter()
-        .rposition(|line| line.starts_with("    at ") && line.ends_with(" {"));
+        .rposition(|line| is_end_of_stack(line) && line.ends_with(" {"));
     let properties = thrown.get(open.filter(|_| thrown[close] == "}")?..close)?;
     let has_cause = properties.iter().any(|line| line.starts_with("  [cause]: "));
     let read_at = |indent: &str| {
@@ -99,4 +101,28 @@ fn read_frame(line: &str) -> Option<&str> {
     let frame = line.strip_prefix("    at ")?.trim_end_matches([')', ' ', '{']);
     let place = frame.split_once(" (").map_or(frame, |(_function, place)| place);
     remove_column(place).filter(|place| is_own(place))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_fetch_without_a_stack_is_a_failed_connection() {
+        let printed = "node:internal/modules/run_main:111
+    triggerUncaughtException(
+    ^
+
+[TypeError: fetch failed] {
+  [cause]: Error: connect ECONNREFUSED 127.0.0.1:39797
+      at TCPConnectWrap.afterConnect [as oncomplete] (node:net:2085:16) {
+    code: 'ECONNREFUSED',
+    port: 39797
+  }
+}
+
+Node.js v26.15.1";
+        let panic = find(&Vec::from_iter(printed.lines())).unwrap();
+        assert_eq!(panic.origin, Origin::FailedConnection);
+    }
 }
