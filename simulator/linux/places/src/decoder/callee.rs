@@ -98,7 +98,8 @@ fn judge_name(name: Name<'_>) -> Callee {
     let is_lock_method = path.next().is_some_and(|owner| {
         LOCK_METHODS.split(' ').any(|it| it == method) || LOCK_TYPES.split(' ').any(|it| it == owner)
     });
-    let is_drop = method == "drop" || method == "drop_in_place";
+    // The last two are the same function, as different versions of Rust name it.
+    let is_drop = matches!(method, "drop" | "drop_glue" | "drop_in_place");
     let drops_guard = is_drop && shown.contains("Guard<") && (shown.contains("Mutex") || shown.contains("RwLock"));
     let has_prefix = ATOMIC_PREFIXES.split(' ').any(|prefix| plain.starts_with(prefix));
     let is_set_up = SET_UP_SUFFIXES.iter().any(|suffix| plain.ends_with(suffix));

@@ -5,8 +5,11 @@ use squall_places::PlaceKind::{Access, Atomic};
 
 #[test]
 fn rust_has_its_names_in_both_manglings() {
-    for options in ["-O", "-C symbol-mangling-version=v0"] {
-        let program = Program::build(&format!("rustc -g {options} -o program \"$SOURCES/store.rs\""));
+    // Servers that an earlier Rust has built have the legacy mangling, which is now an unstable option.
+    for options in ["-O -Z unstable-options -C symbol-mangling-version=legacy", ""] {
+        let program = Program::build(&format!(
+            "RUSTC_BOOTSTRAP=1 rustc -g {options} -o program \"$SOURCES/store.rs\""
+        ));
         for name in ["put", "Store::put", "store::Store::put"] {
             assert_eq!(program.file.find_entries(name).len(), 2, "{name} with {options}");
         }
