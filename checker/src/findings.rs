@@ -1,5 +1,5 @@
 //! The report of the checks that count anomalies by kind and search for no order: [`eventual`](crate::eventual) and
-//! [`kafka`](crate::kafka).
+//! `kafka`.
 
 use crate::sort;
 use serde::Serialize;

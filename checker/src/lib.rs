@@ -45,8 +45,8 @@
 //! |---|---|
 //! | `formats` | history files: [`History::read`](history::History::read), `history::{jsonl, edn, jepsen}`, and parsing of values |
 //! | `pictures` | a refusal or an anomaly as SVG, and a history as a web page |
-//! | `by-name` | [`check_history`](linearizability::check_history) and its kin, which take a model's name, and [`guess`](models::guess) |
-//! | `consistency` | the modules [`consistency`], [`eventual`], [`kafka`] and [`findings`] |
+//! | `by-name` | [`check_history`](linearizability::check_history) and its kin, which take a model's name, and the guessing of models |
+//! | `consistency` | the modules [`eventual`] and [`findings`], and the checks of weaker levels and of `kafka` |
 //!
 //! # The models
 //!

@@ -19,7 +19,7 @@ pub const DRIFT_LIMIT_PPM: u32 = 500_000;
 pub struct ClockConfig {
     /// Each node's clock is ahead of true time by 0 to this much.
     pub offset_max: Duration,
-    /// Each node's clock drifts by up to this much, fast or slow; at most [`DRIFT_LIMIT_PPM`].
+    /// Each node's clock drifts by up to this much, fast or slow; at most 500,000 ppm.
     pub drift_max_ppm: u32,
 }
 
@@ -49,7 +49,7 @@ impl Clock {
     ///
     /// # Panics
     ///
-    /// Panics if the drift exceeds [`DRIFT_LIMIT_PPM`].
+    /// Panics if the drift exceeds 500,000 ppm.
     pub fn new(offset: Duration, ppm: i32) -> Self {
         let mut clock = Self {
             base_true: Time::ZERO,
@@ -135,7 +135,7 @@ impl Clock {
     ///
     /// # Panics
     ///
-    /// Panics if the drift exceeds [`DRIFT_LIMIT_PPM`].
+    /// Panics if the drift exceeds 500,000 ppm.
     pub fn set_drift(&mut self, now: Time, ppm: i32) {
         assert!(
             ppm.unsigned_abs() <= DRIFT_LIMIT_PPM,

@@ -248,7 +248,7 @@ pub enum FaultAction {
         /// How long it is down.
         restart_after: Duration,
     },
-    /// Has a node's [supervisor](crate::supervisor) signal processes, and later start them again. The node stays up.
+    /// Has a node's supervisor signal processes, and later start them again. The node stays up.
     Stop(Stop),
     /// Has a node's supervisor hold the thread that has last reached a situation. No action ends the hold.
     HoldThread(ThreadHold),

@@ -117,7 +117,7 @@ pub fn exceeds(history: &History, memory_max: u64) -> Option<Report> {
 ///
 /// # Errors
 ///
-/// If an operation does not have the shape that the [module](self) describes.
+/// If an operation does not have the shape of Maelstrom's `send`, `poll` or their kin.
 pub fn check(history: &History) -> Result<Report, ModelMismatch> {
     let accesses = Accesses::parse(history)?;
     let mut tally = Tally::new("kafka", KINDS, TOTALS);

@@ -26,7 +26,7 @@ pub struct Guide<'a> {
     pub should_stop: Option<&'a dyn Fn() -> bool>,
     /// About the most bytes to use besides the history. They are counted, not measured, so the verdict is the same on
     /// every run. The count includes the [heap behind states](crate::models::Sequential::heap_bytes), and tables while
-    /// they double. A verdict that is unknown for lack of memory says [`Spent::Configurations`].
+    /// they double. A verdict that is unknown for lack of memory says `Spent::Configurations`.
     pub memory_max: Option<u64>,
 }
 

@@ -1,8 +1,8 @@
 //! A key-value service with client sessions on `raft-core`.
 //!
-//! Requests enter the core through [`node`]. Committed entries go to [`store`], the state machine. Writes go through
-//! [`storage`] into the [`log_file`] on disk, and [`observe`] reports events to the checkers. [`system`](mod@system)
-//! connects all this to Squall's engine, as the system [`RaftKv`].
+//! Requests enter the core through `node`. Committed entries go to `store`, the state machine. Writes go through
+//! `storage` into the `log_file` on disk, and `observe` reports events to the checkers. `system` connects all this to
+//! Squall's engine, as the system [`RaftKv`].
 //!
 //! | module | owns |
 //! |---|---|

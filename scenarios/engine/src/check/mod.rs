@@ -1,4 +1,4 @@
-//! Runs scenarios as property tests. Seeds come from `proptest`. A failure is shrunk by [`crate::shrink`] and saved as
+//! Runs scenarios as property tests. Seeds come from `proptest`. A failure is shrunk and saved as
 //! a capsule, a file from which the run replays without its seed. Later test runs replay the saved capsules first.
 //!
 //! Add `squall` and `proptest` to your dev-dependencies, write a scenario file, and declare the test:

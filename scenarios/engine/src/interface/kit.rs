@@ -11,7 +11,7 @@
 //! | [`settings!`] | a struct of settings that scenarios can set |
 //! | [`Mistake`] | the usual mistakes of a driver, planted in these parts |
 //!
-//! A node's [`Process`] has [`Request`] and [`Response`] as its types, and [`Options`] in its configuration. With a
+//! A node's `Process` has [`Request`] and [`Response`] as its types, and [`Options`] in its configuration. With a
 //! Raft library, it calls the parts like this:
 //!
 //! | when | call |

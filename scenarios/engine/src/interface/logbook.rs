@@ -1,4 +1,4 @@
-//! Instrumentation for a node of a replicated log. One call produces both the [`Observation`]s that properties and
+//! Instrumentation for a node of a replicated log. One call produces both the `Observation`s that properties and
 //! situations use, and the trace events that stories and the viewer use.
 //!
 //! An adapter for a third-party library records each action as it happens, in the algorithm's order, and calls

@@ -53,7 +53,7 @@ pub trait OwnWorkload: Send + Sync {
     /// Returns whether the operations and replies are those of `workload.model`. The engine then checks the history.
     fn follows_model(&self) -> bool;
 
-    /// Returns whether all operations [carry](crate::operation::carried) the user's own commands.
+    /// Returns whether all operations carry the user's own commands.
     fn carries_commands(&self) -> bool {
         false
     }

@@ -307,7 +307,7 @@ pub struct SweepProgress {
 }
 
 impl SweepReport {
-    /// Returns what the runs show, for the [judge](squall_engine::internal::judge). `scenarios` are those of the sweep.
+    /// Returns what the runs show, for the `judge`. `scenarios` are those of the sweep.
     pub fn to_evidence<'a>(&'a self, scenarios: &'a [Scenario]) -> Evidence<'a> {
         let mut evidence = Evidence::of(scenarios, &self.scenarios);
         for group in self.groups.iter().filter(|group| group.seed.is_some()) {

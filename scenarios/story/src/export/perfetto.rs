@@ -2,7 +2,7 @@
 //!
 //! The viewer's rules shape the output. Slices on one thread must not overlap, so roles are slices, while faults, syncs
 //! and operations are async events. Arrows bind to slices, so a message has a short slice at each end. Slices at the
-//! same instant are laid end to end, each [`SHORT`] long. Times are in microseconds with three decimals.
+//! same instant are laid end to end, each a microsecond long. Times are in microseconds with three decimals.
 //!
 //! The format calls an event's type its *phase*: `M` is metadata, `X` a slice, `C` a counter and `i` an instant. `b`
 //! and `e` begin and end an async event, and `s` and `f` an arrow.
