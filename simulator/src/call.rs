@@ -47,7 +47,7 @@ effects! {
     Delay "delay" "a change of a file returns only after the usual timeouts";
     IoError "EIO" "a call on a file fails once with an I/O error, and damages nothing";
     NoSpace "ENOSPC" "a change of a file fails once for lack of space";
-    ShortWrite "short-write" "a write takes only half of its bytes";
+    ShortWrite "short-write" "a write takes only a part of its bytes";
     TooManyFiles "EMFILE" "an open fails once for lack of descriptors";
     LoseRequest "lose-request" "the connection is reset before the request arrives, or is refused";
     LoseReply "lose-reply" "the connection is reset in place of the reply";

@@ -34,6 +34,8 @@ pub enum FileOperation<'a> {
     Write {
         /// The number of bytes, which is at least 1.
         len: usize,
+        /// How many of them a short write would take. It is `None` if Linux never cuts this write short.
+        short_len: Option<usize>,
     },
     /// It sets the length of a file, or opens it with `O_TRUNC`.
     Truncate,
@@ -74,7 +76,7 @@ pub struct StreamEnd {
 pub enum Interference {
     /// The call fails, and has no effect.
     Fail(CallError),
-    /// A write to a file takes only half of its bytes.
+    /// A write to a file takes only its `short_len` of bytes.
     ShortWrite,
     /// The call has its effect, and returns this much later.
     Hold(Duration),

@@ -38,9 +38,9 @@ async fn keep_ledger(mut requests: mpsc::UnboundedReceiver<Request>) -> Result<(
     let mut file = File::options().create(true).append(true).open("log").await?;
     File::open(".").await?.sync_all().await?;
     let mut log = Vec::new();
-    for record in fs::read("log").await?.chunks_exact(16) {
+    for record in fs::read("log").await?.as_chunks::<16>().0 {
         let id = u64::from_be_bytes(record[..8].try_into()?);
-        if record != encode(id) {
+        if encode(id) != record {
             break;
         }
         log.push(id);

@@ -253,7 +253,7 @@ impl Call<'_> {
                 E::Kill | E::Delay => self.is_change(),
                 E::PowerCut => self.is_change() && !self.caller.is_beside_fixture,
                 E::NoSpace => self.is_change() && !matches!(operation, F::Truncate | F::Sync | F::Remove),
-                E::ShortWrite => matches!(operation, F::Write { len: 2.. }),
+                E::ShortWrite => matches!(operation, F::Write { short_len: Some(_), .. }),
                 E::TooManyFiles => matches!(operation, F::Open | F::Create),
                 _ => false,
             },

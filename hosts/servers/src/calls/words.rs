@@ -106,10 +106,10 @@ pub(super) fn describe_error(call: &Call<'_>, effect: CallEffect) -> String {
     };
     let who = describe_party(call.caller);
     match (effect, operation) {
-        (CallEffect::ShortWrite, FileOperation::Write { len }) => {
+        (CallEffect::ShortWrite, FileOperation::Write { len, short_len }) => {
             format!(
                 "{who} gets only {} of its {len} bytes written to {}",
-                len / 2,
+                short_len.unwrap_or(len),
                 show_path(path)
             )
         }

@@ -4,7 +4,7 @@ use super::arguments::{Argument, Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller, measure, to_iovecs};
 use super::messages::{self, SendOptions};
 use super::signals;
-use crate::abi::Iovec;
+use crate::abi::{Iovec, PAGE_BYTES};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
 use crate::fs::regular::{Content, Regular};
@@ -295,18 +295,21 @@ pub(super) fn write_regular(
     mut bytes: Vec<u8>,
     offset: Option<u64>,
 ) -> Outcome<Range<u64>> {
-    if !bytes.is_empty() {
-        let operation = FileOperation::Write { len: bytes.len() };
-        if caller.intercept_content(operation, &regular.content, &regular.path)? == Some(Interference::ShortWrite) {
-            bytes.truncate(bytes.len() / 2);
-        }
-    }
+    let size = caller.vfs().measure(&regular.content);
     // Linux appends even if the call has an offset.
     let start = if mode & libc::O_APPEND == 0 {
         offset.unwrap_or(regular.position)
     } else {
-        caller.vfs().measure(&regular.content)
+        size
     };
+    if !bytes.is_empty() {
+        let len = bytes.len();
+        let short_len = find_short_len(start, len, size);
+        let operation = FileOperation::Write { len, short_len };
+        if caller.intercept_content(operation, &regular.content, &regular.path)? == Some(Interference::ShortWrite) {
+            bytes.truncate(short_len.unwrap_or(len));
+        }
+    }
 
     let len = caller.vfs().write_content(&regular.content, start, bytes)?;
     caller.vfs().check_growth(regular)?;
@@ -373,4 +376,31 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
     };
     *position = new as u64;
     Ok(new)
+}
+
+/// Returns where a write at `start` may stop, in a file of `size` bytes. A limit on the size of a file cuts it at any
+/// byte beyond the old end. Otherwise Linux copies page by page, so an overwrite within one page is never short.
+fn find_short_len(start: u64, len: usize, size: u64) -> Option<usize> {
+    let len = len as u64;
+    let overwritten = size.saturating_sub(start);
+    let taken = if overwritten < len {
+        overwritten.max(len / 2)
+    } else {
+        PAGE_BYTES - start % PAGE_BYTES
+    };
+    (0 < taken && taken < len).then_some(taken as usize)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::find_short_len;
+
+    #[test]
+    fn a_write_is_cut_only_where_the_file_grows_or_a_page_ends() {
+        assert_eq!(find_short_len(0, 10, 0), Some(5));
+        assert_eq!(find_short_len(0, 10, 8), Some(8));
+        assert_eq!(find_short_len(4_090, 10, 8_192), Some(6));
+        assert_eq!(find_short_len(32, 120, 8_192), None);
+        assert_eq!(find_short_len(0, 1, 0), None);
+    }
 }
