@@ -23,3 +23,6 @@ try:
     Worker(["default"], connection=db, default_worker_ttl=20).work()
 except redis.RedisError as error:
     sys.exit(f"lost Redis: {error}")
+except rq.worker.StopRequested:
+    # RQ 1.13 raises this for SIGTERM, and does not catch it while it is already signing off.
+    pass
