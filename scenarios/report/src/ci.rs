@@ -1,8 +1,7 @@
-//! Reports for CI: JUnit XML, GitHub annotations and a Markdown summary. Each failure comes with its seed and replay
+//! Reports for CI: GitHub annotations, a Markdown summary and, in `junit`, XML. Each failure has its seed and replay
 //! command. A result is converted to a [`Suite`], which renders all three.
 
 use crate::markdown::{fence, inline};
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_base::plain;
 use squall_base::text::style::strip_str;
 use squall_engine::internal::expectation;
@@ -44,7 +43,7 @@ const LEFT_OUT: &str = "\nThere is no room here for all failures. `--junit FILE`
 const STORY_LINES_MAX: usize = 200;
 
 /// The wording of [`Remark::FailedLikeAnother`].
-const LIKE_ANOTHER: &str = "same signature as in another scenario";
+pub(crate) const LIKE_ANOTHER: &str = "same signature as in another scenario";
 
 /// A command's results as a test suite.
 #[derive(Debug)]
@@ -106,26 +105,6 @@ impl Suite {
         let failed = self.cases.iter().filter_map(|case| case.failed.as_ref());
         let replays = failed.filter_map(|failed| Some(format!("\n     replay: {}", failed.replay.as_ref()?)));
         self.verdict.clone() + &replays.collect::<String>()
-    }
-
-    /// Renders the suite as JUnit XML.
-    pub fn junit(&self) -> String {
-        let mut report = Report::new(&*self.name);
-        let mut suite = TestSuite::new(&*self.name);
-        suite.set_system_out(format!("{}\n", plain::block(&self.verdict)));
-        suite.add_property(("code", &*self.code.to_string()));
-        suite.add_test_cases(self.cases.iter().map(Case::junit));
-        if let Some(time) = self
-            .cases
-            .iter()
-            .filter_map(|case| case.time)
-            .reduce(Duration::saturating_add)
-        {
-            suite.set_time(time);
-        }
-        report.add_test_suite(suite);
-        // The writer escapes markup, but lets U+FFFE and U+FFFF pass. One pass over all leaves out no field.
-        crate::html::spell_out_forbidden(&report.to_string().expect("a report of strings serializes to XML"))
     }
 
     /// Lists the cases that have a failure of their own.
@@ -262,50 +241,6 @@ impl Case {
         key.and_then(|key| scenario::line_of(&text, &key))
             .or_else(|| scenario::line_of(&text, "name"))
     }
-
-    fn junit(&self) -> TestCase {
-        let Some(failed) = &self.failed else {
-            let status = match self.remark {
-                None => TestCaseStatus::success(),
-                Some(Remark::NotRun) => TestCaseStatus::skipped(),
-                Some(Remark::FailedLikeAnother) => {
-                    let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-                    status.set_message(LIKE_ANOTHER);
-                    status
-                }
-            };
-            let mut case = TestCase::new(&*plain::line(&self.extent), status);
-            case.set_classname(&*plain::line(&self.scenario));
-            case.time = self.time;
-            return case;
-        };
-        let kind = match failed.failure.kind {
-            FailureKind::Inconclusive | FailureKind::Harness | FailureKind::Panic => NonSuccessKind::Error,
-            FailureKind::Safety | FailureKind::Liveness | FailureKind::NonDeterminism => NonSuccessKind::Failure,
-        };
-        let mut status = TestCaseStatus::non_success(kind);
-        status.set_message(&*plain::block(&strip_str(&failed.failure.message).to_string()));
-        status.set_type(&*plain::line(&failed.failure.signature));
-        status.set_description(failed.text_with_story());
-        let mut case = TestCase::new(&*plain::line(&failed.failure.signature), status);
-        case.set_classname(&*plain::line(&self.scenario));
-        case.time = self.time;
-        let named = [
-            ("seed", &failed.seed),
-            ("replay", &failed.replay),
-            ("artefacts", &failed.artefacts),
-        ];
-        for (name, value) in named {
-            if let Some(value) = value {
-                case.add_property((name, &*plain::line(value)));
-            }
-        }
-        if failed.failure.is_conformance() {
-            case.add_property(("conformance", "true"));
-        }
-        case.set_system_out(failed.text());
-        case
-    }
 }
 
 impl CaseFailure {
@@ -330,7 +265,7 @@ impl CaseFailure {
     }
 
     /// Returns the full description, followed by the story.
-    fn text_with_story(&self) -> String {
+    pub(crate) fn text_with_story(&self) -> String {
         self.text() + &self.story()
     }
 
@@ -352,7 +287,7 @@ impl CaseFailure {
     }
 
     /// Returns the full description, with the seed and replay command before the details.
-    fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.describe(&strip_str(&self.failure.message).to_string())
     }
 

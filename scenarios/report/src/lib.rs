@@ -22,6 +22,7 @@ pub mod explore;
 pub mod headline;
 mod html;
 mod incidents;
+mod junit;
 mod markdown;
 pub mod operations;
 mod outage;
