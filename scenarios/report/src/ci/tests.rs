@@ -1,5 +1,6 @@
 use super::*;
 use proptest::prelude::*;
+use quick_junit::{Report, TestCaseStatus};
 
 fn suite() -> Suite {
     let failure = Failure {
