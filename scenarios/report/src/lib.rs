@@ -3,7 +3,7 @@
 //! Nothing here parses arguments or writes to the terminal. Text is returned for a given layout, and warnings go to the
 //! caller's notices. Programs use this crate through the command line of the package `squall`.
 //!
-//! Each result has one module. `ci` emits JUnit, annotations and Markdown, and `artifacts` writes a failure's folder.
+//! Each result has one module. `ci` and `junit` emit the reports for CI, and `artifacts` writes a failure's folder.
 
 #![warn(unreachable_pub)]
 
