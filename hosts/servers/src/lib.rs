@@ -71,7 +71,7 @@ cfg_select! {
         mod settings;
         mod setup;
         mod shown;
-mod system;
+        mod system;
         mod test_programs;
         mod variants;
         mod verdict;

@@ -12,6 +12,7 @@ mod escape;
 mod image;
 mod keys;
 mod layout;
+mod process;
 mod read;
 mod schema;
 mod script;
@@ -24,7 +25,8 @@ pub(crate) use after::Step;
 pub(crate) use braces::keep_as_text;
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
-pub(crate) use read::{can_override, is_name_of_machine, read, read_with};
+pub(crate) use process::is_name_of_machine;
+pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
 

@@ -3,6 +3,13 @@
 //! `section` checks a file against these tables, and `schema` makes the JSON Schema of them. To add a key, declare it
 //! here, and take its value in `read`. A test then asks for its row in the manual.
 
+mod client;
+mod command;
+mod process;
+
+use client::CLIENT;
+use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
+use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
 
 /// The names that are replaced in commands, as in `{node}`.
@@ -135,78 +142,6 @@ const CLUSTER: &[Key] = &[optional(
     "the number of nodes, whose host names are n0, n1 and so on",
 )];
 
-const PROCESS: &[Key] = &[
-    required(
-        "name",
-        Form::Name,
-        r#""etcd""#,
-        "the name of the process in stories, and a host name for all its nodes",
-    ),
-    COMMAND,
-    IMAGE,
-    optional(
-        "upgrade",
-        Form::Text,
-        r#""{here}/v2/server --port 6379""#,
-        "the command of the next version, for rolling upgrades; it has the same `directory`, `env` and `files`",
-    ),
-    optional(
-        "nodes",
-        Form::Nodes,
-        r#"["n0", "n1"]"#,
-        "the nodes that run the process; default all",
-    ),
-    DIRECTORY,
-    ENV,
-    FILES,
-    pattern(
-        "ready",
-        "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
-         \"\" at once",
-    ),
-    AFTER,
-    optional(
-        "supervised",
-        Form::Flag,
-        "true",
-        "whether the process is started again when it exits; otherwise an exit fails the run",
-    ),
-    optional(
-        "dependency",
-        Form::Flag,
-        "true",
-        "whether the process is not under test, as a database that the application uses",
-    ),
-    optional(
-        "fixture",
-        Form::Flag,
-        "true",
-        "whether the process is a dependency that is never stopped, paused or crashed, as a mock",
-    ),
-    pattern("leader", "a line that says that its node has become the leader"),
-    pattern("follower", "a line that says that its node has become a follower"),
-    optional(
-        "situations",
-        Form::Entries(&optional(
-            "NAME",
-            Form::PatternOr(FUNCTION),
-            r#""became leader""#,
-            "a regular expression for a line that says that the situation is reached, or a table with a `function`",
-        )),
-        r#"{ failover = "switch-master" }"#,
-        "names for lines and functions, which reports count and faults can wait for",
-    ),
-];
-
-const FUNCTION: &[Key] = &[required(
-    "function",
-    Form::Text,
-    r#""WAL.Save""#,
-    "a function of the program or of one of its libraries, whose entry is the situation",
-)];
-
-const CLIENT: &[Key] = &[COMMAND, IMAGE, DIRECTORY, ENV, FILES];
-
 const TEST: &[Key] = &[
     required(
         "name",
@@ -225,6 +160,9 @@ const TEST: &[Key] = &[
     DIRECTORY,
     ENV,
     FILES,
+    VOLUMES,
+    HOSTNAME,
+    USER,
     AFTER,
     optional(
         "copies",
@@ -240,54 +178,11 @@ const TEST: &[Key] = &[
     ),
 ];
 
-const COMMAND: Key = Key {
-    unless: Some("image"),
-    ..required(
-        "command",
-        Form::Text,
-        r#""redis-server --port 6379""#,
-        "a program and its arguments, which no shell reads; {node}, {number}, {address} and {here} are replaced",
-    )
-};
-const IMAGE: Key = optional(
-    "image",
-    Form::Text,
-    r#""{here}/redis.tar""#,
-    "a container image to run in: an OCI layout or archive, or the output of `docker save`, as PATH or PATH:TAG",
-);
-const DIRECTORY: Key = optional(
-    "directory",
-    Form::Text,
-    r#""{here}""#,
-    "the working directory of the command: {here}, a folder in it, or one on the simulated disk; default /",
-);
 const AFTER: Key = optional(
     "after",
     Form::Steps,
     r#"["db", "migrate"]"#,
     "the processes that must be ready, and the tests of `setup` that must have passed, before its first start",
-);
-const ENV: Key = optional(
-    "env",
-    Form::Entries(&optional(
-        "NAME",
-        Form::Variable,
-        r#""value""#,
-        "the value of the variable",
-    )),
-    r#"{ NAME = "value" }"#,
-    "the environment variables of the command",
-);
-const FILES: Key = optional(
-    "files",
-    Form::Entries(&optional(
-        "PATH",
-        Form::Content,
-        r#""port 7000""#,
-        "the text of the file",
-    )),
-    r#"{ "app.conf" = "port 7000" }"#,
-    "files that are written to the command's disk before its first start",
 );
 
 const fn optional(name: &'static str, form: Form, example: &'static str, about: &'static str) -> Key {

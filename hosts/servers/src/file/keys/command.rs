@@ -1,0 +1,71 @@
+//! The keys that a process, the client and a test all have.
+
+use super::{Form, Key, optional, required};
+
+pub(super) const COMMAND: Key = Key {
+    unless: Some("image"),
+    ..required(
+        "command",
+        Form::Text,
+        r#""redis-server --port 6379""#,
+        "a program and its arguments, which no shell reads; {node}, {number}, {address} and {here} are replaced",
+    )
+};
+pub(super) const IMAGE: Key = optional(
+    "image",
+    Form::Text,
+    r#""{here}/redis.tar""#,
+    "a container image to run in: an OCI layout or archive, or the output of `docker save`, as PATH or PATH:TAG",
+);
+pub(super) const DIRECTORY: Key = optional(
+    "directory",
+    Form::Text,
+    r#""{here}""#,
+    "the working directory of the command: {here}, a folder in it, or one on the simulated disk; default /",
+);
+pub(super) const ENV: Key = optional(
+    "env",
+    Form::Entries(&optional(
+        "NAME",
+        Form::Variable,
+        r#""value""#,
+        "the value of the variable",
+    )),
+    r#"{ NAME = "value" }"#,
+    "the environment variables of the command",
+);
+pub(super) const FILES: Key = optional(
+    "files",
+    Form::Entries(&optional(
+        "PATH",
+        Form::Content,
+        r#""port 7000""#,
+        "the text of the file",
+    )),
+    r#"{ "app.conf" = "port 7000" }"#,
+    "files that are written to the command's disk before its first start",
+);
+
+pub(super) const VOLUMES: Key = optional(
+    "volumes",
+    Form::Entries(&optional(
+        "PATH",
+        Form::Text,
+        r#""data""#,
+        "the name of a volume, or a folder or a file in {here}",
+    )),
+    r#"{ "/var/lib/data" = "data" }"#,
+    "what is mounted over the image's own files; commands that name the same volume share it",
+);
+pub(super) const HOSTNAME: Key = optional(
+    "hostname",
+    Form::Text,
+    r#""web-{number}""#,
+    "the host name that the command sees as its own; default that of its node",
+);
+pub(super) const USER: Key = optional(
+    "user",
+    Form::Variable,
+    r#""postgres""#,
+    "the user in its image, as NAME, ID or either with :GROUP; default that of the image",
+);
