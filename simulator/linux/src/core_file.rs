@@ -39,7 +39,7 @@ impl Kernel {
             .list()
             .filter(|process| process.program.content.is_some())
         {
-            let name = format!("core.{}.{}", process.name(), process.pid.0);
+            let name = format!("core.{}.{}", process.name(), process.pid.number);
             self.write_core(process, &File::create_new(folder.join(&name))?)?;
             written.push((name, process.program.path.clone()));
         }
@@ -75,7 +75,7 @@ impl Kernel {
         for (_, thread) in self.threads.list_of(process.pid) {
             if !matches!(thread.schedule.state(), State::Zombie) {
                 let mut status = [0; STATUS_BYTES];
-                put(&mut status[STATUS_TID_AT..], &thread.tid.0.to_le_bytes());
+                put(&mut status[STATUS_TID_AT..], &thread.tid.number.to_le_bytes());
                 let registers = thread.tracee.list_registers();
                 put(&mut status[STATUS_REGISTERS_AT..], bytemuck::bytes_of(&registers));
                 add_note(&mut notes, libc::NT_PRSTATUS as u32, &status);
@@ -83,7 +83,7 @@ impl Kernel {
         }
 
         let mut info = [0; INFO_BYTES];
-        put(&mut info[INFO_PID_AT..], &process.pid.0.to_le_bytes());
+        put(&mut info[INFO_PID_AT..], &process.pid.number.to_le_bytes());
         put(
             &mut info[INFO_NAME_AT..INFO_ARGUMENTS_AT - 1],
             process.name().as_bytes(),

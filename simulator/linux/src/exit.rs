@@ -4,7 +4,8 @@ use crate::abi::Siginfo;
 use crate::host::{End, Host, disturb};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
-use crate::process::{Pid, Zombie};
+use crate::pid::Pid;
+use crate::process::Zombie;
 use crate::thread::{Resumption, State, ThreadId, Wait};
 
 /// How a process ends.
@@ -43,6 +44,7 @@ impl Kernel {
     /// Ends a process with all its threads. If it is the first, the node ends, and this returns why. If it leads a job,
     /// that job ends.
     pub(crate) fn exit_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) -> Result<(), End> {
+        let exit = self.find_intended_exit(pid, exit);
         let end = match exit {
             // _exit(2): the parent gets only the low eight bits.
             Exit::Code(code) => End::Exited(code & 0xff),
@@ -51,7 +53,10 @@ impl Kernel {
         self.examine_end(pid, &end, host);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
-            Some(_) if self.is_shutting_down(pid) => self.exit_in_shutdown(pid, exit, end, host),
+            // In a container nobody passes the stop signal on, and the end of process 1 kills the others at once.
+            Some(_) if self.is_shutting_down(pid) && !pid.is_in_container() => {
+                self.exit_in_shutdown(pid, exit, end, host)
+            }
             Some(job) if self.jobs[&job].leader == pid => {
                 host.end_job(job, self.describe_process(pid), end);
                 self.kill_job(job, host);
@@ -94,6 +99,7 @@ impl Kernel {
             pid,
             family: process.family,
             status,
+            user: process.credentials.user.real,
             cpu_time: process.cpu_time + process.children_cpu_time,
         };
         // The files are closed before the parent can learn that the process has ended.
@@ -107,7 +113,8 @@ impl Kernel {
         if let Some(parent) = self.processes.get(pid).vfork_parent.take()
             && self.threads.has(parent)
         {
-            self.threads.make_ready(parent, Resumption::Answer(Ok(pid.0.into())));
+            self.threads
+                .make_ready(parent, Resumption::Answer(Ok(pid.number.into())));
         }
     }
 
@@ -129,7 +136,7 @@ impl Kernel {
             }
         }
         for (child, signal) in signals {
-            self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid));
+            self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid.number));
         }
     }
 
@@ -137,7 +144,12 @@ impl Kernel {
     fn give_away_children(&mut self, pid: Pid) {
         let parent_of = |pid: Pid| self.processes.find(self.processes[pid].family.parent);
         let mut ancestors = std::iter::successors(parent_of(pid), |ancestor| parent_of(ancestor.pid));
-        let reaper = ancestors.find(|it| it.is_subreaper).map_or(Pid::INIT, |it| it.pid);
+        let init = if pid.leads_container() {
+            Pid::INIT
+        } else {
+            pid.namespace.init()
+        };
+        let reaper = ancestors.find(|it| it.is_subreaper).map_or(init, |it| it.pid);
         let heir = self.find_living_thread(reaper);
         let mut signals = Vec::new();
         for child in self.processes.list_mut().filter(|it| it.family.parent == pid) {
@@ -150,7 +162,7 @@ impl Kernel {
             }
         }
         for (child, signal) in signals {
-            self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid));
+            self.signal_process(child, Siginfo::new(signal, libc::SI_USER, pid.number));
         }
         // Children that have ended already go to the reaper too, which is told of each.
         let zombies = &mut self.processes.zombies;
@@ -163,13 +175,13 @@ impl Kernel {
 
     fn hand_to_parent(&mut self, zombie: Zombie) {
         let parent = zombie.family.parent;
-        // Init is no process here, and reaps its children at once.
+        // The node's init is no process here, and reaps its children at once.
         let Some(process) = self.processes.find(parent) else {
             return;
         };
         let info = Siginfo {
             signal: zombie.family.exit_signal,
-            ..Siginfo::of_child(zombie.pid, zombie.status)
+            ..Siginfo::of_child(zombie.pid, zombie.user, zombie.status)
         };
         // wait(2): a parent that ignores `SIGCHLD`, or has set `SA_NOCLDWAIT`, gets no zombies.
         if process.actions.keeps_zombies() {

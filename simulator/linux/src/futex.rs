@@ -89,7 +89,7 @@ impl Kernel {
                 continue;
             };
             // set_robust_list(2): a mutex that the thread still owns is marked, and one waiter gets `EOWNERDEAD`.
-            if word & libc::FUTEX_TID_MASK == thread.tid.0 as u32 {
+            if word & libc::FUTEX_TID_MASK == thread.tid.number as u32 {
                 let dead = word & libc::FUTEX_WAITERS | libc::FUTEX_OWNER_DIED;
                 _ = memory.write(address, &dead.to_ne_bytes());
                 self.wake_futex(self.find_futex(id, address, true), u32::MAX, 1);

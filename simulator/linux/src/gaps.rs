@@ -5,7 +5,7 @@
 //! thread must also not have blocked since.
 
 use crate::clock::KernelTime;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::ThreadId;
 use squall_base::plain;
 use std::fmt;

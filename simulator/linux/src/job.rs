@@ -17,7 +17,7 @@ use crate::fs::device::Device;
 use crate::host::{Destination, End, Host, HypercallReply};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
-use crate::process::Pid;
+use crate::pid::{Namespace, Pid};
 use shutdown::Shutdown;
 use squall_tracer::exchange;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,12 +60,19 @@ pub struct Command {
     pub is_spared: bool,
     /// The image that it runs in, if any.
     pub container: Option<Container>,
+    /// The host name that it sees in place of the node's.
+    pub host_name: Option<String>,
+    /// A running job whose `container` and `host_name` it has in place of its own, as with `docker exec`. If that job
+    /// has a container, this one shares its process IDs, and is killed when it ends. The host is told of that kill.
+    pub joins: Option<JobId>,
 }
 
 pub(crate) struct Job {
     pub leader: Pid,
     /// Until the first process has asked for it.
     command: Option<Command>,
+    container: Option<Container>,
+    host_name: Option<String>,
     input: Option<PipeEnd>,
     is_spared: bool,
     shutdown: Option<Shutdown>,
@@ -110,6 +117,8 @@ impl Job {
         Self {
             leader: self.leader,
             command: self.command.clone(),
+            container: self.container.clone(),
+            host_name: self.host_name.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
             is_spared: self.is_spared,
             shutdown: self.shutdown.clone(),
@@ -159,9 +168,22 @@ impl Kernel {
     ///
     /// # Errors
     /// Fails if the system refuses another process.
-    pub fn start_job(&mut self, id: JobId, command: Command, launcher: &Launcher) -> io::Result<()> {
+    ///
+    /// # Panics
+    /// Panics if the job runs already, or if the one that it joins does not.
+    pub fn start_job(&mut self, id: JobId, mut command: Command, launcher: &Launcher) -> io::Result<()> {
         assert!(!self.jobs.running.contains_key(&id), "the job {id} runs already");
-        let leader = self.copy_template(launcher)?;
+        let namespace = match command.joins {
+            Some(other) => {
+                let other = self.jobs.running.get(&other).expect("the job to join runs");
+                command.container.clone_from(&other.container);
+                command.host_name.clone_from(&other.host_name);
+                other.leader.namespace
+            }
+            None if command.container.is_some() => self.threads.make_namespace(),
+            None => Namespace::NODE,
+        };
+        let leader = self.copy_template(launcher, namespace)?;
         let mut files = vec![
             (Fd(1), File::Device(Device::OfJob(id, Channel::Output)), libc::O_WRONLY),
             (Fd(2), File::Device(Device::OfJob(id, Channel::Errors)), libc::O_WRONLY),
@@ -194,6 +216,8 @@ impl Kernel {
         let job = Job {
             leader,
             is_spared: command.is_spared,
+            container: command.container.take(),
+            host_name: command.host_name.take(),
             command: Some(command),
             input,
             shutdown: None,
@@ -216,10 +240,42 @@ impl Kernel {
 
     /// Kills all processes of a job, if it runs. The host is not told of that end.
     pub fn kill_job(&mut self, id: JobId, host: &mut dyn Host) {
-        for pid in self.list_processes_of(id) {
+        let Some(leader) = self.jobs.running.get(&id).map(|job| job.leader) else {
+            return;
+        };
+        let pids = self.list_processes_of(id);
+        if leader.leads_container() {
+            self.kill_joined_jobs(id, leader.namespace, host);
+            self.threads.forget_namespace(leader.namespace);
+        }
+        if leader.is_in_container() {
+            // Process 1 must not adopt and mourn what only the end of a job kills. PostgreSQL would take it for a crash.
+            self.processes.zombies.retain(|it| !pids.contains(&it.family.parent));
+            for pid in &pids {
+                self.processes.get(*pid).family.parent = Pid::INIT;
+            }
+        }
+        for pid in pids {
             self.remove_process(pid, Exit::Signal(libc::SIGKILL), host);
         }
         self.jobs.running.remove(&id);
+    }
+
+    fn kill_joined_jobs(&mut self, owner: JobId, namespace: Namespace, host: &mut dyn Host) {
+        let leaders = self.jobs.running.iter().map(|(id, job)| (*id, job.leader));
+        let joined: Vec<_> = leaders
+            .filter(|(id, leader)| *id != owner && leader.namespace == namespace)
+            .collect();
+        for (id, leader) in joined {
+            host.end_job(id, self.describe_process(leader), End::Killed(libc::SIGKILL));
+            self.kill_job(id, host);
+        }
+    }
+
+    /// Returns the host name that a process sees.
+    pub(crate) fn find_host_name(&self, pid: Pid) -> &str {
+        let own = self.processes[pid].job.and_then(|id| self.jobs[&id].host_name.as_ref());
+        own.unwrap_or(&self.identity.host_name)
     }
 
     /// Returns whether a process of a job has got an error of the disk within so many nanoseconds.

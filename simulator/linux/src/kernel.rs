@@ -11,8 +11,9 @@ use crate::host::{End, Host, disturb};
 use crate::job::Jobs;
 use crate::launcher::Launcher;
 use crate::loops::KnownLoops;
+use crate::pid::{Namespace, Pid};
 use crate::places::Places;
-use crate::process::{Pid, Process, Processes};
+use crate::process::{Process, Processes};
 use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
@@ -142,7 +143,7 @@ impl Kernel {
     /// # Errors
     /// Fails if the system refuses another process.
     pub fn boot(boot: Boot, launcher: &Launcher) -> io::Result<Self> {
-        let first = Pid(boot.identity.process_id as i32);
+        let first = Namespace::NODE.pid(boot.identity.process_id as i32);
         let mut kernel = Self {
             node: boot.node,
             clock: Clock::new(&boot.identity, boot.reading, boot.rules.has_clock_nudges),
@@ -167,7 +168,7 @@ impl Kernel {
             kernel.files.real.declare(path);
         }
         if boot.has_program {
-            kernel.copy_template(launcher)?;
+            kernel.copy_template(launcher, Namespace::NODE)?;
         }
         Ok(kernel)
     }
@@ -183,10 +184,10 @@ impl Kernel {
     }
 
     /// Starts a child of init that runs the launcher's `main`.
-    pub(crate) fn copy_template(&mut self, launcher: &Launcher) -> io::Result<Pid> {
+    pub(crate) fn copy_template(&mut self, launcher: &Launcher, namespace: Namespace) -> io::Result<Pid> {
         let mut template = launcher.template();
         let copy = template.spawn()?;
-        let leader = self.threads.add(copy.tracee, None, "main".to_owned());
+        let leader = self.threads.add(copy.tracee, namespace, None, "main".to_owned());
         let pid = self.threads[leader].pid;
         let descriptors = Descriptors::of_first_process(&mut self.open_files, template.inherited_descriptors());
         let actions = Actions::of_first_process(|signal| template.inherited_action(signal));
@@ -197,7 +198,10 @@ impl Kernel {
         // The C library has stored the real ID there, and would put it into each mutex.
         let thread = self.threads.get(leader);
         thread.exit_word = copy.thread_id_at;
-        thread.tracee.memory().write(copy.thread_id_at, &pid.0.to_ne_bytes())?;
+        thread
+            .tracee
+            .memory()
+            .write(copy.thread_id_at, &pid.number.to_ne_bytes())?;
         Ok(pid)
     }
 

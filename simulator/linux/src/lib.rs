@@ -16,7 +16,7 @@
 //! | `kernel` | one boot of a node, and its events. `launcher` starts its first process |
 //! | `job` | the programs that a host starts side by side, in place of one first process |
 //! | `container` | the root directory and the user of a job from an image |
-//! | `process`, `exit` | a process, its family, and its end |
+//! | `pid`, `process`, `exit` | the IDs of processes and their namespaces, a process with its family, and its end |
 //! | `thread`, `scheduler` | what a thread waits for, who runs next, and running one until it waits |
 //! | `loops`, `places` | making a thread give way in a loop without calls, and holding one at an instruction |
 //! | `signal`, `timer`, `clock`, `futex` | signals, timers, clocks and futexes |
@@ -53,6 +53,7 @@ mod launcher;
 mod limits;
 mod loops;
 mod outcome;
+mod pid;
 mod places;
 mod process;
 mod report;
@@ -77,6 +78,7 @@ pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
 pub use loops::{BadLoop, KnownLoop, KnownLoops, Loop, LoopingThread, Remedy};
+pub use pid::ProcessId;
 pub use places::Races;
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, Missing, describe_processor, exchange, hides_processor, with_shared_traps};

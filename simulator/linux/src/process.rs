@@ -6,13 +6,15 @@
 use crate::abi::Rlimit;
 use crate::container::{Credentials, Root};
 use crate::copy::Copier;
+use crate::crash::ending::SurvivedSignal;
 use crate::crash::setbacks::Setbacks;
 use crate::fd::table::Descriptors;
 use crate::fs::Folder;
 use crate::fs::address_space::AddressSpace;
 use crate::fs::regular::Content;
 use crate::job::JobId;
-use crate::signal::{Actions, Pending, SignalSet};
+use crate::pid::Pid;
+use crate::signal::{Actions, Disposition, Pending, SignalSet};
 use crate::thread::ThreadId;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -21,15 +23,6 @@ use std::time::Duration;
 const RESOURCES: usize = 16;
 const DESCRIPTORS_MAX: u64 = 65_536;
 const STACK_BYTES: u64 = 8 << 20;
-
-/// The ID of a process or of a thread, as programs see it. A process has that of its first thread.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Pid(pub i32);
-
-impl Pid {
-    /// The parent of the first process and of orphans. It does not run, and reaps its children at once.
-    pub(crate) const INIT: Self = Self(1);
-}
 
 /// What a process was started with.
 #[derive(Clone, Default)]
@@ -61,6 +54,9 @@ pub(crate) struct Process {
     pub death_signal: i32,
     /// Whether it adopts the orphans among its descendants.
     pub is_subreaper: bool,
+    /// Whether it ignores the signals for which it has no handler, as process 1 of a container does.
+    pub is_unkillable: bool,
+    pub survived_signal: Option<SurvivedSignal>,
     pub has_executed: bool,
     pub program: Rc<Program>,
     pub space: Rc<AddressSpace>,
@@ -102,6 +98,8 @@ pub(crate) struct Zombie {
     pub family: Family,
     /// As `wait4` gives it.
     pub status: i32,
+    /// Its real user.
+    pub user: u32,
     pub cpu_time: Duration,
 }
 
@@ -131,7 +129,8 @@ impl Process {
             family: Family {
                 parent: Pid::INIT,
                 group: pid,
-                session: Pid::INIT,
+                // A container's runtime calls `setsid` for each command.
+                session: if pid.is_in_container() { pid } else { Pid::INIT },
                 exit_signal: libc::SIGCHLD,
             },
             job: None,
@@ -141,6 +140,8 @@ impl Process {
             parent_thread: None,
             death_signal: 0,
             is_subreaper: false,
+            is_unkillable: pid.leads_container(),
+            survived_signal: None,
             has_executed: false,
             program: Rc::new(Program {
                 path: path.to_string_lossy().into_owned(),
@@ -188,6 +189,8 @@ impl Process {
             parent_thread: None,
             death_signal: 0,
             is_subreaper: false,
+            is_unkillable: pid.leads_container(),
+            survived_signal: None,
             has_executed: false,
             program: Rc::clone(&self.program),
             space,
@@ -224,7 +227,18 @@ impl Process {
             actions: self.actions.clone(),
             pending: self.pending.clone(),
             setbacks: self.setbacks.clone(),
+            survived_signal: self.survived_signal.clone(),
             ..*self
+        }
+    }
+
+    pub(crate) fn find_disposition(&self, signal: i32) -> Disposition {
+        match self.actions.find_disposition(signal) {
+            // pid_namespaces(7): process 1 gets only the signals that it handles, and these two from outside.
+            Disposition::Terminate | Disposition::Stop if self.is_unkillable && !SignalSet::UNBLOCKABLE.has(signal) => {
+                Disposition::Ignore
+            }
+            disposition => disposition,
         }
     }
 

@@ -119,7 +119,7 @@ impl Kernel {
         if memory.read(address, bytemuck::bytes_of_mut(&mut words)).is_ok()
             && let [CONTENDED, _, owner] = words
         {
-            return Reason::Other(match self.threads.find(crate::process::Pid(owner)) {
+            return Reason::Other(match self.threads.find(thread.pid.namespace.pid(owner)) {
                 Some(other) => format!("waits for a mutex that {} holds", self.threads.describe(other)),
                 None => "waits for a mutex".to_owned(),
             });

@@ -10,7 +10,7 @@ use crate::futex::FutexKey;
 use crate::intercept::Interference;
 use crate::loops::Looping;
 use crate::outcome::Answer;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::scheduler::Schedule;
 use crate::signal::{Pending, SignalSet};
 use squall_tracer::{Call, Tracee};

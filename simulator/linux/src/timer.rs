@@ -5,7 +5,7 @@ use crate::clock::{Clock, Deadline, KernelTime, Timeline};
 use crate::copy::Copier;
 use crate::fd::{File, OpenFile};
 use crate::kernel::Kernel;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::ThreadId;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};

@@ -5,7 +5,7 @@
 
 use crate::endings::{Cause, Crash, FatalSignal, JobEnd, is_about};
 use crate::panics::{Exit, GoPanics, Output, Panic, Watch, is_main_missing};
-use squall_linux::{Channel, Death, Destination, End, JobId, Kernel, ProcessInfo, Suspicion};
+use squall_linux::{Channel, Death, Destination, End, JobId, Kernel, ProcessId, ProcessInfo, Suspicion};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The same panic within this many nanoseconds is one that was seen twice, as from its process and from `tee`.
@@ -20,9 +20,9 @@ pub(super) struct Monitor {
     /// The same for each job, with the channel of its last write.
     jobs: BTreeMap<JobId, (Output, Channel)>,
     /// What each process has printed by itself. Processes print in turns, which would break up their reports.
-    watches: BTreeMap<i32, Watch>,
+    watches: BTreeMap<ProcessId, Watch>,
     /// The processes whose output must be searched.
-    unsearched: BTreeSet<i32>,
+    unsearched: BTreeSet<ProcessId>,
     untaken: Vec<Crash>,
     /// For each job, the line with which an interpreter has ended that lacks the module that it was to run.
     missing_mains: BTreeMap<Option<JobId>, String>,

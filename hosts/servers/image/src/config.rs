@@ -5,6 +5,7 @@ use crate::error::{ImageError, Result, shorten};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// What an image runs, and how.
 #[derive(Debug)]
@@ -18,11 +19,67 @@ pub struct Config {
     pub variables: Vec<(String, String)>,
     /// The working directory, which is absolute.
     pub directory: String,
+    /// The signal that stops it, as the image spells it: `SIGQUIT`, `QUIT`, `3` or `SIGRTMIN+3`.
+    pub stop_signal: Option<String>,
+    /// Its health check, unless it has none or has turned that of its base image off.
+    pub health_check: Option<HealthCheck>,
     /// `USER` or `USER:GROUP`, as names or numbers. It is empty for root.
     pub(crate) user: String,
     pub(crate) volumes: Vec<String>,
     /// The digests of the layers after decompression, from the lowest on.
     pub(crate) diff_ids: Vec<Digest>,
+}
+
+/// An image's `HEALTHCHECK`. What the image leaves to the runtime is `None`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HealthCheck {
+    /// A program and its arguments. For `CMD-SHELL` they begin with the image's shell.
+    pub words: Vec<String>,
+    /// The pause between two checks.
+    pub interval: Option<Duration>,
+    /// How long one check may take.
+    pub timeout: Option<Duration>,
+    /// For how long after the start a failure does not count.
+    pub start_period: Option<Duration>,
+    /// After how many failures in a row the container is unhealthy.
+    pub retries: Option<u32>,
+}
+
+/// The times are nanoseconds, and 0 stands for the default.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct StoredCheck {
+    test: Option<Vec<String>>,
+    interval: Option<u64>,
+    timeout: Option<u64>,
+    start_period: Option<u64>,
+    retries: Option<u32>,
+}
+
+impl StoredCheck {
+    fn convert(self, shell: Option<Vec<String>>) -> Option<HealthCheck> {
+        let test = self.test?;
+        let words = match test.split_first()? {
+            (_, []) => return None,
+            (kind, words) if kind == "CMD" => words.to_vec(),
+            (kind, words) if kind == "CMD-SHELL" => {
+                let shell = shell.filter(|words| !words.is_empty());
+                [&shell.unwrap_or_else(|| vec!["/bin/sh".into(), "-c".into()]), words].concat()
+            }
+            // Docker runs no check for `NONE`, or for a kind that it does not know.
+            _ => return None,
+        };
+        let [interval, timeout, start_period] = [self.interval, self.timeout, self.start_period]
+            .map(|time| time.filter(|time| *time > 0).map(Duration::from_nanos));
+        Some(HealthCheck {
+            words,
+            interval,
+            timeout,
+            start_period,
+            retries: self.retries.filter(|retries| *retries > 0),
+        })
+    }
 }
 
 #[derive(Deserialize)]
@@ -42,6 +99,9 @@ struct Execution {
     env: Option<Vec<String>>,
     working_dir: Option<String>,
     user: Option<String>,
+    stop_signal: Option<String>,
+    healthcheck: Option<StoredCheck>,
+    shell: Option<Vec<String>>,
     volumes: Option<BTreeMap<String, IgnoredAny>>,
 }
 
@@ -92,12 +152,15 @@ impl Config {
             command: execution.cmd.unwrap_or_default(),
             variables,
             directory: format!("/{}", squall_fs::normalize(&directory).join("/")),
+            stop_signal: execution.stop_signal.filter(|name| !name.is_empty()),
+            health_check: execution.healthcheck.and_then(|it| it.convert(execution.shell)),
             user: execution.user.unwrap_or_default(),
             volumes: execution.volumes.unwrap_or_default().into_keys().collect(),
             diff_ids: diff_ids.iter().map(|id| Digest::parse(id)).collect::<Result<_>>()?,
         };
         let of_variables = config.variables.iter().flat_map(|(name, value)| [name, value]);
-        let words = config.entrypoint.iter().chain(&config.command);
+        let of_check = config.health_check.iter().flat_map(|check| &check.words);
+        let words = config.entrypoint.iter().chain(&config.command).chain(of_check);
         let texts = words.chain(of_variables).chain(&config.volumes).chain([&directory]);
         if texts.into_iter().any(|text| text.contains('\0')) {
             return Err(ImageError::Damaged("its configuration has a zero byte".to_owned()));

@@ -36,6 +36,6 @@ mod tree;
 mod user;
 
 pub use cache::{Cache, Image};
-pub use config::Config;
+pub use config::{Config, HealthCheck};
 pub use error::ImageError;
 pub use user::User;

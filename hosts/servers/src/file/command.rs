@@ -188,6 +188,11 @@ impl Command {
         Some(&self.image.as_ref()?.image.digest)
     }
 
+    /// Returns what its image says about itself, such as its stop signal and its health check.
+    pub(crate) fn find_config(&self) -> Option<&squall_image::Config> {
+        Some(&self.image.as_ref()?.image.config)
+    }
+
     /// Takes only the folders of code from an installation that is the user's home folder, or holds it.
     pub(super) fn keep_out_of_home(&mut self) {
         self.readable = programs::keep_out_of_home(std::mem::take(&mut self.readable));
@@ -245,6 +250,8 @@ impl Command {
             has_input,
             directory: self.directory.text.as_ref().map(|text| names.fill(text)),
             is_spared: self.is_spared,
+            host_name: None,
+            joins: None,
         }
     }
 

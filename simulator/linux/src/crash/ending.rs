@@ -5,13 +5,16 @@
 
 use super::{Death, symbols};
 use crate::abi::Siginfo;
+use crate::clock::KernelTime;
+use crate::exit::Exit;
 use crate::fd::File;
 use crate::fd::table::Fd;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::signal::SignalSet;
 use crate::thread::{State, Thread, ThreadId};
+use std::time::Duration;
 
 /// The signals that mean a mistake of the process that gets them.
 const OF_MISTAKES: SignalSet = SignalSet::of(&[
@@ -27,6 +30,18 @@ const OF_MISTAKES: SignalSet = SignalSet::of(&[
 const HANDLER_STACK_BYTES_MAX: u64 = 256 << 10;
 /// The place of the instruction pointer among the registers of a core file.
 const INSTRUCTION_POINTER: usize = 16;
+/// If process 1 ends so soon after a signal by which it has tried to, that signal is the cause.
+const SURVIVED_FOR: Duration = Duration::from_secs(1);
+
+/// A signal of a mistake by which process 1 has tried to end itself, as in `abort`. Linux ignores it. The C library
+/// then runs an invalid instruction, and Go exits, neither of which says what has gone wrong.
+#[derive(Clone)]
+pub(crate) struct SurvivedSignal {
+    signal: i32,
+    /// What the host would have been told if the signal had ended the process.
+    death: Death,
+    at: KernelTime,
+}
 
 /// A signal of a mistake that a thread has got, and from which it has not recovered.
 #[derive(Clone, Copy)]
@@ -143,10 +158,43 @@ impl Kernel {
 
     /// Notes a signal that is sent to a process. If another process sends it, it may end the receiver on purpose.
     pub(crate) fn note_sender(&mut self, receiver: Pid, info: &Siginfo) {
-        let sender = Pid(info.pid);
-        let is_of_other = [libc::SI_USER, libc::SI_TKILL, libc::SI_QUEUE].contains(&info.code) && sender != receiver;
-        if is_of_other && (!OF_MISTAKES.has(info.signal) || sender == self.processes[receiver].family.parent) {
+        // A sender outside the receiver's namespace has the number 0, as a parent there does.
+        let sender = info.pid;
+        let parent = receiver.namespace.show(self.processes[receiver].family.parent);
+        let is_of_other =
+            [libc::SI_USER, libc::SI_TKILL, libc::SI_QUEUE].contains(&info.code) && sender != receiver.number;
+        if is_of_other && (!OF_MISTAKES.has(info.signal) || sender == parent) {
             self.expect_signal(receiver, info.signal);
+        }
+    }
+
+    /// Notes a signal that a thread of process 1 sends to that process.
+    pub(crate) fn note_own_signal_of_init(&mut self, id: ThreadId, signal: i32) {
+        let pid = self.threads[id].pid;
+        let is_default = self.processes[pid].actions.get(signal).handler == libc::SIG_DFL as u64;
+        if !OF_MISTAKES.has(signal) || !is_default || self.find_survived_signal(pid).is_some() {
+            return;
+        }
+        // The handler of an invalid address may end in `abort`.
+        let mistake = self.threads[id].find_unrecovered();
+        let death = Death::Signal {
+            number: mistake.map_or(signal, |it| it.signal),
+            function: mistake.and_then(|it| self.name_function(id, it)),
+        };
+        let at = self.clock.now();
+        self.processes.get(pid).survived_signal = Some(SurvivedSignal { signal, death, at });
+    }
+
+    fn find_survived_signal(&self, pid: Pid) -> Option<&SurvivedSignal> {
+        let survived = self.processes[pid].survived_signal.as_ref();
+        survived.filter(|it| self.clock.now() <= it.at + SURVIVED_FOR)
+    }
+
+    /// Returns how a process would end if it were not process 1. No program can tell, since all end with that one.
+    pub(crate) fn find_intended_exit(&self, pid: Pid, exit: Exit) -> Exit {
+        match (self.find_survived_signal(pid), exit) {
+            (None, _) | (_, Exit::Code(0) | Exit::Signal(libc::SIGKILL)) => exit,
+            (Some(survived), _) => Exit::Signal(survived.signal),
         }
     }
 
@@ -194,11 +242,17 @@ impl Kernel {
     }
 
     fn examine_signal(&self, pid: Pid, end: &End) -> Option<Death> {
+        if let Some(survived) = self.find_survived_signal(pid)
+            && *end == End::Killed(survived.signal)
+        {
+            return Some(survived.death.clone());
+        }
         let expected_signals = self.processes[pid].expected_signals;
         let (number, function) = match (self.find_mistake(pid, end), end) {
             (Some((thread, mistake)), _) => (mistake.signal, self.name_function(thread, mistake)),
             // Its supervisor has asked for this end, by whatever signal the program brings it about.
             (None, End::Killed(signal)) if self.is_shutting_down(pid) && !OF_MISTAKES.has(*signal) => return None,
+            (None, End::Killed(signal)) if self.find_stop_signal(pid) == Some(*signal) => return None,
             (None, End::Killed(signal)) if self.describe_process(pid).is_first() => (*signal, None),
             (None, End::Killed(signal)) if expected_signals.has(*signal) => {
                 return OF_MISTAKES.has(*signal).then_some(Death::EndedByParent(*signal));

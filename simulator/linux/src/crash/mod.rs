@@ -11,7 +11,7 @@ use crate::gaps::{Gap, Suspicion};
 use crate::host::End;
 use crate::job::JobId;
 use crate::kernel::Kernel;
-use crate::process::Pid;
+use crate::pid::{Pid, ProcessId};
 use crate::thread::State;
 use setbacks::Connection;
 
@@ -39,9 +39,9 @@ pub struct ProcessInfo<'a> {
 }
 
 impl<'a> ProcessInfo<'a> {
-    /// Returns the ID that programs see.
-    pub fn id(self) -> i32 {
-        self.pid.0
+    /// Returns what tells it from all other processes.
+    pub fn id(self) -> ProcessId {
+        ProcessId(self.pid)
     }
 
     /// Returns the name of its executable.
@@ -119,15 +119,15 @@ impl Kernel {
     }
 
     /// Returns the process with this [ID](ProcessInfo::id), unless it is gone.
-    pub fn find_process(&self, id: i32) -> Option<ProcessInfo<'_>> {
+    pub fn find_process(&self, ProcessId(pid): ProcessId) -> Option<ProcessInfo<'_>> {
         self.processes
-            .find(Pid(id))
+            .find(pid)
             .map(|process| self.describe_process(process.pid))
     }
 
     /// Returns the first process, if the node has booted with one. It can still be asked after it has ended the node.
     pub fn first_process(&self) -> Option<ProcessInfo<'_>> {
-        self.find_process(self.processes.first.0)
+        self.find_process(ProcessId(self.processes.first))
     }
 
     /// Returns the nanoseconds on a clock that never steps, as of the latest event.

@@ -12,7 +12,7 @@ use crate::copy::Copier;
 use crate::fd::{File, OpenFile, Poller};
 use crate::kernel::Kernel;
 use crate::outcome::{Answer, Outcome, encode_answer, fail};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::Wait;
 use rustix::io::Errno;
 use std::collections::BTreeMap;

@@ -72,7 +72,7 @@ impl Vfs<'_> {
     }
 
     fn list_beyond_disk(&mut self, folder: &str) -> Vec<DirectoryEntry> {
-        let made_up = proc::list(self.kernel, folder)
+        let made_up = proc::list(self.kernel, self.thread, folder)
             .into_iter()
             .map(|(name, kind)| (name, 1, kind));
         // The container can make a folder of its own in the place of a real link that leads out.

@@ -1,7 +1,7 @@
 //! Locks on files: see flock(2) and fcntl(2). They are advisory, and concern only the processes of one node.
 
 use super::status::FileKey;
-use crate::process::Pid;
+use crate::pid::Pid;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -8,7 +8,7 @@ use crate::copy::Copier;
 use crate::host::{End, Limit};
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
-use crate::process::Pid;
+use crate::pid::Pid;
 use rustix::io::Errno;
 use squall_fs::{Directory, Entry, Listed};
 use std::cell::Cell;
@@ -80,7 +80,7 @@ pub(crate) struct Segment {
     pub key: i32,
     pub file: Rc<MemoryFile>,
     pub creator: Pid,
-    pub last_user: Pid,
+    pub last_user: Option<Pid>,
     /// It then stays only while it is attached.
     pub is_removed: bool,
 }
@@ -216,7 +216,7 @@ impl Vfs<'_> {
             key,
             file,
             creator: self.kernel.threads[self.thread].pid,
-            last_user: Pid(0),
+            last_user: None,
             is_removed: false,
         };
         self.kernel.files.memory.segments.insert(id, segment);

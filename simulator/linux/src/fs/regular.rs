@@ -119,7 +119,7 @@ impl Vfs<'_> {
         if len > limit {
             // getrlimit(2): the process gets `SIGXFSZ`, and sees the error only if it survives that.
             self.kernel
-                .signal_thread(self.thread, Siginfo::new(libc::SIGXFSZ, libc::SI_USER, pid));
+                .signal_thread(self.thread, Siginfo::new(libc::SIGXFSZ, libc::SI_USER, pid.number));
             return fail(Errno::FBIG);
         }
         Ok(limit)

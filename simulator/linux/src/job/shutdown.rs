@@ -1,8 +1,8 @@
 //! How a host ends a job, or one child of it, while the kernel goes on.
 //!
-//! `SIGTERM` goes to the first process alone, as Docker sends it. Many commands are a shell or a package manager that
+//! The stop signal goes to the first process alone, as Docker sends it. Many commands are a shell or a package manager that
 //! dies of it without telling the server below. So the children of such a process get the signal in their turn, and the
-//! job lasts until its last process has ended.
+//! job lasts until its last process has ended. A container has none of that help: it ends with its process 1.
 
 use super::JobId;
 use crate::abi::Siginfo;
@@ -12,14 +12,15 @@ use crate::fd::table::Fd;
 use crate::fd::{File, OpenFile};
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::process::Pid;
-use simulator::StopSignal;
+use crate::pid::{Pid, ProcessId};
 use std::cell::RefCell;
 use std::rc::Rc;
 
 /// A job that its host has told to end.
 #[derive(Clone, Default)]
 pub(super) struct Shutdown {
+    /// The latest signal that the host has sent, or 0.
+    signal: i32,
     /// How its first process has ended, once it has.
     end: Option<End>,
     /// Whether all its processes are killed in the next event.
@@ -29,14 +30,16 @@ pub(super) struct Shutdown {
 }
 
 impl Kernel {
-    /// Sends `SIGTERM` to a running job.
-    pub fn terminate_job(&mut self, id: JobId) {
+    /// Sends a running job the signal that tells it to end. Its number is from 1 to 64.
+    pub fn terminate_job(&mut self, id: JobId, signal: i32) {
         let job = self.jobs.running.get_mut(&id).expect("the job runs");
         // Before it has asked for its command, the process still has the host's own handlers.
         let is_killed = job.command.is_some();
-        job.shutdown.get_or_insert_default().is_killed |= is_killed;
+        let shutdown = job.shutdown.get_or_insert_default();
+        shutdown.is_killed |= is_killed;
+        shutdown.signal = signal;
         let leader = job.leader;
-        self.signal_from_init(leader, libc::SIGTERM);
+        self.signal_from_init(leader, signal);
     }
 
     /// Has the next event kill all processes of a running job. Unlike with [`Self::kill_job`], the host is told.
@@ -46,32 +49,38 @@ impl Kernel {
     }
 
     /// Returns the ID and the name of each process of a job but its first.
-    pub fn list_children(&self, id: JobId) -> Vec<(i32, String)> {
+    pub fn list_children(&self, id: JobId) -> Vec<(ProcessId, String)> {
         let leader = self.jobs.running.get(&id).map(|job| job.leader);
         let children = self
             .list_processes_of(id)
             .into_iter()
             .filter(|pid| Some(*pid) != leader);
-        children.map(|pid| (pid.0, self.processes[pid].name())).collect()
+        children
+            .map(|pid| (ProcessId(pid), self.processes[pid].name()))
+            .collect()
     }
 
     /// Sends a signal to one of [those](Self::list_children).
-    pub fn signal_child(&mut self, id: i32, signal: StopSignal) {
-        let number = match signal {
-            StopSignal::Term => libc::SIGTERM,
-            StopSignal::Kill => libc::SIGKILL,
-        };
-        self.signal_from_init(Pid(id), number);
+    pub fn signal_child(&mut self, ProcessId(pid): ProcessId, signal: i32) {
+        self.signal_from_init(pid, signal);
     }
 
     fn signal_from_init(&mut self, pid: Pid, signal: i32) {
-        self.signal_process(pid, Siginfo::new(signal, libc::SI_USER, Pid::INIT));
+        let mut info = Siginfo::new(signal, libc::SI_USER, pid.namespace.show(Pid::INIT));
+        if pid.is_in_container() {
+            info.user = 0;
+        }
+        self.signal_process(pid, info);
+    }
+
+    /// Returns the signal by which the job of a process has been told to end, if it has.
+    pub(crate) fn find_stop_signal(&self, pid: Pid) -> Option<i32> {
+        Some(self.jobs[&self.processes[pid].job?].shutdown.as_ref()?.signal)
     }
 
     /// Returns whether the job of a process has been told to end.
     pub(crate) fn is_shutting_down(&self, pid: Pid) -> bool {
-        let job = self.processes[pid].job;
-        job.is_some_and(|job| self.jobs[&job].shutdown.is_some())
+        self.find_stop_signal(pid).is_some()
     }
 
     /// Ends a process of a job that is shutting down, and with the last one the job.
@@ -81,7 +90,8 @@ impl Kernel {
         let job = self.jobs.running.get_mut(&id).expect("a job outlives its processes");
         let shutdown = job.shutdown.as_mut().expect("it is shutting down");
         let is_first = job.leader == pid;
-        let has_died = end == End::Killed(libc::SIGTERM);
+        let signal = shutdown.signal;
+        let has_died = end == End::Killed(signal);
         if is_first {
             shutdown.end = Some(end.clone());
         }
@@ -89,7 +99,7 @@ impl Kernel {
         let leaves_children = has_died || shutdown.end.is_some();
         if is_last {
             // A wrapper that has merely died of the signal says less than the server below it.
-            let of_first = shutdown.end.take().filter(|end| *end != End::Killed(libc::SIGTERM));
+            let of_first = shutdown.end.take().filter(|end| *end != End::Killed(signal));
             let end = of_first.unwrap_or(end);
             host.end_job(id, self.describe_process(pid), end);
             return self.kill_job(id, host);
@@ -105,8 +115,8 @@ impl Kernel {
         for process in std::mem::take(&mut readers).into_iter().chain(orphans) {
             if self.is_needed_as_reader(process, &others) {
                 readers.push(process);
-            } else {
-                self.signal_from_init(process, libc::SIGTERM);
+            } else if signal != 0 {
+                self.signal_from_init(process, signal);
             }
         }
         self.find_shutdown(id).readers = readers;

@@ -4,7 +4,7 @@ use super::code::Place;
 use crate::host::{Host, Reached, disturb};
 use crate::job::JobId;
 use crate::kernel::Kernel;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::{State, ThreadId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -8,7 +8,7 @@ use super::code::Place;
 use crate::clock::KernelTime;
 use crate::host::{Host, Injection};
 use crate::kernel::Kernel;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::ThreadId;
 use serde_json::json;
 use simulator::Stream;

@@ -23,7 +23,7 @@ use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::fd::OpenFile;
 use crate::host::{Host, disturb};
-use crate::process::Pid;
+use crate::pid::{Namespace, Pid};
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use simulator::internal::delays::{Delay, Delays, Moment};
 use squall_base::clock::add_delegated_time;
@@ -103,6 +103,8 @@ pub(crate) struct Threads {
     all: BTreeMap<ThreadId, Thread>,
     ready: VecDeque<ThreadId>,
     first: Pid,
+    /// The number of the latest thread in each container that runs.
+    last_numbers: BTreeMap<Namespace, i32>,
     started: ThreadId,
     tickets: u64,
     /// Whether a thread has done more than spin, since those that spin last looked.
@@ -127,6 +129,7 @@ impl Threads {
             all: BTreeMap::new(),
             ready: VecDeque::new(),
             first,
+            last_numbers: BTreeMap::new(),
             started: 0,
             tickets: 0,
             has_progressed: false,
@@ -199,15 +202,31 @@ impl Threads {
         Self {
             all: all.map(|(id, tracee)| (id, self[id].copy(tracee, copier))).collect(),
             ready: self.ready.clone(),
+            last_numbers: self.last_numbers.clone(),
             ..*self
         }
     }
 
+    /// Returns a namespace that no thread has had. A thread must be added to it next.
+    pub(crate) fn make_namespace(&self) -> Namespace {
+        Namespace(self.started + 1)
+    }
+
+    pub(crate) fn forget_namespace(&mut self, namespace: Namespace) {
+        self.last_numbers.remove(&namespace);
+    }
+
     /// Adds a ready thread to the process `pid`, or as the first of a new one.
-    pub(crate) fn add(&mut self, tracee: Tracee, pid: Option<Pid>, name: String) -> ThreadId {
+    pub(crate) fn add(&mut self, tracee: Tracee, namespace: Namespace, pid: Option<Pid>, name: String) -> ThreadId {
         let id = self.started;
         self.started += 1;
-        let tid = Pid(((self.first.0 as u64 + ID_STEP * u64::from(id)) % IDS) as i32);
+        let tid = namespace.pid(if namespace == Namespace::NODE {
+            ((self.first.number as u64 + ID_STEP * u64::from(id)) % IDS) as i32
+        } else {
+            let last = self.last_numbers.entry(namespace).or_default();
+            *last += 1;
+            *last
+        });
         self.all
             .insert(id, Thread::new(tracee, tid, pid.unwrap_or(tid), name, Schedule::new()));
         self.ready.push_back(id);

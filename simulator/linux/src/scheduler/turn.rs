@@ -9,7 +9,7 @@ use crate::host::{End, Host};
 use crate::intercept::Interference;
 use crate::kernel::Kernel;
 use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::signal::delivery::Signals;
 use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};

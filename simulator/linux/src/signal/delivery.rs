@@ -6,7 +6,7 @@ use crate::exit::Exit;
 use crate::host::{End, Host};
 use crate::kernel::Kernel;
 use crate::outcome::lose_control;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::scheduler::Next;
 use crate::thread::{Resumption, State, ThreadId, Wait};
 use bytemuck::Zeroable;
@@ -69,7 +69,7 @@ impl Kernel {
             self.discard_signals(pid, SignalSet::of(&[libc::SIGCONT]));
         }
         // A blocked signal is kept even if it is ignored: it may be waited for, or have a handler by then.
-        self.threads[id].mask.has(signal) || self.processes[pid].actions.find_disposition(signal) != Disposition::Ignore
+        self.threads[id].mask.has(signal) || self.processes[pid].find_disposition(signal) != Disposition::Ignore
     }
 
     pub(crate) fn discard_signals(&mut self, pid: Pid, signals: SignalSet) {
@@ -201,7 +201,7 @@ impl Kernel {
                 }
                 return Ok(Next::GoesOn);
             };
-            let disposition = process.actions.find_disposition(signal);
+            let disposition = process.find_disposition(signal);
             let info = self
                 .dequeue_signal(id, SignalSet::of(&[signal]))
                 .expect("it is pending");
@@ -295,10 +295,11 @@ impl Kernel {
         let process = self.processes.get(pid);
         process.unreported = Some(status);
         let parent = process.family.parent;
+        let user = process.credentials.user.real;
         if let Some(process) = self.processes.find(parent) {
             // sigaction(2): `SA_NOCLDSTOP` keeps back the signal, but `wait` still reports the change.
             let wants_signal = !process.actions.get(libc::SIGCHLD).has_flag(libc::SA_NOCLDSTOP);
-            self.tell_parent(parent, wants_signal.then(|| Siginfo::of_child(pid, status)));
+            self.tell_parent(parent, wants_signal.then(|| Siginfo::of_child(pid, user, status)));
         }
     }
 }

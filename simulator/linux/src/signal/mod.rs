@@ -7,7 +7,7 @@ pub(crate) mod delivery;
 
 use crate::abi::{Sigaction, Siginfo};
 use crate::kernel::USER;
-use crate::process::Pid;
+use crate::pid::Pid;
 use bytemuck::{Pod, Zeroable};
 use std::ops::{BitAnd, BitOr, Sub};
 
@@ -76,18 +76,19 @@ impl Sub for SignalSet {
 }
 
 impl Siginfo {
-    pub(crate) fn new(signal: i32, code: i32, sender: Pid) -> Self {
+    /// `sender` is the number by which the receiver knows that process.
+    pub(crate) fn new(signal: i32, code: i32, sender: i32) -> Self {
         Self {
             signal,
             code,
-            pid: sender.0,
+            pid: sender,
             user: USER,
             ..Self::zeroed()
         }
     }
 
     /// Tells of a child whose status, as `wait4` gives it, is this.
-    pub(crate) fn of_child(child: Pid, status: i32) -> Self {
+    pub(crate) fn of_child(child: Pid, user: u32, status: i32) -> Self {
         let (code, value) = if status == CONTINUED {
             (libc::CLD_CONTINUED, libc::SIGCONT)
         } else if libc::WIFSTOPPED(status) {
@@ -99,7 +100,8 @@ impl Siginfo {
         };
         Self {
             value: value as u64,
-            ..Self::new(libc::SIGCHLD, code, child)
+            user,
+            ..Self::new(libc::SIGCHLD, code, child.number)
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::caller::Caller;
 use crate::fd::table::Fd;
 use crate::outcome::{Outcome, require};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::signal::SIGNALS;
 use rustix::io::Errno;
 use std::marker::PhantomData;
@@ -49,6 +49,11 @@ pub(super) struct Text(pub u64);
 pub(super) struct Flags<const KNOWN: i32>(pub i32);
 
 impl<const KNOWN: i32> Flags<KNOWN> {
+    pub(super) fn check(flags: i32) -> Outcome<Self> {
+        require(flags & !KNOWN == 0, Errno::INVAL)?;
+        Ok(Self(flags))
+    }
+
     pub(super) fn has(self, flag: i32) -> bool {
         self.0 & flag != 0
     }
@@ -59,7 +64,7 @@ impl<const KNOWN: i32> Flags<KNOWN> {
 pub(super) struct Signal(pub i32);
 
 pub(super) trait Argument: Sized {
-    fn decode(register: u64) -> Outcome<Self>;
+    fn decode(register: u64, caller: &Caller<'_>) -> Outcome<Self>;
 
     /// Returns it as a trace shows it.
     fn show(register: u64, _caller: &Caller<'_>) -> String {
@@ -71,7 +76,7 @@ pub(super) trait Argument: Sized {
 macro_rules! numbers {
     ($($type:ty),*) => {$(
         impl Argument for $type {
-            fn decode(register: u64) -> Outcome<Self> {
+            fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
                 Ok(register as Self)
             }
 
@@ -85,28 +90,27 @@ macro_rules! numbers {
 numbers!(i32, u32, i64, u64, usize);
 
 impl Argument for Fd {
-    fn decode(register: u64) -> Outcome<Self> {
+    fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
         Ok(Self(register as i32))
     }
 }
 
 impl Argument for Pid {
-    fn decode(register: u64) -> Outcome<Self> {
-        Ok(Self(register as i32))
+    fn decode(register: u64, caller: &Caller<'_>) -> Outcome<Self> {
+        Ok(caller.to_pid(register as i32))
     }
 }
 
 impl Argument for Signal {
-    fn decode(register: u64) -> Outcome<Self> {
+    fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
         require((0..=SIGNALS).contains(&(register as i32)), Errno::INVAL)?;
         Ok(Self(register as i32))
     }
 }
 
 impl<const KNOWN: i32> Argument for Flags<KNOWN> {
-    fn decode(register: u64) -> Outcome<Self> {
-        require(register as i32 & !KNOWN == 0, Errno::INVAL)?;
-        Ok(Self(register as i32))
+    fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
+        Self::check(register as i32)
     }
 
     fn show(register: u64, _: &Caller<'_>) -> String {
@@ -115,7 +119,7 @@ impl<const KNOWN: i32> Argument for Flags<KNOWN> {
 }
 
 impl<T> Argument for Ptr<T> {
-    fn decode(register: u64) -> Outcome<Self> {
+    fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
         Ok(Self::new(register))
     }
 
@@ -126,7 +130,7 @@ impl<T> Argument for Ptr<T> {
 }
 
 impl Argument for Text {
-    fn decode(register: u64) -> Outcome<Self> {
+    fn decode(register: u64, _: &Caller<'_>) -> Outcome<Self> {
         Ok(Self(register))
     }
 
@@ -145,11 +149,12 @@ pub(super) trait Handler<A> {
 }
 
 macro_rules! handlers {
-    ($(($($type:ident $place:literal),*)),*) => {$(
+    ($(($($type:ident $place:tt),*)),*) => {$(
         impl<F: Fn(&mut Caller<'_>, $($type),*) -> Outcome, $($type: Argument),*> Handler<($($type,)*)> for F {
             fn run(self, caller: &mut Caller<'_>) -> Outcome {
                 let _registers = caller.call.arguments;
-                self(caller, $($type::decode(_registers[$place])?),*)
+                let _arguments = ($($type::decode(_registers[$place], caller)?,)*);
+                self(caller, $(_arguments.$place),*)
             }
 
             fn show(self, _caller: &Caller<'_>) -> Vec<String> {

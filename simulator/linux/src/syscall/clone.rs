@@ -7,7 +7,7 @@ use crate::abi::CloneArgs;
 use crate::clock::Timeline;
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require, unsupported};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::scheduler::THREADS_MAX;
 use crate::signal::SIGNALS;
 use crate::thread::{ThreadId, Wait};
@@ -101,7 +101,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     let id = caller.add_thread(tracee, is_thread);
     let tid = set_up_thread(caller, id, request);
     if is_thread {
-        return Ok(tid.0.into());
+        return Ok(tid.number.into());
     }
     let now = caller.clock().read(Timeline::Monotonic);
     let parent = caller.pid;
@@ -124,7 +124,7 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     if waits {
         Err(SyscallError::Blocked(Wait::Vfork))
     } else {
-        Ok(tid.0.into())
+        Ok(tid.number.into())
     }
 }
 
@@ -143,10 +143,13 @@ fn set_up_thread(caller: &mut Caller<'_>, id: ThreadId, request: &CloneArgs) -> 
     }
     // Linux ignores a bad address here too.
     if flags & libc::CLONE_CHILD_SETTID != 0 {
-        _ = thread.tracee.memory().write(request.child_tid, &tid.0.to_ne_bytes());
+        _ = thread
+            .tracee
+            .memory()
+            .write(request.child_tid, &tid.number.to_ne_bytes());
     }
     if flags & libc::CLONE_PARENT_SETTID != 0 {
-        _ = caller.store(Ptr::new(request.parent_tid), tid.0);
+        _ = caller.store(Ptr::new(request.parent_tid), tid.number);
     }
     tid
 }

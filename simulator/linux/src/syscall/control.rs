@@ -71,7 +71,7 @@ pub(super) fn store(
         {
             let (user, group) = caller.processes().identify(sender, caller.pid);
             let credentials = Ucred {
-                pid: sender.0,
+                pid: caller.show_pid(sender),
                 user,
                 group,
             };

@@ -122,7 +122,7 @@ fn operate(caller: &Caller<'_>, word: Ptr<u32>, encoded: u32) -> Outcome<bool> {
 pub(super) fn set_tid_address(caller: &mut Caller<'_>, word: Ptr<u32>) -> Outcome {
     let thread = caller.thread();
     thread.exit_word = word.0;
-    Ok(thread.tid.0.into())
+    Ok(thread.tid.number.into())
 }
 
 pub(super) fn set_robust_list(caller: &mut Caller<'_>, head: Ptr<RobustListHead>, len: usize) -> Outcome {
@@ -133,7 +133,7 @@ pub(super) fn set_robust_list(caller: &mut Caller<'_>, head: Ptr<RobustListHead>
 
 pub(super) fn get_robust_list(
     caller: &mut Caller<'_>,
-    tid: crate::process::Pid,
+    tid: crate::pid::Pid,
     head: Ptr<u64>,
     len: Ptr<usize>,
 ) -> Outcome {

@@ -1,6 +1,6 @@
 //! The calls that read and write any kind of file.
 
-use super::arguments::{Argument, Flags, Ptr};
+use super::arguments::{Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller, measure, to_iovecs};
 use super::messages::{self, SendOptions};
 use super::signals;
@@ -46,7 +46,7 @@ impl Request {
             // preadv2(2): an offset of -1 means the file's own position.
             offset: (offset != -1).then(|| check_offset(offset)).transpose()?,
             // preadv2(2): an unknown flag gives `EOPNOTSUPP`, where other calls have `EINVAL`.
-            flags: Argument::decode(flags as u64).or(fail(Errno::OPNOTSUPP))?,
+            flags: Flags::check(flags).or(fail(Errno::OPNOTSUPP))?,
         })
     }
 
@@ -226,7 +226,7 @@ fn may_get_crash_reports(caller: &mut Caller<'_>, fd: Fd) -> Outcome<bool> {
         File::Regular(regular) => regular
             .path
             .rsplit_once('.')
-            .is_some_and(|(_, end)| end.parse() == Ok(caller.pid.0)),
+            .is_some_and(|(_, end)| end.parse() == Ok(caller.pid.number)),
         _ => false,
     })
 }

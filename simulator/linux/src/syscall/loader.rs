@@ -11,7 +11,7 @@ use crate::fs::{Node, spelling};
 use crate::host::End;
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, fail, unsupported};
-use crate::process::Pid;
+use crate::pid::Pid;
 use rustix::io::Errno;
 use squall_base::{names, plain};
 use squall_places::loader::{DESCRIPTOR, Loader};

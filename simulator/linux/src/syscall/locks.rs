@@ -8,6 +8,7 @@ use crate::fd::{File, OpenFile};
 use crate::fs::Found;
 use crate::fs::locks::{Lock, Owner};
 use crate::outcome::{Outcome, Restart, fail, require};
+use crate::pid::Namespace;
 use crate::thread::{State, Wait};
 use libc::{LOCK_EX, LOCK_NB, LOCK_SH, LOCK_UN};
 use rustix::io::Errno;
@@ -66,7 +67,12 @@ pub(super) fn lock_range(caller: &mut Caller<'_>, open: &OpenFile, command: i32,
             kind: libc::F_UNLCK as i16,
             ..request
         };
-        let answer = caller.files().locks.find_obstacle(&lock).map_or(unlocked, describe);
+        let namespace = caller.pid.namespace;
+        let answer = caller
+            .files()
+            .locks
+            .find_obstacle(&lock)
+            .map_or(unlocked, |it| describe(it, namespace));
         return caller.store(pointer, answer);
     } else if kind == libc::F_UNLCK {
         caller.files().locks.unlock(&lock);
@@ -103,7 +109,7 @@ fn find_range(caller: &mut Caller<'_>, open: &OpenFile, request: &Flock) -> Outc
     }
 }
 
-fn describe(lock: &Lock) -> Flock {
+fn describe(lock: &Lock, namespace: Namespace) -> Flock {
     let bytes = lock.bytes.clone().unwrap_or(0..u64::MAX);
     Flock {
         kind: if lock.is_exclusive {
@@ -119,7 +125,7 @@ fn describe(lock: &Lock) -> Flock {
         },
         // fcntl(2): a lock of an open file description belongs to no process, and shows -1.
         pid: match lock.owner {
-            Owner::Process(pid) => pid.0,
+            Owner::Process(pid) => namespace.show(pid),
             Owner::Description(_) => -1,
         },
         ..bytemuck::Zeroable::zeroed()

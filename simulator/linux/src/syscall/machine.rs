@@ -6,7 +6,7 @@ use super::process::{find_process, find_thread};
 use crate::abi::{RELEASE, Sysinfo, Timespec, VERSION};
 use crate::clock::Timeline;
 use crate::outcome::{Outcome, SyscallError, fail, require};
-use crate::process::Pid;
+use crate::pid::Pid;
 use libc::{SCHED_BATCH, SCHED_FIFO, SCHED_IDLE, SCHED_OTHER, SCHED_RR};
 use rustix::io::Errno;
 use std::time::Duration;
@@ -39,14 +39,7 @@ pub(super) fn getrandom(
 const FIELD_BYTES: usize = 65;
 
 pub(super) fn uname(caller: &mut Caller<'_>, result: Ptr<[[u8; FIELD_BYTES]; 6]>) -> Outcome {
-    let texts = [
-        "Linux",
-        &caller.identity().host_name,
-        RELEASE,
-        VERSION,
-        "x86_64",
-        "(none)",
-    ];
+    let texts = ["Linux", caller.host_name(), RELEASE, VERSION, "x86_64", "(none)"];
     let mut fields = [[0; FIELD_BYTES]; 6];
     for (field, text) in fields.iter_mut().zip(texts) {
         // Each field keeps its final zero, however long the host's name is.

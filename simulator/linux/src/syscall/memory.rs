@@ -295,7 +295,7 @@ pub(super) fn shmat(
 ) -> Outcome {
     let pid = caller.pid;
     let segment = find_segment(caller, id)?;
-    segment.last_user = pid;
+    segment.last_user = Some(pid);
     let file = std::rc::Rc::clone(&segment.file);
     let address = if flags.has(libc::SHM_RND) {
         address.0 - address.0 % PAGE_BYTES
@@ -332,6 +332,7 @@ pub(super) fn shmdt(caller: &mut Caller<'_>, address: Ptr<u8>) -> Outcome {
 }
 
 pub(super) fn shmctl(caller: &mut Caller<'_>, id: i32, command: i32, result: Ptr<ShmidDs>) -> Outcome {
+    let namespace = caller.pid.namespace;
     let attached = caller.vfs().count_attachments(id) as u64;
     let (user, group) = caller.processes().identify(caller.pid, caller.pid);
     let segment = find_segment(caller, id)?;
@@ -351,8 +352,8 @@ pub(super) fn shmctl(caller: &mut Caller<'_>, id: i32, command: i32, result: Ptr
                 creator_group: group,
                 mode: segment.file.mode.get() | if segment.is_removed { SHM_DEST } else { 0 },
                 size: segment.file.len.get(),
-                creator: segment.creator.0,
-                last_user: segment.last_user.0,
+                creator: namespace.show(segment.creator),
+                last_user: segment.last_user.map_or(0, |pid| namespace.show(pid)),
                 attached,
                 ..bytemuck::Zeroable::zeroed()
             };

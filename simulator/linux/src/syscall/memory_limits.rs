@@ -7,7 +7,8 @@
 use super::caller::Caller;
 use crate::abi::{PAGE_BYTES, Siginfo};
 use crate::outcome::{Outcome, lose_control};
-use crate::process::{Pid, Process};
+use crate::pid::Pid;
+use crate::process::Process;
 use rustix::process::{Resource, Rlimit, getrlimit, prlimit};
 
 /// Gives the real process the limits that the simulated one has.
@@ -42,7 +43,9 @@ pub(super) fn restore(caller: &mut Caller<'_>) -> Outcome<()> {
 pub(super) fn check_new_program(caller: &mut Caller<'_>) {
     if is_exceeded_by(caller, 0) {
         let leader = caller.process().leader;
-        caller.signal_thread(leader, Siginfo::new(libc::SIGSEGV, libc::SI_KERNEL, Pid(0)));
+        // Linux forces this signal even on process 1.
+        caller.process().is_unkillable = false;
+        caller.signal_thread(leader, Siginfo::new(libc::SIGSEGV, libc::SI_KERNEL, 0));
     }
 }
 

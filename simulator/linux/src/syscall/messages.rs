@@ -280,7 +280,7 @@ pub(super) fn put(
     };
     // send(2): a broken stream raises `SIGPIPE` too, unless `MSG_NOSIGNAL` is set.
     if matches!(result, Err(SyscallError::Failed(Errno::PIPE))) && is_stream && flags & libc::MSG_NOSIGNAL == 0 {
-        let info = Siginfo::new(libc::SIGPIPE, libc::SI_USER, caller.pid);
+        let info = Siginfo::new(libc::SIGPIPE, libc::SI_USER, caller.pid.number);
         caller.signal_thread(caller.id, info);
     }
     result

@@ -6,7 +6,8 @@ use super::memory_limits;
 use crate::abi::Rlimit;
 
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
-use crate::process::{Family, Pid};
+use crate::pid::Pid;
+use crate::process::Family;
 use crate::signal::SIGNALS;
 use crate::thread::ThreadId;
 use rustix::io::Errno;
@@ -23,8 +24,8 @@ pub(super) fn exit_group(caller: &mut Caller<'_>, code: i32) -> Outcome {
 
 /// Returns the thread with an ID, of which 0 is the caller's.
 pub(super) fn find_thread(caller: &Caller<'_>, tid: Pid) -> Outcome<ThreadId> {
-    require(tid.0 >= 0, Errno::INVAL)?;
-    let found = if tid.0 == 0 {
+    require(tid.number >= 0, Errno::INVAL)?;
+    let found = if tid.number == 0 {
         Some(caller.id)
     } else {
         caller.threads().find(tid)
@@ -45,35 +46,36 @@ fn find_family(caller: &Caller<'_>, pid: Pid) -> Outcome<Family> {
 }
 
 pub(super) fn getpid(caller: &mut Caller<'_>) -> Outcome {
-    Ok(caller.pid.0.into())
+    Ok(caller.pid.number.into())
 }
 
 pub(super) fn gettid(caller: &mut Caller<'_>) -> Outcome {
-    Ok(caller.thread().tid.0.into())
+    Ok(caller.thread().tid.number.into())
 }
 
 pub(super) fn getppid(caller: &mut Caller<'_>) -> Outcome {
-    Ok(caller.process().family.parent.0.into())
+    let parent = caller.process().family.parent;
+    Ok(caller.show_pid(parent).into())
 }
 
 pub(super) fn getpgrp(caller: &mut Caller<'_>) -> Outcome {
-    getpgid(caller, Pid(0))
+    getpgid(caller, caller.to_pid(0))
 }
 
 pub(super) fn getpgid(caller: &mut Caller<'_>, pid: Pid) -> Outcome {
-    Ok(find_family(caller, pid)?.group.0.into())
+    Ok(find_family(caller, pid)?.group.number.into())
 }
 
 pub(super) fn getsid(caller: &mut Caller<'_>, pid: Pid) -> Outcome {
-    Ok(find_family(caller, pid)?.session.0.into())
+    Ok(find_family(caller, pid)?.session.number.into())
 }
 
 pub(super) fn setpgid(caller: &mut Caller<'_>, pid: Pid, group: Pid) -> Outcome {
-    require(group.0 >= 0, Errno::INVAL)?;
+    require(group.number >= 0, Errno::INVAL)?;
     let family = find_family(caller, pid)?;
     // setpgid(2): 0 means the caller, and as a group the process's own ID.
-    let pid = if pid.0 == 0 { caller.pid } else { pid };
-    let group = if group.0 == 0 { pid } else { group };
+    let pid = if pid.number == 0 { caller.pid } else { pid };
+    let group = if group.number == 0 { pid } else { group };
     let session = caller.process().family.session;
     let processes = caller.processes();
     // setpgid(2): a process can move only itself or a child, within its session, and never the leader of a session.
@@ -105,7 +107,7 @@ pub(super) fn setsid(caller: &mut Caller<'_>) -> Outcome {
     let family = &mut caller.process().family;
     family.group = pid;
     family.session = pid;
-    Ok(pid.0.into())
+    Ok(pid.number.into())
 }
 
 /// `header` is the version of the call and a process. Each of `sets` is the effective, permitted and inheritable one.
@@ -117,7 +119,7 @@ pub(super) fn capget(caller: &mut Caller<'_>, header: Ptr<[u32; 2]>, sets: Ptr<[
         caller.store(header, [VERSIONS[2], pid])?;
         return require(sets.is_null(), Errno::INVAL).map(|()| 0);
     } else if !sets.is_null() {
-        find_process(caller, Pid(pid as i32))?;
+        find_process(caller, caller.to_pid(pid as i32))?;
         // capget(2): the first version has 32 capabilities, and the later ones 64, in two sets.
         for index in 0..if version == VERSIONS[0] { 1 } else { 2 } {
             caller.store(sets.at(index), [0; 3])?;
@@ -136,11 +138,11 @@ pub(super) fn capset(caller: &mut Caller<'_>, _header: Ptr<[u32; 2]>, sets: Ptr<
 }
 
 pub(super) fn getrlimit(caller: &mut Caller<'_>, resource: u32, limit: Ptr<Rlimit>) -> Outcome {
-    prlimit64(caller, Pid(0), resource, Ptr::NULL, limit)
+    prlimit64(caller, caller.to_pid(0), resource, Ptr::NULL, limit)
 }
 
 pub(super) fn setrlimit(caller: &mut Caller<'_>, resource: u32, limit: Ptr<Rlimit>) -> Outcome {
-    prlimit64(caller, Pid(0), resource, limit, Ptr::NULL)
+    prlimit64(caller, caller.to_pid(0), resource, limit, Ptr::NULL)
 }
 
 pub(super) fn prlimit64(

@@ -7,7 +7,7 @@ use crate::abi::{Sigaction, Siginfo, SignalfdSiginfo, Timespec};
 use crate::fd::File;
 use crate::fd::table::Fd;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, lose_control, require};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::signal::delivery::MASK_IN_CONTEXT;
 use crate::signal::{Disposition, SignalSet};
 use crate::thread::Wait;
@@ -138,40 +138,41 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     // The ID of a thread stands for its process.
     let one = find_process(caller, target).unwrap_or(target);
     let processes = caller.processes().list_families();
-    // kill(2): 0 is the caller's group, -1 is all processes but the caller, and a lower number is that group.
-    let meant = processes.filter(|(pid, family)| match target.0 {
+    let processes = processes.filter(|(pid, _)| pid.namespace == own.namespace);
+    // kill(2): 0 is the caller's group, -1 is all processes but the caller and process 1, and a lower number is that group.
+    let meant = processes.filter(|(pid, family)| match target.number {
         0 => family.group == own_group,
-        -1 => *pid != own,
-        ..0 => family.group.0 == target.0.saturating_neg(),
+        -1 => *pid != own && !pid.leads_container(),
+        ..0 => family.group.number == target.number.saturating_neg(),
         _ => *pid == one,
     });
     let meant: Vec<Pid> = meant.map(|(pid, _)| pid).collect();
-    // Init belongs to root.
+    // The node's init belongs to root.
     require(target != Pid::INIT, Errno::PERM)?;
     require(!meant.is_empty(), Errno::SRCH)?;
     // The signal 0 only asks whether there is such a process.
     for pid in meant.into_iter().filter(|_| signal != 0) {
-        if pid == own && target.0 <= 0 {
+        if pid == own && target.number <= 0 {
             caller.note_signal_to_own_group(signal);
         }
-        caller.signal_process(pid, Siginfo::new(signal, libc::SI_USER, own));
+        caller.signal_process(pid, caller.describe_signal(signal, libc::SI_USER));
     }
     Ok(0)
 }
 
 pub(super) fn tkill(caller: &mut Caller<'_>, tid: Pid, signal: Signal) -> Outcome {
-    require(tid.0 > 0, Errno::INVAL)?;
+    require(tid.number > 0, Errno::INVAL)?;
     let pid = find_process(caller, tid)?;
     tgkill(caller, pid, tid, signal)
 }
 
 pub(super) fn tgkill(caller: &mut Caller<'_>, pid: Pid, tid: Pid, Signal(signal): Signal) -> Outcome {
-    let info = Siginfo::new(signal, libc::SI_TKILL, caller.pid);
+    let info = caller.describe_signal(signal, libc::SI_TKILL);
     send_to_thread(caller, pid, tid, info)
 }
 
 fn send_to_thread(caller: &mut Caller<'_>, pid: Pid, tid: Pid, info: Siginfo) -> Outcome {
-    require(pid.0 > 0 && tid.0 > 0, Errno::INVAL)?;
+    require(pid.number > 0 && tid.number > 0, Errno::INVAL)?;
     let threads = caller.threads();
     // tgkill(2): the thread must be of that process.
     let Some(thread) = threads.find(tid).filter(|thread| threads[*thread].pid == pid) else {
@@ -194,7 +195,7 @@ pub(super) fn rt_sigqueueinfo(
         signal,
         ..caller.load(info)?
     };
-    require(pid.0 > 0, Errno::SRCH)?;
+    require(pid.number > 0, Errno::SRCH)?;
     let pid = find_process(caller, pid)?;
     require(!caller.processes()[pid].pending.is_full(), Errno::AGAIN)?;
     if signal != 0 {

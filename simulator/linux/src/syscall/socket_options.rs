@@ -75,7 +75,7 @@ pub(super) fn getsockopt(
             };
             // Without a peer, Linux gives the process 0 and the user -1.
             let (user, group) = peer.map_or((u32::MAX, u32::MAX), |pid| caller.processes().identify(pid, caller.pid));
-            let pid = peer.map_or(0, |pid| pid.0);
+            let pid = peer.map_or(0, |pid| caller.show_pid(pid));
             bytemuck::bytes_of(&Ucred { pid, user, group }).to_vec()
         }
         ((SOL_SOCKET, libc::SO_PROTOCOL), Protocol::Netlink(netlink)) => number(netlink.protocol),

@@ -83,7 +83,7 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
         (AF_INET | AF_INET6, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp(Udp::default()),
         (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET, 0 | AF_UNIX) => Protocol::Unix(Unix::new(kind)),
         (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
-            Protocol::Netlink(Netlink::new(caller.pid.0 as u32, protocol))
+            Protocol::Netlink(Netlink::new(caller.pid.number as u32, protocol))
         }
         // raw(7), packet(7): these need a privilege, so programs expect `EPERM`.
         (AF_INET | AF_INET6, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {

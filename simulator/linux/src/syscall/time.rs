@@ -9,7 +9,7 @@ use super::process::{find_process, find_thread};
 use crate::abi::{Rusage, Timespec, Timeval, Tms};
 use crate::clock::Timeline;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, refuse};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::{ThreadId, Wait};
 use bytemuck::Zeroable;
 use rustix::io::Errno;
@@ -42,7 +42,9 @@ pub(super) fn find_clock(caller: &Caller<'_>, id: i32) -> Outcome<ClockId> {
         libc::CLOCK_PROCESS_CPUTIME_ID => ClockId::CpuOfProcess(caller.pid),
         libc::CLOCK_THREAD_CPUTIME_ID => ClockId::CpuOfThread(caller.id),
         // A negative number has an ID in its upper bits, inverted, and says in the third whether that is a thread's.
-        ..0 if id & 4 == 0 => ClockId::CpuOfProcess(find_process(caller, Pid(!(id >> 3))).or(fail(Errno::INVAL))?),
+        ..0 if id & 4 == 0 => {
+            ClockId::CpuOfProcess(find_process(caller, caller.to_pid(!(id >> 3))).or(fail(Errno::INVAL))?)
+        }
         ..0 => ClockId::CpuOfThread(find_by_low_bits(caller, !(id >> 3))?),
         _ => return fail(Errno::INVAL),
     })
@@ -51,9 +53,9 @@ pub(super) fn find_clock(caller: &Caller<'_>, id: i32) -> Outcome<ClockId> {
 /// The number of a clock has room for only 28 bits of a thread's ID.
 fn find_by_low_bits(caller: &Caller<'_>, bits: i32) -> Outcome<ThreadId> {
     let mut threads = caller.threads().list_of(caller.pid);
-    match threads.find(|(_, thread)| (thread.tid.0 ^ bits) & 0x0fff_ffff == 0) {
+    match threads.find(|(_, thread)| (thread.tid.number ^ bits) & 0x0fff_ffff == 0) {
         Some((id, _)) => Ok(id),
-        None => find_thread(caller, Pid(bits)).or(fail(Errno::INVAL)),
+        None => find_thread(caller, caller.to_pid(bits)).or(fail(Errno::INVAL)),
     }
 }
 

@@ -8,7 +8,6 @@ use crate::clock::{Clock, Timeline};
 use crate::fd::File;
 use crate::fd::table::Fd;
 use crate::outcome::{Outcome, fail, require};
-use crate::process::Pid;
 use crate::signal::SIGNALS;
 use crate::timer::{SignalTimer, Timer, Timerfd, Timers};
 use bytemuck::Zeroable;
@@ -31,7 +30,7 @@ fn set_itimer(caller: &mut Caller<'_>, which: i32, value: Duration, interval: Du
         timer,
         signal: Some(Siginfo {
             user: 0,
-            ..Siginfo::new(libc::SIGALRM, libc::SI_KERNEL, Pid(0))
+            ..Siginfo::new(libc::SIGALRM, libc::SI_KERNEL, 0)
         }),
         thread: None,
         overrun: 0,
@@ -100,7 +99,9 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
         libc::SIGEV_NONE | libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => None,
         // timer_create(2): the thread must be of the caller's process.
         libc::SIGEV_THREAD_ID
-            if let Some(id) = threads.find(Pid(event.thread)).filter(|id| threads[*id].pid == pid) =>
+            if let Some(id) = threads
+                .find(caller.to_pid(event.thread))
+                .filter(|id| threads[*id].pid == pid) =>
         {
             Some(id)
         }
@@ -110,7 +111,7 @@ pub(super) fn timer_create(caller: &mut Caller<'_>, clock: i32, event: Ptr<Sigev
     require(!sends || (1..=SIGNALS).contains(&event.signal), Errno::INVAL)?;
     let info = Siginfo {
         value: event.value,
-        ..Siginfo::new(event.signal, libc::SI_TIMER, Pid(id))
+        ..Siginfo::new(event.signal, libc::SI_TIMER, id)
     };
     caller.store(result, id)?;
     let timer = SignalTimer {

@@ -5,7 +5,8 @@ use super::caller::Caller;
 use super::time::to_rusage;
 use crate::abi::{Rusage, Siginfo};
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
-use crate::process::{Family, Pid};
+use crate::pid::Pid;
+use crate::process::Family;
 use crate::signal::CONTINUED;
 use crate::thread::Wait;
 use libc::{WCONTINUED, WEXITED, WNOHANG, WNOWAIT, WSTOPPED};
@@ -24,6 +25,7 @@ enum Children {
 /// What has happened to a child.
 struct Change {
     pid: Pid,
+    user: u32,
     status: i32,
     cpu_time: Duration,
 }
@@ -36,16 +38,16 @@ pub(super) fn wait4(
     usage: Ptr<Rusage>,
 ) -> Outcome {
     // wait(2): -1 is any child, 0 is the caller's group, and a lower number is that group.
-    let children = match pid.0 {
+    let children = match pid.number {
         -1 => Children::All,
         0 => Children::OfGroup(caller.process().family.group),
-        ..0 => Children::OfGroup(Pid(pid.0.saturating_neg())),
+        ..0 => Children::OfGroup(caller.to_pid(pid.number.saturating_neg())),
         _ => Children::One(pid),
     };
     let change = find_change(caller, children, options.0 | WEXITED)?;
     caller.store_unless_null(status, change.status)?;
     caller.store_unless_null(usage, to_rusage(change.cpu_time))?;
-    Ok(change.pid.0.into())
+    Ok(change.pid.number.into())
 }
 
 pub(super) fn waitid(
@@ -60,8 +62,8 @@ pub(super) fn waitid(
     require(options.has(WEXITED | WSTOPPED | WCONTINUED), Errno::INVAL)?;
     let children = match kind {
         libc::P_ALL => Children::All,
-        libc::P_PID if id.0 > 0 => Children::One(id),
-        libc::P_PGID if id.0 == 0 => Children::OfGroup(caller.process().family.group),
+        libc::P_PID if id.number > 0 => Children::One(id),
+        libc::P_PGID if id.number == 0 => Children::OfGroup(caller.process().family.group),
         libc::P_PGID => Children::OfGroup(id),
         libc::P_PIDFD => return unsupported(Errno::INVAL, super::table::NO_PIDFD),
         _ => return fail(Errno::INVAL),
@@ -69,7 +71,7 @@ pub(super) fn waitid(
     // If nothing has happened, the program tells that by the zeros.
     caller.store_unless_null(info, bytemuck::Zeroable::zeroed())?;
     let change = find_change(caller, children, options.0)?;
-    caller.store_unless_null(info, Siginfo::of_child(change.pid, change.status))?;
+    caller.store_unless_null(info, Siginfo::of_child(change.pid, change.user, change.status))?;
     caller.store_unless_null(usage, to_rusage(change.cpu_time))
 }
 
@@ -97,6 +99,7 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
         let zombie = &processes.zombies[place];
         let change = Change {
             pid: zombie.pid,
+            user: zombie.user,
             status: zombie.status,
             cpu_time: zombie.cpu_time,
         };
@@ -116,6 +119,7 @@ fn find_change(caller: &mut Caller<'_>, children: Children, options: i32) -> Out
             child.unreported.take_if(|_| !has(WNOWAIT));
             return Ok(Change {
                 pid: child.pid,
+                user: child.credentials.user.real,
                 status,
                 cpu_time: child.cpu_time,
             });

@@ -20,7 +20,7 @@ pub(crate) mod unix;
 use super::{Changes, OpenFile, Wakers};
 use crate::copy::Copier;
 use crate::outcome::to_errno;
-use crate::process::Pid;
+use crate::pid::Pid;
 use address::Address;
 use netlink::Netlink;
 use options::Options;

@@ -5,7 +5,7 @@ use super::address::Address;
 use crate::copy::Copier;
 use crate::fd::{Changes, ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
 use crate::outcome::{Outcome, fail, require};
-use crate::process::Pid;
+use crate::pid::Pid;
 use rustix::io::Errno;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};

@@ -26,7 +26,7 @@ use super::{Folder, Found, Node};
 use crate::job::Channel;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail, unsupported};
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::thread::ThreadId;
 use rustix::io::Errno;
 use squall_fs::normalize;
@@ -76,22 +76,23 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
         ["dev", name] if let Some((_, device)) = Device::NAMES.iter().find(|(known, _)| *known == name) => {
             Node::Device(*device)
         }
-        ["proc", "self"] if !follows => Node::Link(own.0.to_string()),
+        ["proc", "self"] if !follows => Node::Link(own.number.to_string()),
         ["proc", "self", ref rest @ ..] => return process::find(kernel, thread, own, rest, follows),
         ["proc", "thread-self", ref rest @ ..] => {
-            let tid = kernel.threads[thread].tid.0.to_string();
+            let tid = kernel.threads[thread].tid.number.to_string();
             if rest.is_empty() && !follows {
-                Node::Link(format!("{}/task/{tid}", own.0))
+                Node::Link(format!("{}/task/{tid}", own.number))
             } else {
                 return process::find(kernel, thread, own, &[&["task", &tid], rest].concat(), follows);
             }
         }
-        ["proc", pid, ref rest @ ..] if let Some(pid) = find_process(kernel, pid) => {
+        ["proc", pid, ref rest @ ..] if let Some(pid) = find_process(kernel, own, pid) => {
             return process::find(kernel, thread, pid, rest, follows);
         }
         // Without these, the time zone is UTC and the resolver has its defaults.
         ["etc", "localtime" | "timezone" | "host.conf" | "gai.conf"] => return Some(fail(Errno::NOENT)),
-        ["etc", name] => make_text(etc::describe(kernel, name)?),
+        ["etc", name] => make_text(etc::describe(kernel, own, name)?),
+        ["proc", "sys", "kernel", "hostname"] => make_text(etc::describe(kernel, own, "hostname")?),
         ["proc" | "sys" | "dev", ..] => return Some(find_of_machine(kernel, path)),
         _ => return None,
     };
@@ -99,8 +100,9 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
     Some(Ok(Found { node, path }))
 }
 
-fn find_process(kernel: &Kernel, name: &str) -> Option<Pid> {
-    Some(kernel.processes.find(Pid(name.parse().ok()?))?.pid)
+/// Finds the process that `own` knows by a name in `/proc`.
+fn find_process(kernel: &Kernel, own: Pid, name: &str) -> Option<Pid> {
+    Some(kernel.processes.find(own.namespace.pid(name.parse().ok()?))?.pid)
 }
 
 /// Finds a file or a folder that is the same for all processes.
@@ -150,17 +152,24 @@ fn make_text(text: impl Into<Vec<u8>>) -> Node {
 }
 
 /// Returns the names in one of these folders.
-pub(super) fn list(kernel: &Kernel, folder: &str) -> Vec<Name> {
+pub(super) fn list(kernel: &Kernel, thread: ThreadId, folder: &str) -> Vec<Name> {
+    let own = kernel.threads[thread].pid;
+    let pids = kernel.processes.list().map(|it| it.pid);
     match normalize(folder)[..] {
         ["dev"] => with_kind(Device::NAMES.map(|(name, _)| name), libc::DT_CHR),
         ["dev", "shm"] => with_kind(kernel.files.memory.list(), libc::DT_REG),
         ["proc"] => [
-            with_kind(kernel.processes.list().map(|it| it.pid.0), libc::DT_DIR),
+            with_kind(
+                pids.filter(|it| it.namespace == own.namespace).map(|it| it.number),
+                libc::DT_DIR,
+            ),
             with_kind(["self", "thread-self"], libc::DT_LNK),
             list_of_machine(kernel, folder),
         ]
         .concat(),
-        ["proc", pid, ref rest @ ..] if let Some(pid) = find_process(kernel, pid) => process::list(kernel, pid, rest),
+        ["proc", pid, ref rest @ ..] if let Some(pid) = find_process(kernel, own, pid) => {
+            process::list(kernel, pid, rest)
+        }
         ["proc" | "sys", ..] => list_of_machine(kernel, folder),
         _ => Vec::new(),
     }

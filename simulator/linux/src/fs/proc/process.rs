@@ -12,7 +12,8 @@ use crate::fs::regular::Content;
 use crate::fs::{Folder, Found, Node};
 use crate::kernel::Kernel;
 use crate::outcome::Outcome;
-use crate::process::{Pid, Process};
+use crate::pid::Pid;
+use crate::process::Process;
 use crate::signal::SIGNALS;
 use crate::thread::{Thread, ThreadId};
 
@@ -54,10 +55,10 @@ pub(super) fn find(
     follows: bool,
 ) -> Option<Outcome<Found>> {
     let process = &kernel.processes[pid];
-    let path = [&["/proc", &pid.0.to_string()], names].concat().join("/");
+    let path = [&["/proc", &pid.number.to_string()], names].concat().join("/");
     // A thread's own folder has the same files as that of its process, with its own name.
     let (shown, names) = match names {
-        ["task", tid, rest @ ..] => (kernel.threads.find(Pid(tid.parse().ok()?))?, rest),
+        ["task", tid, rest @ ..] => (kernel.threads.find(pid.namespace.pid(tid.parse().ok()?))?, rest),
         _ => (process.leader, names),
     };
     let node = match names {
@@ -109,7 +110,7 @@ pub(super) fn list(kernel: &Kernel, pid: Pid, names: &[&str]) -> Vec<Name> {
         .concat(),
         ["fd"] => with_kind(descriptors, libc::DT_LNK),
         ["fdinfo"] => with_kind(descriptors, libc::DT_REG),
-        ["task"] => with_kind(kernel.threads.list_of(pid).map(|(_, it)| it.tid.0), libc::DT_DIR),
+        ["task"] => with_kind(kernel.threads.list_of(pid).map(|(_, it)| it.tid.number), libc::DT_DIR),
         ["task", _, rest @ ..] => {
             let mut names = list(kernel, pid, rest);
             names.retain(|(name, _)| name != "task");
@@ -256,7 +257,7 @@ fn format_usage(resident: u64) -> String {
 /// See proc_pid_stat(5).
 fn format_stat(kernel: &Kernel, process: &Process, thread: &Thread) -> String {
     let family = process.family;
-    let ids = [family.parent, family.group, family.session].map(|id| id.0.to_string());
+    let ids = [family.parent, family.group, family.session].map(|id| process.pid.namespace.show(id).to_string());
     let state = if process.is_stopped { 'T' } else { 'S' };
     let ticks = process.cpu_time.as_millis() / 10;
     let threads = kernel.threads.list_of(process.pid).count();
@@ -266,7 +267,7 @@ fn format_stat(kernel: &Kernel, process: &Process, thread: &Thread) -> String {
     let rest = " 0".repeat(27);
     format!(
         "{} ({}) {state} {} 0 -1 0 0 0 0 0 {ticks} 0 0 0 {priority} {threads} 0 {started} {memory}{rest}\n",
-        thread.tid.0,
+        thread.tid.number,
         thread.name,
         ids.join(" ")
     )
@@ -299,10 +300,10 @@ fn format_status(kernel: &Kernel, process: &Process, thread: &Thread) -> String 
          Uid:\t{users}\nGid:\t{groups}\nFDSize:\t{}\nGroups:\t{others} \nNSpid:\t{tid}\n",
         thread.name,
         process.umask,
-        process.pid.0,
-        process.family.parent.0,
+        process.pid.number,
+        process.pid.namespace.show(process.family.parent),
         (highest + 1).next_power_of_two().max(64),
-        tid = thread.tid.0,
+        tid = thread.tid.number,
     );
     for name in ["VmPeak", "VmSize", "VmHWM", "VmRSS", "RssAnon", "VmData"] {
         text += &format!("{name}:\t{RESIDENT_KIBIBYTES} kB\n");

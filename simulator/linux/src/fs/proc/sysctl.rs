@@ -40,10 +40,8 @@ pub(super) const FILES: Table = &[
     ("kernel/core_pattern", Fixed("core\n")),
     ("kernel/core_uses_pid", Number(0)),
     ("kernel/domainname", Fixed("(none)\n")),
-    (
-        "kernel/hostname",
-        Made(|kernel| format!("{}\n", kernel.identity.host_name)),
-    ),
+    // Its text depends on who asks, so this entry only lists it.
+    ("kernel/hostname", Fixed("")),
     ("kernel/ngroups_max", Number(65_536)),
     ("kernel/numa_balancing", Number(0)),
     ("kernel/osrelease", Made(|_| format!("{RELEASE}\n"))),

@@ -49,7 +49,8 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
         ),
     };
     if let Some((tid, shown)) = shown {
-        let fields = json!({ "pid": caller.pid.0, "tid": tid.0, "call": shown, "result": show_outcome(&outcome) });
+        let fields =
+            json!({ "pid": caller.pid.number, "tid": tid.number, "call": shown, "result": show_outcome(&outcome) });
         caller.host.trace("syscall", &|| fields.clone());
     }
     caller.note_setbacks(&outcome);

@@ -16,7 +16,9 @@ impl Caller<'_> {
     /// Adds a ready thread with the caller's name: one of the caller's process, or else the first of a new process.
     pub(crate) fn add_thread(&mut self, tracee: Tracee, is_sibling: bool) -> ThreadId {
         let name = self.thread().name.clone();
-        self.kernel.threads.add(tracee, is_sibling.then_some(self.pid), name)
+        self.kernel
+            .threads
+            .add(tracee, self.pid.namespace, is_sibling.then_some(self.pid), name)
     }
 
     pub(crate) fn add_process(&mut self, child: Process) {

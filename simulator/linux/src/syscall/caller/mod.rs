@@ -20,7 +20,8 @@ use crate::gaps::Occasion;
 use crate::host::{Contact, Destination, Host, disturb};
 use crate::kernel::{Identity, Kernel};
 use crate::outcome::{Effect, Outcome, decode_answer, fail, lose_control, require};
-use crate::process::{Pid, Process, Processes};
+use crate::pid::Pid;
+use crate::process::{Process, Processes};
 use crate::scheduler::Threads;
 use crate::thread::{Thread, ThreadId};
 use crate::timer::Timers;
@@ -64,6 +65,20 @@ impl Caller<'_> {
 
     pub(crate) fn processes_mut(&mut self) -> &mut Processes {
         &mut self.kernel.processes
+    }
+
+    /// Returns the ID that the caller means by a number.
+    pub(crate) fn to_pid(&self, number: i32) -> Pid {
+        self.pid.namespace.pid(number)
+    }
+
+    /// Returns the number by which the caller knows an ID, or 0 if it cannot see that one.
+    pub(crate) fn show_pid(&self, pid: Pid) -> i32 {
+        self.pid.namespace.show(pid)
+    }
+
+    pub(crate) fn host_name(&self) -> &str {
+        self.kernel.find_host_name(self.pid)
     }
 
     pub(crate) fn timers(&mut self) -> &mut Timers {

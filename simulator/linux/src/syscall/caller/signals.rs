@@ -2,17 +2,40 @@
 
 use super::Caller;
 use crate::abi::Siginfo;
-use crate::process::Pid;
+use crate::pid::Pid;
 use crate::signal::SignalSet;
 use crate::thread::ThreadId;
 
 impl Caller<'_> {
     pub(crate) fn signal_process(&mut self, pid: Pid, info: Siginfo) {
-        self.kernel.signal_process(pid, info);
+        if !self.is_dropped(pid, &info) {
+            self.kernel.signal_process(pid, info);
+        }
     }
 
     pub(crate) fn signal_thread(&mut self, id: ThreadId, info: Siginfo) {
-        self.kernel.signal_thread(id, info);
+        if !self.is_dropped(self.kernel.threads[id].pid, &info) {
+            self.kernel.signal_thread(id, info);
+        }
+    }
+
+    /// pid_namespaces(7): `SIGKILL` and `SIGSTOP` reach process 1 only from outside, and no caller is there.
+    fn is_dropped(&mut self, receiver: Pid, info: &Siginfo) -> bool {
+        if !self.kernel.processes.find(receiver).is_some_and(|it| it.is_unkillable) {
+            return false;
+        }
+        if receiver == self.pid {
+            self.kernel.note_own_signal_of_init(self.id, info.signal);
+        }
+        SignalSet::UNBLOCKABLE.has(info.signal)
+    }
+
+    /// Returns what the receiver learns of a signal that the caller sends.
+    pub(crate) fn describe_signal(&self, signal: i32, code: i32) -> Siginfo {
+        Siginfo {
+            user: self.kernel.processes[self.pid].credentials.user.real,
+            ..Siginfo::new(signal, code, self.pid.number)
+        }
     }
 
     /// Notes that the caller gets a signal only because it is in the group to which it sends. That is no crash.
