@@ -240,7 +240,7 @@ impl Machine {
 
     /// Sends `SIGTERM` to a running job.
     pub(crate) fn terminate(&mut self, id: JobId) {
-        self.kernel.terminate_job(id);
+        self.kernel.terminate_job(id, 15);
         self.jobs.get_mut(&id).expect("the job runs").is_stopping = true;
     }
 

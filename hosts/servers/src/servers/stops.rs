@@ -184,7 +184,9 @@ impl Servers {
             StopSignal::Term => "SIGTERM",
             StopSignal::Kill => "SIGKILL",
         };
-        self.machine.kernel.signal_child(*id, *signal);
+        self.machine
+            .kernel
+            .signal_child(*id, if *signal == StopSignal::Term { 15 } else { 9 });
         let restart = context.true_time().map(|at| Restart {
             at,
             node: self.moment.node,
