@@ -21,7 +21,7 @@ use crate::exposure::Domain::{Clock, Disk, Network, Process};
 use crate::exposure::FaultClass;
 use crate::id::{Endpoint, NodeId};
 use crate::network::{CutId, Impairment, NetworkConfig};
-use crate::supervisor::{Stop, ThreadHold};
+use crate::supervisor::{Stop, StopSignal, ThreadHold};
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 use stamp::{stamp_held, stamp_impairment, stamp_network, stamp_sides};
@@ -697,7 +697,11 @@ impl FaultAction {
             Self::Stop(stop) => {
                 stamp.option_u64(stop.process.map(u64::from));
                 stamp.bool(stop.is_of_child);
-                stamp.u8(stop.signal as u8);
+                stamp.u8(match stop.signal {
+                    StopSignal::Term => 0,
+                    StopSignal::Kill => 1,
+                    StopSignal::Other(number) => 1 + number,
+                });
                 stamp.option_u64(stop.restart_after.map(Duration::as_nanos));
             }
             Self::CrashAtDisk {

@@ -3,7 +3,11 @@
 //! Such a node has a [`Supervisor`], which stops, pauses and restarts its processes while its kernel goes on. The world
 //! only chooses the node, gives the supervisor an [`Order`], and fires the node's timer so that it is carried out.
 
-use crate::fault::Target;
+mod signal;
+
+pub use signal::{StopSignal, UnknownSignal};
+
+use crate::fault::{Description, Target};
 use crate::id::NodeId;
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
@@ -29,6 +33,14 @@ pub trait Supervisor {
         false
     }
 
+    /// Returns the signal with which an order would begin, if all its victims get the same.
+    fn find_signal(&self, _order: &Order) -> Option<StopSignal> {
+        None
+    }
+
+    /// Learns of a fault that hits the whole node or its links, and so is no order.
+    fn note_fault(&self, _fault: &'static Description) {}
+
     /// Takes an order, which is carried out in the node's next event.
     fn take(&self, order: Order);
 }
@@ -38,7 +50,7 @@ pub trait Supervisor {
 pub enum Order {
     /// Stop processes. The target has been resolved to this node.
     Stop(Stop),
-    /// Stop the processes that have two commands with `SIGTERM`, and start them with that of this version.
+    /// Stop the processes that have two commands with their stop signals, and start them with that of this version.
     Upgrade {
         /// As [`Context::version`](crate::Context::version).
         version: u32,
@@ -57,23 +69,12 @@ pub enum Order {
     Resume,
 }
 
-/// The signal with which a [`Stop`] begins.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum StopSignal {
-    /// The process may shut down, as in a deploy.
-    #[default]
-    Term,
-    /// The process ends at once.
-    Kill,
-}
-
 /// How a process has ended, from the gentlest way to the harshest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shutdown {
-    /// It has ended by itself, after `SIGTERM` or with the exit code 0.
+    /// It has ended by itself, after its stop signal or with the exit code 0.
     Gentle,
-    /// It has had `SIGTERM` and its whole grace period, and was then killed.
+    /// It has had its stop signal and its whole grace period, and was then killed.
     Overdue,
     /// It has had no chance to save anything. What it had written is still in the page cache.
     Kill,
@@ -109,6 +110,9 @@ pub struct Stop {
     /// The first signal.
     #[serde(default)]
     pub signal: StopSignal,
+    /// Whether the signal waits a little for the process to read a request, which it must then still answer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_request: bool,
     /// The time from the end of a process to its start. With `None`, it stays down until its node is restarted.
     #[serde(default)]
     pub restart_after: Option<Duration>,
@@ -122,6 +126,7 @@ impl Stop {
             process: None,
             is_of_child: false,
             signal,
+            awaits_request: false,
             restart_after,
         }
     }

@@ -40,7 +40,7 @@ impl Excuse {
         match self {
             Self::DiskError => "stopped or panicked after a disk error",
             Self::LostChild => "stopped or panicked after a fault killed its child",
-            Self::SlowShutdown => "did not end after SIGTERM, and was killed",
+            Self::SlowShutdown => "did not end after its stop signal, and was killed",
             Self::BrokenConnection => "lost a thread or a child to a broken connection or pipe",
             Self::FailedConnection => "ended at a failed connection",
             Self::MissingTool => "had a child that missed a module or a program",
@@ -75,6 +75,16 @@ impl Incidents {
     /// Counts a fault that the host has carried out.
     pub fn inject(&mut self, fault: &str) {
         Counter::Injected.add(&mut self.0, fault, 1);
+    }
+
+    /// Counts a fault that has hit the process `service`.
+    pub fn hit(&mut self, service: &str, fault: &str) {
+        Counter::ServiceHit.add(&mut self.0, &format!("{service} {fault}"), 1);
+    }
+
+    /// Counts the requests that `name` has left unanswered at its stop signal.
+    pub fn drop_requests(&mut self, name: &str, count: u64) {
+        Counter::Dropped.add(&mut self.0, name, count);
     }
 
     /// Counts a failure if it is among the `known` ones, and returns whether it is.

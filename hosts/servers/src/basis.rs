@@ -5,12 +5,12 @@ use crate::file::{File, Phase};
 use simulator::{Exposure, FaultClass};
 use squall_run::run::activity::{Activity, Basis, Counter};
 use squall_scenario::scenario::Scenario;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// With fewer operations of a kind, a run says nothing about how they fare.
 const OPERATIONS_MIN: u64 = 4;
 /// These are the noise of any network, disk or clock. A test that has met only them has met no fault.
-const NOISE: [FaultClass; 7] = [
+pub(crate) const NOISE: [FaultClass; 7] = [
     FaultClass::ClockDrift,
     FaultClass::ClockOffset,
     FaultClass::DelayTail,
@@ -40,6 +40,8 @@ pub(crate) struct Coverage {
     /// The patterns of roles that have matched, each as its process and its key, and those of situations.
     pub roles: BTreeSet<(&'static str, &'static str)>,
     pub situations: BTreeSet<&'static str>,
+    /// The processes that have had their stop signal, each with whether it has then had a request to answer.
+    pub drains: BTreeMap<&'static str, bool>,
 }
 
 /// Returns whether a fault has struck in a run.
@@ -65,6 +67,11 @@ impl Coverage {
                 &format!("the test {name}"),
                 self.tests_with_verdict.contains(name),
             );
+        }
+        for process in file.processes.iter().filter(|it| it.drains) {
+            if let Some(has_met_request) = self.drains.get(process.name.as_str()) {
+                Basis::Drain.count(counts, &process.name, *has_met_request);
+            }
         }
         self.count_patterns(file, scenario, counts);
         if faults.is_zero() && Counter::Injected.list(counts).all(|(_, count)| count == 0) {

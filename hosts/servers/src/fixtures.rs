@@ -5,7 +5,7 @@ use simulator::internal::call::CallEffect;
 use simulator::{Domain, NodeId};
 use squall_base::plain;
 use squall_scenario::mixing::list_added;
-use squall_scenario::scenario::{FaultKind, Scenario, Target};
+use squall_scenario::scenario::{FaultKind, Rolled, Scenario, Target};
 
 /// A scenario that `is_builtin` calls a lone server `n0`, and does not mean the fixture beside that server.
 pub(crate) fn check(file: &File, scenario: &Scenario, is_builtin: bool) -> Result<(), String> {
@@ -35,6 +35,14 @@ fn find_by_name<'a>(file: &'a File, kind: &FaultKind) -> Option<&'a Process> {
     use CallEffect as E;
     let name = match *kind {
         FaultKind::Stop { target, .. } => target.process,
+        FaultKind::RollingRestart {
+            rolled: Rolled::Process(name),
+            ..
+        }
+        | FaultKind::Upgrade {
+            rolled: Rolled::Process(name),
+            ..
+        } => Some(name),
         FaultKind::Call { from, to, effect, .. } => match effect? {
             E::KillCallee | E::KillCalleeAfterReply => to,
             effect if harms_caller(effect) => from,
@@ -75,7 +83,7 @@ fn find_by_node<'a>(file: &'a File, kind: &FaultKind) -> Option<&'a Process> {
     };
     let nodes: Vec<NodeId> = match kind.target().or_else(|| kind.victims())? {
         Target::Node(node) => vec![NodeId(node as u16)],
-        Target::Group(group) => group.nodes().collect(),
+        Target::Group(nodes) | Target::Process { nodes, .. } => nodes.nodes().collect(),
         _ => return None,
     };
     nodes.into_iter().find_map(|node| {

@@ -18,6 +18,7 @@
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
 //! | `calls` | the calls that programs make, and the faults that strike them |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
+//! | `drains` | the requests that servers have read and not answered |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
@@ -46,6 +47,7 @@ cfg_select! {
         mod contacts;
         mod dependencies;
         mod disk;
+        mod drains;
         mod driven;
         mod dump;
         mod endings;

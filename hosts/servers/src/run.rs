@@ -13,8 +13,9 @@ use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
 use crate::{loops, secrets, shown, verdict};
-use simulator::internal::supervisor::{Order, Restart};
-use simulator::{Endpoint, Exposure, Topic};
+use simulator::internal::fault;
+use simulator::internal::supervisor::{Order, Restart, StopSignal};
+use simulator::{Domain, Endpoint, Exposure, FaultClass, Topic};
 use squall_fs::{FileError, Volume};
 use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};
 use squall_hosting::network::Network;
@@ -229,6 +230,9 @@ impl HostedCluster for Run {
         self.backlogs[node.index()].take();
         self.setup.record().order.note_crash(node);
         if let Some(servers) = self.nodes[node.index()].take() {
+            for (_, process) in self.setup.file.list_processes(node) {
+                self.setup.count_hit(process, "crash");
+            }
             servers.machine.note_code_files();
             self.network().crash(node, servers.machine.kernel.sockets());
             self.network().forget_absent_clients(node, self.clients.len());
@@ -256,6 +260,22 @@ impl HostedCluster for Run {
 
     fn has_fixture(&self, node: NodeId) -> bool {
         self.setup.file.find_fixture(node).is_some()
+    }
+
+    fn find_signal(&self, node: NodeId, order: &Order) -> Option<StopSignal> {
+        self.nodes[node.index()].borrow().as_ref()?.find_signal(order)
+    }
+
+    fn note_fault(&self, node: NodeId, fault: &'static fault::Description) {
+        // A crash is counted once it happens, which may be never. Every clock drifts a little.
+        if fault.is_end || fault.takes_node_down || fault.evidence.contains(&FaultClass::ClockDrift) {
+            return;
+        }
+        for (_, process) in self.setup.file.list_processes(node) {
+            if fault.domain == Domain::Network || !process.is_fixture {
+                self.setup.count_hit(process, fault.name);
+            }
+        }
     }
 
     fn list_restarts(&self) -> Vec<Restart> {

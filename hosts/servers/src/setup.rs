@@ -1,7 +1,7 @@
 //! What the machines of one run share.
 
 use crate::calls::{Calls, Surroundings};
-use crate::file::{File, Names};
+use crate::file::{File, Names, Process};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
 use simulator::internal::supervisor::Restart;
@@ -113,13 +113,13 @@ impl Setup {
     }
 
     pub(crate) fn names_on(&self, machine: Endpoint) -> Names<'_> {
-        let index = match machine {
-            Endpoint::Node(node) => node.0,
-            Endpoint::Client(client) => client.0,
+        let number = match machine {
+            Endpoint::Node(node) => self.file.find_number(node),
+            Endpoint::Client(client) => client.0 + 1,
         };
         Names {
             node: machine.to_string(),
-            number: index + 1,
+            number,
             address: to_ip(machine).to_string(),
             here: &self.file.seen_here,
             choices: &self.choices,
@@ -133,6 +133,13 @@ impl Setup {
         match context.true_time() {
             Some(_) => context.digest_outcome(&line),
             None => self.record().outcomes_of_boot += &line,
+        }
+    }
+
+    /// Counts a fault that has hit a process.
+    pub(crate) fn count_hit(&self, process: &Process, fault: &str) {
+        if self.file.has_several_services() {
+            self.record().incidents.hit(&process.name, fault);
         }
     }
 

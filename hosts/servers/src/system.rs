@@ -127,6 +127,7 @@ fn list_processes(file: &'static File) -> Vec<HostedProcess> {
         nodes: &process.nodes,
         is_dependency: process.is_dependency,
         is_fixture: process.is_fixture,
+        drains: process.drains,
         has_upgrade: process.upgrade.is_some(),
         situations: Vec::from_iter(process.situations.iter().map(|situation| situation.name)).leak(),
     };
@@ -195,13 +196,13 @@ the usual causes:
     fn recovery_time(&self, scenario: &Scenario) -> Duration {
         let wait = workload::Settings::read(scenario).map_or(Duration::ZERO, |settings| settings.wait());
         let of_clients = CATCH_UP.max(network::catch_up(scenario)) + wait;
-        // The tests and a loop of restarts have deadlines of their own.
+        // The tests, the health checks and a loop of restarts have deadlines of their own.
         let file = &self.variants.given.file;
-        let is_supervised = file.processes.iter().any(|process| process.is_supervised);
+        let has_own_wait = |it: &file::Process| it.is_supervised || it.lifecycle.health.is_some();
         if settings::has_first_boot_faults(scenario) {
             // The last fault may have sent the servers back to their very start.
             of_clients + Duration(scenario.time.settle_ns)
-        } else if file.tests.is_empty() && !is_supervised {
+        } else if file.tests.is_empty() && !file.processes.iter().any(has_own_wait) {
             of_clients
         } else {
             of_clients.max(Duration(scenario.time.settle_ns))

@@ -120,12 +120,9 @@ fn list_host_names(file: &File) -> Vec<(String, Endpoint)> {
         .map(|node| (node.to_string(), node.into()))
         .collect();
     for process in &file.processes {
-        names.extend(
-            process
-                .nodes
-                .iter()
-                .map(|node| (process.name.clone(), Endpoint::from(*node))),
-        );
+        for name in std::iter::once(&process.name).chain(&process.hosts) {
+            names.extend(process.nodes.iter().map(|node| (name.clone(), Endpoint::from(*node))));
+        }
     }
     names
 }

@@ -28,6 +28,21 @@ pub(crate) struct Incidents {
     /// In a sweep of real servers, how often each fault has struck that is of no class, such as a hold of a thread.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     injected: Vec<NamedCount>,
+    /// With several processes in a system file, the faults that have hit each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    services: Vec<ServiceFaults>,
+    /// How many requests each process has read, and not answered before it obeyed its stop signal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    dropped_requests: Vec<NamedCount>,
+}
+
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+struct ServiceFaults {
+    /// The name of the process.
+    name: String,
+    /// The faults of the process, of its nodes and of their links. Those at calls are in the table of calls.
+    faults: Vec<NamedCount>,
 }
 
 #[derive(Debug, Serialize)]
@@ -59,6 +74,8 @@ impl Incidents {
             restarts: list_counts(Counter::Restarted, counts),
             excused: list_counts(Counter::Excused, counts),
             injected: Vec::new(),
+            services: list_services(counts),
+            dropped_requests: list_counts(Counter::Dropped, counts),
         }
     }
 
@@ -88,9 +105,18 @@ impl Incidents {
         let describe = |it: &NamedCount| format!("{} {}", plain::line(&it.name), grouped(it.count));
         let excused = self.excused.iter();
         let excused = excused.map(|it| format!("{} ({})", plain::line(&it.name), counted(it.count, "time")));
+        let mut services = Vec::new();
+        for ServiceFaults { name, faults } in &self.services {
+            let faults: Vec<String> = faults.iter().map(describe).collect();
+            services.push(format!("{name}: {}", faults.join(", ")));
+        }
+        let dropped = self.dropped_requests.iter();
+        let dropped = dropped.map(|it| format!("{} by {} as it stopped", counted(it.count, "request"), it.name));
         let mut lines: Vec<(&str, Vec<String>)> = vec![
             ("known", known.collect()),
             ("injected", self.injected.iter().map(describe).collect()),
+            ("services", services),
+            ("dropped", dropped.collect()),
             ("restarts", self.restarts.iter().map(describe).collect()),
             ("excused", excused.collect()),
         ];
@@ -129,6 +155,26 @@ fn list_counts(counter: Counter, counts: &Activity) -> Vec<NamedCount> {
         count,
     });
     all.collect()
+}
+
+fn list_services(counts: &Activity) -> Vec<ServiceFaults> {
+    let mut services: Vec<ServiceFaults> = Vec::new();
+    // The counts are sorted, so those of one service follow each other.
+    for (subject, count) in Counter::ServiceHit.list(counts) {
+        let (name, fault) = subject.split_once(' ').unwrap_or((subject, ""));
+        let fault = NamedCount {
+            name: fault.to_owned(),
+            count,
+        };
+        match services.last_mut() {
+            Some(last) if last.name == name => last.faults.push(fault),
+            _ => services.push(ServiceFaults {
+                name: name.to_owned(),
+                faults: vec![fault],
+            }),
+        }
+    }
+    services
 }
 
 /// Renders warnings as lines of a summary.

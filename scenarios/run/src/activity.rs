@@ -83,6 +83,10 @@ pub enum Counter {
     CallAnswered,
     /// How often a call has been given an effect. The count is 0 for a pair that was only met.
     CallStruck,
+    /// How often a fault has hit a service of a system file, by both names, as in `api sigterm`.
+    ServiceHit,
+    /// The requests that a process has read, and left unanswered at its stop signal, by its name.
+    Dropped,
 }
 
 /// Something that a pass of real servers rests on.
@@ -119,6 +123,8 @@ pub enum Basis {
     /// A run has needed no real timer to find a spin loop. Only those that have are counted, by each word of their
     /// `system.loops`.
     KnownLoop,
+    /// A process with `drains` has had a request to answer at its stop signal. Runs without that signal do not count.
+    Drain,
 }
 
 impl Basis {
@@ -135,6 +141,7 @@ impl Basis {
             Self::Function => "function/",
             Self::Service => "service/",
             Self::Hold => "hold/",
+            Self::Drain => "drain/",
             Self::LoopEnd => "loop-end/",
             Self::KnownLoop => "known-loop/",
             Self::PlainCode => "plain-code/",

@@ -10,7 +10,8 @@ pub use crate::source::{ScenarioSource, to_source};
 pub use crate::spec::cue::{Cue, Kinds};
 pub use crate::spec::disk_defaults::DiskDefaults;
 pub use crate::spec::fault::{
-    Direction, Fault, FaultDescription, FaultKind, Fires, Identity, RotForm, Signalling, Split, Thaw, Trigger, When,
+    Direction, Fault, FaultDescription, FaultKind, Fires, Identity, Rolled, RotForm, Signalling, Split, Thaw, Trigger,
+    When,
 };
 pub use crate::spec::fault_list::find_aim;
 pub use crate::spec::flips::{Flip, Flips};

@@ -2,7 +2,7 @@
 
 use crate::crash::{Death, ProcessInfo};
 use crate::fs::observation::Observation;
-use crate::intercept::{Access, Interference};
+use crate::intercept::{Access, Interference, Traffic};
 use crate::job::{Channel, JobId};
 use crate::loops::Loop;
 use serde_json::{Value, json};
@@ -10,7 +10,8 @@ use simulator::{Endpoint, Stream};
 use squall_base::names::DISTURBANCE;
 use squall_fs::{Controller, Device};
 use squall_net::Environment;
-use squall_net::packet::Packet;
+use squall_net::packet::{Link, Packet};
+use std::sync::Arc;
 
 /// The simulator's context of a node, as far as its kernel needs it.
 pub trait Host {
@@ -76,6 +77,11 @@ pub trait Host {
     /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
     fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
         None
+    }
+
+    /// Learns what a job has read or written as a server. Returns whether the event is to end after this call.
+    fn note_traffic(&mut self, _job: JobId, _link: &Arc<Link>, _traffic: Traffic<'_>) -> bool {
+        false
     }
 
     /// Learns of an access that a job does not get to make, because it is [about to be killed](Interference::Kill).

@@ -71,6 +71,15 @@ pub struct StreamEnd {
     pub is_unused: bool,
 }
 
+/// The bytes that a process has just moved on a connection which it has accepted.
+#[derive(Clone, Copy, Debug)]
+pub enum Traffic<'a> {
+    /// It has read them, and not only peeked.
+    Read(&'a [u8]),
+    /// The connection has taken them.
+    Written(&'a [u8]),
+}
+
 /// What a host does to an access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Interference {

@@ -73,7 +73,7 @@ pub use fs::observation::{Fact, Observation};
 pub use fs::real::is_in_system_folder;
 pub use gaps::{Gap, Suspicion};
 pub use host::{Contact, Destination, End, Host, HypercallReply, Injection, Limit, Reached};
-pub use intercept::{Access, CallError, FileOperation, Interference, StreamEnd};
+pub use intercept::{Access, CallError, FileOperation, Interference, StreamEnd, Traffic};
 pub use job::{Channel, Command, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};

@@ -229,6 +229,11 @@ impl Connection {
         !self.incoming.is_empty()
     }
 
+    pub(crate) fn leave(&self) {
+        let end = if self.has_failed { 0 } else { self.end };
+        self.link.first_to_leave.get_or_init(|| end);
+    }
+
     /// Ends the connection with an error: drops what was to be sent, and wakes the tasks that wait.
     pub fn fail(&mut self, error: ErrorKind) {
         self.has_failed = true;

@@ -9,8 +9,8 @@ use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use simulator::{Payload, Stamp};
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::sync::{Arc, OnceLock};
 
 /// The kinds of packets that have no [`Description`].
 pub const KINDS: [&str; 9] = [
@@ -63,6 +63,8 @@ pub struct Link {
     /// Where each end is in the table of its machine.
     pub slots: [AtomicUsize; 2],
     pub is_accepted: AtomicBool,
+    /// The end that has been the first to give the connection up. A failure counts as end 0, which is told of it.
+    pub first_to_leave: OnceLock<usize>,
 }
 
 #[derive(Debug)]

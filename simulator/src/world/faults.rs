@@ -99,7 +99,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
         let action = self.plan[index as usize].action.clone();
         let aim = self.aims.get(&(index as usize)).copied().unwrap_or_default();
-        if aim.waits_for_room && !self.has_room(aim) {
+        if aim.waits_for_room && (!self.has_room(aim) || self.is_behind_in_rollout(index as usize)) {
             self.kernel
                 .schedule(self.kernel.now + ROOM_POLL, Event::Planned { index });
             self.shift().skipped += 1;
@@ -154,6 +154,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         let to = node.map_or(NO_ENDPOINT, |node| node.0);
         action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NO_ENDPOINT));
+        if order.is_none() {
+            self.announce(action, node);
+        }
         match (order, action.describe().domain) {
             (Some((node, Order::HoldThread(hold))), _) => self.hold_thread(node, hold),
             (Some((node, order)), _) => self.stop_processes(node, order),

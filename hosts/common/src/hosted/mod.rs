@@ -19,7 +19,8 @@ pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext
 
 use crate::network::Network;
 use serde_json::Value;
-use simulator::internal::supervisor::{Order, Restart};
+use simulator::internal::fault;
+use simulator::internal::supervisor::{Order, Restart, StopSignal};
 use simulator::{Endpoint, Exposure, TraceEvent};
 use squall_fs::{FileError, Volume};
 use squall_net::packet::Packet;
@@ -115,6 +116,12 @@ pub trait HostedCluster: 'static {
 
     /// As `Supervisor::has_fixture`, for a node.
     fn has_fixture(&self, node: NodeId) -> bool;
+
+    /// As `Supervisor::find_signal`, for a node.
+    fn find_signal(&self, node: NodeId, order: &Order) -> Option<StopSignal>;
+
+    /// As `Supervisor::note_fault`, for a node.
+    fn note_fault(&self, node: NodeId, fault: &'static fault::Description);
 
     /// Returns the ends of single processes on all nodes.
     fn list_restarts(&self) -> Vec<Restart>;

@@ -3,7 +3,8 @@
 use super::{Arrival, HostedCluster, NodeMachineContext, NodeStart};
 use crate::to_file_error;
 use send_wrapper::SendWrapper;
-use simulator::internal::supervisor::{Order, Supervisor};
+use simulator::internal::fault::Description;
+use simulator::internal::supervisor::{Order, StopSignal, Supervisor};
 use squall_net::packet::Packet;
 use squall_run::panics;
 use squall_run::prelude::*;
@@ -129,6 +130,14 @@ impl<C: HostedCluster> Supervisor for Node<C> {
 
     fn has_fixture(&self) -> bool {
         self.cluster.has_fixture(self.id)
+    }
+
+    fn find_signal(&self, order: &Order) -> Option<StopSignal> {
+        self.cluster.find_signal(self.id, order)
+    }
+
+    fn note_fault(&self, fault: &'static Description) {
+        self.cluster.note_fault(self.id, fault);
     }
 
     fn take(&self, order: Order) {

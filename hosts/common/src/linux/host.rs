@@ -9,9 +9,10 @@ use squall_engine::internal::real_files;
 use squall_fs::{Controller, Device};
 use squall_linux::{
     Access, Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, Interference, JobId,
-    Observation, ProcessInfo, Reached,
+    Observation, ProcessInfo, Reached, Traffic,
 };
-use squall_net::packet::Packet;
+use squall_net::packet::{Link, Packet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// The real ID of the guest process that is running, or 0.
@@ -79,6 +80,11 @@ pub trait Owner {
     /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
     fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
         None
+    }
+
+    /// Learns what a job has read or written as a server. Returns whether the event is to end after this call.
+    fn note_traffic(&mut self, _job: JobId, _link: &Arc<Link>, _traffic: Traffic<'_>) -> bool {
+        false
     }
 
     /// Learns of an access that a job does not get to make, because it is about to be killed.
@@ -185,6 +191,10 @@ impl Host for EventHost<'_> {
 
     fn intercept(&mut self, job: JobId, access: Access<'_>) -> Option<Interference> {
         self.owner.intercept(job, access)
+    }
+
+    fn note_traffic(&mut self, job: JobId, link: &Arc<Link>, traffic: Traffic<'_>) -> bool {
+        self.owner.note_traffic(job, link, traffic)
     }
 
     fn note_prevented(&mut self, job: JobId, access: Access<'_>) {

@@ -22,6 +22,8 @@ const READ_ITS_OUTPUT: &str = "read what it has printed, and check its options. 
 const SET_READY: &str = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it \
     waits for other nodes, check their addresses, and that it does not listen on 127.0.0.1 alone. If it is only \
     slow, raise `time.settle`";
+const MEND_CHECK: &str = "try its health check where the process runs, name another in `health`, or turn it off with \
+                          health = \"\". If the process is only slow, raise `time.settle`";
 const FLUSH_OUTPUT: &str = "have it log to its standard output and flush that, as `python3 -u` does. Without `ready`, \
                             Squall waits for its port. If it is only slow, raise `time.settle`";
 const NAME_THE_FOLDER: &str = "install what it lacks. A program in the folder of this file is {here}/NAME. To start a \
@@ -44,6 +46,8 @@ enum Unready {
     Silent(Duration),
     /// It has listened on no port in this time.
     NoPort(Duration),
+    /// Its health check has not passed in this time, and has last failed like this.
+    Unhealthy(Duration, String),
     MissingTool(Failure),
     /// Linux could not start its program either.
     Unstartable(Failure),
@@ -80,6 +84,7 @@ impl Unready {
             Self::Exited(End::Exited(0)) => ("command", STAY_IN_FOREGROUND),
             Self::Exited(_) | Self::Crashed(_) => ("command", READ_ITS_OUTPUT),
             Self::NoReadyLine(_) | Self::NoPort(_) => ("ready", SET_READY),
+            Self::Unhealthy(..) => ("health", MEND_CHECK),
             Self::Silent(_) => ("ready", FLUSH_OUTPUT),
             Self::MissingTool(_) => ("command", NAME_THE_FOLDER),
             Self::Unstartable(_) => ("command", FIX_PROGRAM),
@@ -133,12 +138,16 @@ pub(super) fn find(file: &File, nodes: &[Servers], record: &Record, waited: Dura
     let why = match (record.halt.as_ref().or(death), &slot.last_end, &slot.process.ready) {
         (Some(failure), ..) => Unready::of_failure(failure.clone()),
         (None, Some((end, _)), _) => Unready::Exited(end.clone()),
+        _ if let Some(how) = slot.find_failed_check() => Unready::Unhealthy(waited, how.to_owned()),
         (None, None, Readiness::Prints(_)) if node.find_output_tail(slot).is_empty() => Unready::Silent(waited),
         (None, None, Readiness::Prints(_)) => Unready::NoReadyLine(waited),
         (None, None, _) => Unready::NoPort(waited),
     };
     let has_stopped = matches!(why, Unready::Exited(_) | Unready::Crashed(_));
-    let is_late = matches!(why, Unready::NoReadyLine(_) | Unready::Silent(_) | Unready::NoPort(_));
+    let is_late = matches!(
+        why,
+        Unready::NoReadyLine(_) | Unready::Silent(_) | Unready::NoPort(_) | Unready::Unhealthy(..)
+    );
     let order = advise_order(file, record, slot.job.into(), has_stopped).filter(|_| has_stopped || is_late);
     Some(FailedBoot {
         why: Box::new(why),
@@ -263,6 +272,10 @@ impl FailedBoot {
             Unready::NoReadyLine(waited) | Unready::Silent(waited) => {
                 let what = format!("{unready}: no line of it matched `ready` within {waited}");
                 (format!("no-ready-line/{name}"), what, None)
+            }
+            Unready::Unhealthy(waited, how) => {
+                let what = format!("{unready}: its health check did not pass within {waited}. The last one {how}");
+                (format!("unhealthy/{name}"), what, None)
             }
             Unready::NoPort(waited) => {
                 let what = format!("{unready}: it listened on no TCP port within {waited}");

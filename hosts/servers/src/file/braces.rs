@@ -108,11 +108,10 @@ fn list_arguments(key: &str, words: &[String]) -> Vec<Text> {
 fn list_texts(section: &Section<'_>) -> Vec<Text> {
     let words = read_words(section, "command").unwrap_or_default();
     let mut texts = list_arguments("command", &words);
-    if section.table.contains_key("upgrade") {
-        texts.extend(list_arguments(
-            "upgrade",
-            &read_words(section, "upgrade").unwrap_or_default(),
-        ));
+    for key in ["upgrade", "health"] {
+        if section.table.contains_key(key) {
+            texts.extend(list_arguments(key, &read_words(section, key).unwrap_or_default()));
+        }
     }
     for (table, kind) in [("env", "variable"), ("files", "file")] {
         let entries = section.table.get(table).and_then(toml::Value::as_table);

@@ -2,7 +2,8 @@
 //! [`File`] of a text. `script` and `braces` look for mistakes in what a command starts, and in its names.
 //! `directory` has where a command starts, `after` the order of a boot, and `situations` what faults can wait for.
 //! `layout` has the fixed paths at which programs see real folders, and `image` what a command takes from an image.
-//! `escape` keeps a name in braces as text.
+//! `escape` keeps a name in braces as text. `process` reads a `[[process]]`, with its nodes and host names from
+//! `placement`, and how it is checked and stopped from `lifecycle`.
 
 mod after;
 mod braces;
@@ -12,6 +13,8 @@ mod escape;
 mod image;
 mod keys;
 mod layout;
+mod lifecycle;
+mod placement;
 mod process;
 mod read;
 mod schema;
@@ -25,12 +28,12 @@ pub(crate) use after::Step;
 pub(crate) use braces::keep_as_text;
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
-pub(crate) use process::is_name_of_machine;
+pub(crate) use lifecycle::{GRACE_PERIOD, Lifecycle};
+pub(crate) use process::{Process, Readiness, is_name_of_machine};
 pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
 
-use regex_lite::Regex;
 use simulator::NodeId;
 use squall_base::plain;
 use squall_hosting::workload::Durability;
@@ -67,39 +70,6 @@ pub(crate) struct File {
     pub client: Option<Command>,
     pub tests: Vec<Test>,
     strays: Vec<braces::Stray>,
-}
-
-/// A `[[process]]`.
-pub(crate) struct Process {
-    pub name: String,
-    pub command: Command,
-    /// The command of its next version. It differs from the first only in its words, and in what follows from those.
-    pub upgrade: Option<Command>,
-    pub nodes: Vec<NodeId>,
-    pub ready: Readiness,
-    /// What its first start waits for.
-    pub after: Vec<Step>,
-    pub is_supervised: bool,
-    /// Whether it is not under test.
-    pub is_dependency: bool,
-    /// Whether only its links and its calls fail. It is a dependency too.
-    pub is_fixture: bool,
-    pub leader: Option<Regex>,
-    pub follower: Option<Regex>,
-    pub situations: situations::Situations,
-}
-
-impl Process {
-    /// Returns the commands of both its versions.
-    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
-        std::iter::once(&self.command).chain(&self.upgrade)
-    }
-}
-
-pub(crate) enum Readiness {
-    AtOnce,
-    Listens,
-    Prints(Regex),
 }
 
 /// A `[[test]]`.
@@ -139,6 +109,17 @@ impl File {
     pub(crate) fn list_processes(&self, node: NodeId) -> impl Iterator<Item = (usize, &Process)> {
         let all = self.processes.iter().enumerate();
         all.filter(move |(_, process)| process.nodes.contains(&node))
+    }
+
+    /// Returns what stands for `{number}` on a node.
+    pub(crate) fn find_number(&self, node: NodeId) -> u16 {
+        let owner = self.list_processes(node).find(|(_, it)| it.has_replicas);
+        node.0 + 1 - owner.map_or(0, |(_, process)| process.nodes[0].0)
+    }
+
+    /// Returns whether it has processes of different names, for each of which reports count the faults.
+    pub(crate) fn has_several_services(&self) -> bool {
+        self.processes.iter().any(|it| it.name != self.processes[0].name)
     }
 
     /// Returns the first fixture of a node.

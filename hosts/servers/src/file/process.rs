@@ -1,23 +1,74 @@
 //! Reads a `[[process]]`.
 
 use super::layout::Layout;
+use super::lifecycle::{self, Lifecycle};
+use super::placement::{self, Placement};
 use super::read::read_command;
-use super::section::{Result, Section, shown};
-use super::{File, Process, Readiness, situations};
+use super::section::{Result, Section};
+use super::{Command, File, Step, situations};
+use regex_lite::Regex;
 use simulator::NodeId;
+use toml::Value;
+
+/// A `[[process]]`.
+pub(crate) struct Process {
+    pub name: String,
+    pub command: Command,
+    pub lifecycle: Lifecycle,
+    /// Its next version. That differs from the first only in its words and its image, and in what follows from those.
+    pub upgrade: Option<(Command, Lifecycle)>,
+    pub nodes: Vec<NodeId>,
+    /// Whether those nodes are its own.
+    pub has_replicas: bool,
+    /// Its host names beside its name.
+    pub hosts: Vec<String>,
+    /// Whether it claims to answer each request that it has read before it exits on its stop signal.
+    pub drains: bool,
+    pub ready: Readiness,
+    /// What its first start waits for.
+    pub after: Vec<Step>,
+    pub is_supervised: bool,
+    /// Whether it is not under test.
+    pub is_dependency: bool,
+    /// Whether only its links and its calls fail. It is a dependency too.
+    pub is_fixture: bool,
+    pub leader: Option<Regex>,
+    pub follower: Option<Regex>,
+    pub situations: situations::Situations,
+}
+
+impl Process {
+    /// Returns the commands of both its versions, with their health checks.
+    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
+        let upgrade = self.upgrade.iter().map(|(command, lifecycle)| (command, lifecycle));
+        let versions = std::iter::once((&self.command, &self.lifecycle)).chain(upgrade);
+        versions.flat_map(|(command, lifecycle)| std::iter::once(command).chain(&lifecycle.health))
+    }
+}
+
+pub(crate) enum Readiness {
+    AtOnce,
+    Listens,
+    Prints(Regex),
+}
 
 pub(crate) fn is_name_of_machine(name: &str) -> bool {
     let number = name.strip_prefix(['n', 'N', 'c', 'C']).filter(|it| !it.is_empty());
     name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.bytes().all(|it| it.is_ascii_digit()))
 }
 
-pub(super) fn read(section: &Section<'_>, file: &File, layout: &mut Layout) -> Result<Process> {
+pub(super) fn read(
+    section: &Section<'_>,
+    file: &File,
+    placement: &mut Placement,
+    layout: &mut Layout,
+) -> Result<Process> {
     let name = section.text("name").to_owned();
     if is_name_of_machine(&name) {
         let what = format!("\"{name}\" is the name of a machine already");
         return section.refuse("name", what, "name the process after its program");
     }
-    let nodes = read_nodes(section, file.nodes)?;
+    let nodes = placement.place(section)?;
     let is_neighbour = |other: &&Process| other.nodes.iter().any(|node| nodes.contains(node));
     let neighbours = file.processes.iter().filter(is_neighbour);
     if neighbours.clone().any(|other| other.name == name) {
@@ -44,14 +95,13 @@ pub(super) fn read(section: &Section<'_>, file: &File, layout: &mut Layout) -> R
     };
     let neighbours = neighbours.map(|other| &other.command);
     let command = read_command(section, "command", file, layout, neighbours.clone())?;
-    let upgrade = if section.table.contains_key("upgrade") {
-        Some(read_command(section, "upgrade", file, layout, neighbours)?)
-    } else {
-        None
-    };
     Ok(Process {
+        lifecycle: lifecycle::read(section, &command, file, layout)?,
         command,
-        upgrade,
+        upgrade: read_upgrade(section, file, layout, neighbours)?,
+        has_replicas: section.table.contains_key("replicas"),
+        hosts: placement::read_hosts(section)?,
+        drains: section.flag("drains"),
         name,
         nodes,
         ready,
@@ -65,20 +115,26 @@ pub(super) fn read(section: &Section<'_>, file: &File, layout: &mut Layout) -> R
     })
 }
 
-fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
-    let all: Vec<NodeId> = (0..count).map(NodeId).collect();
-    let Some(names) = section.find_texts("nodes") else {
-        return Ok(all);
+/// Reads the next version, as if its `image` and its `command` stood in the section itself.
+fn read_upgrade<'a>(
+    section: &Section<'_>,
+    file: &File,
+    layout: &mut Layout,
+    neighbours: impl Iterator<Item = &'a Command>,
+) -> Result<Option<(Command, Lifecycle)>> {
+    let mut table = section.table.clone();
+    let (key, own) = match table.remove("upgrade") {
+        None => return Ok(None),
+        Some(Value::Table(own)) => ("command", own),
+        Some(text) => ("upgrade", toml::Table::from_iter([("upgrade".to_owned(), text)])),
     };
-    if let Some(unknown) = names
-        .iter()
-        .find(|name| all.iter().all(|node| node.to_string() != **name))
-    {
-        let remedy = format!("name nodes from n0 to n{}, or raise `cluster.nodes`", count - 1);
-        return section.refuse("nodes", format!("there is no node \"{}\"", shown(unknown)), &remedy);
+    table.extend(own.clone());
+    let next = section.with_table(&table);
+    let read = read_command(&next, key, file, layout, neighbours)
+        .and_then(|command| Ok((lifecycle::read(&next, &command, file, layout)?, command)));
+    match read {
+        Ok((lifecycle, command)) => Ok(Some((command, lifecycle))),
+        // The first version has passed the same checks, so the mistake is one of this key.
+        Err(mistake) => section.refuse("upgrade", mistake.what, &mistake.remedy),
     }
-    Ok(all
-        .into_iter()
-        .filter(|node| names.contains(&&*node.to_string()))
-        .collect())
 }

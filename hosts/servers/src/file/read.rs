@@ -4,6 +4,7 @@ use super::braces::find_strays;
 use super::command::{Command, check_names};
 use super::keys::{Form, RESERVED, SCHEMA, TOP};
 use super::layout::Layout;
+use super::placement::Placement;
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Test, after, process};
 use simulator::NodeId;
@@ -52,7 +53,18 @@ pub(crate) fn read_with(path: &str, text: &str, overrides: &[(String, String)]) 
             section.insert(key.to_owned(), value.parse().unwrap_or_else(|_| value.as_str().into()));
         }
     }
-    read_top(&table, path, text).map_err(
+    let read = read_top(&table, path, text).and_then(|file| {
+        // The same override would give the scenario another size than the file has.
+        if overrides.iter().any(|(key, _)| key == "cluster.nodes") && file.processes.iter().any(|it| it.has_replicas) {
+            return Err(Mistake {
+                path: "cluster.nodes".to_owned(),
+                what: "the size of this system follows from its `replicas`".to_owned(),
+                remedy: "change those in the file".to_owned(),
+            });
+        }
+        Ok(file)
+    });
+    read.map_err(
         |mistake| match overrides.iter().rfind(|(key, _)| *key == mistake.path) {
             Some((key, value)) => format!("--set {key}={}: {}\n  {}", shown(value), mistake.what, mistake.remedy),
             None => locate(mistake),
@@ -63,7 +75,8 @@ pub(crate) fn read_with(path: &str, text: &str, overrides: &[(String, String)]) 
 fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
     check_kind(table)?;
     let top = &Section::top(table)?;
-    let nodes = top.find_section("cluster").map_or(1, |cluster| cluster.count("nodes"));
+    let mut placement = Placement::new(top)?;
+    let nodes = placement.total;
     let mut layout = Layout::new(path, table);
     let mut file = File {
         path: path.to_owned(),
@@ -76,14 +89,14 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         readable: layout.list_readable(),
         confines_reads: top.table.get("confine_reads") != Some(&Value::Boolean(false)),
         nodes,
-        defaults: read_defaults(top)?,
+        defaults: read_defaults(top, nodes)?,
         processes: Vec::new(),
         client: None,
         tests: Vec::new(),
         strays: Vec::new(),
     };
     for section in top.list_sections("process") {
-        let process = process::read(&section, &file, &mut layout)?;
+        let process = process::read(&section, &file, &mut placement, &mut layout)?;
         file.processes.push(process);
         note_strays(&section, &mut file);
     }
@@ -152,7 +165,7 @@ fn check_kind(table: &Table) -> Result<()> {
 }
 
 /// Only collects them. The reader of scenarios checks them, once the system is registered.
-fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
+fn read_defaults(top: &Section<'_>, nodes: u16) -> Result<Vec<(String, Value)>> {
     let mut defaults = Vec::new();
     let of_scenario = TOP.iter().filter(|key| matches!(key.form, Form::OfScenario(_)));
     for name in of_scenario.map(|key| key.name) {
@@ -167,8 +180,10 @@ fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
             defaults.push((path, value.clone()));
         }
     }
-    if defaults.iter().all(|(path, _)| path != "cluster.nodes") {
-        defaults.push(("cluster.nodes".to_owned(), 1.into()));
+    // A scenario counts the nodes of `replicas` too.
+    match defaults.iter_mut().find(|(path, _)| path == "cluster.nodes") {
+        Some((_, stated)) => *stated = i64::from(nodes).into(),
+        None => defaults.push(("cluster.nodes".to_owned(), i64::from(nodes).into())),
     }
     Ok(defaults)
 }

@@ -56,7 +56,7 @@ fn describe_table(keys: &[Key], of_scenario: &Value) -> Value {
 fn describe_key(key: &Key, of_scenario: &Value) -> Value {
     let mut schema = match key.form {
         Form::Text | Form::Pattern | Form::Content => json!({ "type": "string" }),
-        Form::PatternOr(keys) => json!({ "anyOf": [{ "type": "string" }, describe_table(keys, of_scenario)] }),
+        Form::TextOr(keys) => json!({ "anyOf": [{ "type": "string" }, describe_table(keys, of_scenario)] }),
         Form::Word(words) => json!({ "enum": words }),
         Form::Name => {
             json!({ "type": "string", "pattern": "^[A-Za-z][A-Za-z0-9_-]*$", "maxLength": NAME_BYTES_MAX })
@@ -67,7 +67,7 @@ fn describe_key(key: &Key, of_scenario: &Value) -> Value {
         Form::Nodes => {
             json!({ "type": "array", "minItems": 1, "items": { "type": "string", "pattern": "^n(0|[1-9][0-9]*)$" } })
         }
-        Form::Steps => json!({ "type": "array", "items": { "type": "string" } }),
+        Form::Names => json!({ "type": "array", "items": { "type": "string" } }),
         Form::Entries(each) => json!({ "type": "object", "additionalProperties": describe_key(each, of_scenario) }),
         Form::Section(keys) => describe_table(keys, of_scenario),
         Form::Sections(keys) => {

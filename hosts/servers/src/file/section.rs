@@ -12,7 +12,12 @@ const SHOWN_MAX: usize = 80;
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 /// The keys of Compose, systemd and their kin, each with ours.
-const SYNONYMS: [(&str, &str); 7] = [
+const SYNONYMS: [(&str, &str); 12] = [
+    ("aliases", "hosts"),
+    ("healthcheck", "health"),
+    ("instances", "replicas"),
+    ("scale", "replicas"),
+    ("stop_grace_period", "stop_grace"),
     ("cwd", "directory"),
     ("depends_on", "after"),
     ("environment", "env"),
@@ -65,6 +70,16 @@ impl<'a> Section<'a> {
         top.check_key(top.declaration("schema"))?;
         top.check()?;
         Ok(top)
+    }
+
+    /// Returns this section as if it had another table, whose values must have their forms too.
+    pub(super) fn with_table<'b>(&self, table: &'b Table) -> Section<'b> {
+        Section {
+            table,
+            form: self.form,
+            path: self.path.clone(),
+            title: self.title.clone(),
+        }
     }
 
     pub(super) fn path_of(&self, key: &str) -> String {
@@ -147,10 +162,16 @@ impl<'a> Section<'a> {
         if is_plain && name.len() <= NAME_BYTES_MAX && name.starts_with(|it: char| it.is_ascii_alphabetic()) {
             return Ok(());
         }
-        let remedy = format!(
+        let mut remedy = format!(
             "write a letter, and then up to {} letters, digits, `-` or `_`",
             NAME_BYTES_MAX - 1
         );
+        if name.contains('.') && self.list_keys().iter().any(|key| key.name == "hosts") {
+            remedy += &format!(
+                ". To have it answer to that name too, add hosts = [\"{}\"]",
+                shown(name)
+            );
+        }
         self.refuse(key, format!("\"{}\" cannot be a name", shown(name)), &remedy)
     }
 
@@ -169,7 +190,7 @@ impl<'a> Section<'a> {
 
     fn list_keys(&self) -> &'static [Key] {
         match self.form {
-            Form::Section(keys) | Form::Sections(keys) | Form::OfScenario(keys) | Form::PatternOr(keys) => keys,
+            Form::Section(keys) | Form::Sections(keys) | Form::OfScenario(keys) | Form::TextOr(keys) => keys,
             _ => &[],
         }
     }
@@ -230,7 +251,7 @@ impl Section<'_> {
                 return self.refuse(name, what, &format!("write {}", join_with_or(words)));
             }
             (
-                Form::Text | Form::Word(_) | Form::Pattern | Form::PatternOr(_) | Form::Variable | Form::Content,
+                Form::Text | Form::Word(_) | Form::Pattern | Form::TextOr(_) | Form::Variable | Form::Content,
                 Some(_),
                 _,
             )
@@ -245,9 +266,12 @@ impl Section<'_> {
                 "a text".to_owned()
             }
 
-            (Form::PatternOr(_), ..) => match self.find_section(name) {
+            (Form::TextOr(keys), ..) => match self.find_section(name) {
                 Some(section) => return section.check(),
-                None => "a pattern, or a table such as { function = \"WAL.Save\" }".to_owned(),
+                None => {
+                    let Key { name, example, .. } = keys[0];
+                    format!("a text, or a table such as {{ {name} = {example} }}")
+                }
             },
 
             // Following the usual advice would take the process out of the test.
@@ -266,8 +290,8 @@ impl Section<'_> {
             }
             (Form::Nodes, ..) => "a list of nodes".to_owned(),
 
-            (Form::Steps, _, Value::Array(names)) if names.iter().all(Value::is_str) => return Ok(()),
-            (Form::Steps, ..) => "a list of names".to_owned(),
+            (Form::Names, _, Value::Array(names)) if names.iter().all(Value::is_str) => return Ok(()),
+            (Form::Names, ..) => "a list of names".to_owned(),
 
             (Form::Entries(_) | Form::Section(_) | Form::OfScenario(_), ..) => match self.find_section(name) {
                 Some(section) => return section.check(),

@@ -6,6 +6,7 @@ mod functions;
 mod output;
 
 use crate::disk::IdealDisk;
+use crate::drains::OpenRequests;
 use crate::file::{Command, Names, Process, Readiness};
 use crate::settings::is_durable;
 use crate::setup::Setup;
@@ -13,7 +14,7 @@ use crate::{loops, races};
 use output::{EventOwner, Job};
 use simulator::internal::delays::Delays;
 use simulator::internal::volume::VOLUME_BYTES_MAX;
-use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
+use simulator::{Endpoint, LocalTime, Ratio, StopSignal, Stream, SyncToken};
 use squall_engine::internal::machine::Identity;
 use squall_fs::{Directory, FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
@@ -68,6 +69,7 @@ pub(crate) struct Machine {
     pub sent: u64,
     /// The version of the latest upgrade. With an odd one, a process starts with its second command.
     pub version: u32,
+    pub requests: OpenRequests,
     jobs: BTreeMap<JobId, Job>,
     ideal_disk: Option<IdealDisk>,
     /// When the syncs of that disk end.
@@ -154,6 +156,7 @@ impl Machine {
             seen: Seen::default(),
             sent: 0,
             version: start.version,
+            requests: OpenRequests::default(),
             jobs: BTreeMap::new(),
             ideal_disk: Some(disk),
             synced_at: None,
@@ -207,6 +210,8 @@ impl Machine {
             seen: self.seen.clone(),
             sent: self.sent,
             version: self.version,
+            // Those of a boot are not followed.
+            requests: OpenRequests::default(),
             jobs: self.jobs.clone(),
             ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
             synced_at: self.synced_at,
@@ -235,13 +240,38 @@ impl Machine {
     }
 
     pub(crate) fn is_ready(&self, id: JobId) -> bool {
+        self.jobs.get(&id).is_some_and(|job| job.is_ready && !job.awaits_health)
+    }
+
+    /// Returns whether a job would be ready if it had no health check.
+    pub(crate) fn seems_ready(&self, id: JobId) -> bool {
         self.jobs.get(&id).is_some_and(|job| job.is_ready)
     }
 
-    /// Sends `SIGTERM` to a running job.
-    pub(crate) fn terminate(&mut self, id: JobId) {
-        self.kernel.terminate_job(id, 15);
-        self.jobs.get_mut(&id).expect("the job runs").is_stopping = true;
+    /// Leaves it to a health check whether a job is ready.
+    pub(crate) fn set_health(&mut self, id: JobId, is_healthy: bool) {
+        if let Some(job) = self.jobs.get_mut(&id) {
+            job.awaits_health = !is_healthy;
+            job.is_ready |= is_healthy;
+        }
+    }
+
+    /// Has an event end as soon as a running job has read a request. Returns whether it has one to answer now.
+    pub(crate) fn await_request(&mut self, id: JobId) -> bool {
+        self.requests.forget_ended(id);
+        let job = self.jobs.get_mut(&id).expect("the job runs");
+        job.has_met_request |= !self.requests.list_unanswered(id).is_empty();
+        job.awaits_request = !job.has_met_request;
+        job.has_met_request
+    }
+
+    /// Sends its stop signal to a running job.
+    pub(crate) fn terminate(&mut self, id: JobId, signal: StopSignal) {
+        self.await_request(id);
+        self.kernel.terminate_job(id, signal.number().into());
+        let job = self.jobs.get_mut(&id).expect("the job runs");
+        job.is_stopping = true;
+        job.awaits_request = false;
     }
 
     pub(crate) fn kill(&mut self, id: JobId, context: &mut dyn MachineContext) {
@@ -346,6 +376,7 @@ impl Machine {
             jobs: &mut self.jobs,
             seen: &mut self.seen,
             sent: &mut self.sent,
+            requests: &mut self.requests,
             ideal_disk: self.ideal_disk.as_mut(),
             notices: Vec::new(),
             forbidden: Vec::new(),

@@ -8,6 +8,7 @@ use super::{Notice, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::calls::{Party, Stage};
 use crate::disk::IdealDisk;
+use crate::drains::OpenRequests;
 use crate::file::{Process, Readiness};
 use crate::setup::Setup;
 use crate::{races, real_view, secrets};
@@ -21,13 +22,14 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Access, Channel, Contact, Injection, Interference, JobId, Observation, Reached};
-use squall_net::packet::{Body, Packet};
+use squall_linux::{Access, Channel, Contact, Injection, Interference, JobId, Observation, Reached, Traffic};
+use squall_net::packet::{Body, Link, Packet};
 use squall_run::binding;
 use squall_run::verdict::{Failure, FailureKind};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// Beyond this, a line is taken without waiting for its end. A reply may hold a whole set.
 const LINE_BYTES_MAX: usize = 8 << 20;
@@ -46,8 +48,14 @@ pub(super) struct Job {
     process: Option<&'static Process>,
     writes_replies: bool,
     pub is_ready: bool,
-    /// Whether it has had `SIGTERM`.
+    /// Whether its health check has yet to pass. Until then, `is_ready` only says that the check is worth a try.
+    pub awaits_health: bool,
+    /// Whether it has had its stop signal.
     pub is_stopping: bool,
+    /// Whether the event is to end as soon as it has read a request, for its stop signal.
+    pub awaits_request: bool,
+    /// Whether a request has waited for its answer since then, or since that signal.
+    pub has_met_request: bool,
     /// For each channel, what it has written after its last line feed.
     unfinished: [Vec<u8>; 3],
 }
@@ -64,7 +72,10 @@ impl Job {
             process,
             writes_replies,
             is_ready,
+            awaits_health: false,
             is_stopping: false,
+            awaits_request: false,
+            has_met_request: false,
             unfinished: Default::default(),
         }
     }
@@ -78,6 +89,7 @@ pub(super) struct EventOwner<'a> {
     pub jobs: &'a mut BTreeMap<JobId, Job>,
     pub seen: &'a mut Seen,
     pub sent: &'a mut u64,
+    pub requests: &'a mut OpenRequests,
     pub ideal_disk: Option<&'a mut IdealDisk>,
     pub notices: Vec<Notice>,
     pub forbidden: Vec<Sighting>,
@@ -294,15 +306,29 @@ impl Owner for EventOwner<'_> {
             job: id,
             name: job.name,
             process: job.process,
-            stage: match (job.is_ready, job.is_stopping) {
+            stage: match (job.is_ready && !job.awaits_health, job.is_stopping) {
                 (false, _) => Stage::Starting,
                 (true, false) => Stage::Serving,
                 (true, true) => Stage::Stopping,
             },
         };
-        self.setup
-            .calls()
-            .intercept(party, access, self.setup.surroundings(), self.context)
+        let run = self.setup.surroundings();
+        let interference = self.setup.calls().intercept(party, access, run, self.context)?;
+        if let Access::Send(end, _) | Access::Receive(end) = access
+            && matches!(interference, Interference::Reset | Interference::Answer(_))
+        {
+            self.requests.forget(end.id);
+        }
+        Some(interference)
+    }
+
+    fn note_traffic(&mut self, id: JobId, link: &Arc<Link>, traffic: Traffic<'_>) -> bool {
+        if self.setup.is_booting() || self.job(id).process.is_none() || !self.requests.note(id, link, traffic) {
+            return false;
+        }
+        let job = self.job(id);
+        job.has_met_request |= job.awaits_request || job.is_stopping;
+        std::mem::take(&mut job.awaits_request)
     }
 
     fn note_prevented(&mut self, id: JobId, access: Access<'_>) {
@@ -341,7 +367,9 @@ impl Owner for EventOwner<'_> {
         }
         let name = self.job(id).name;
         self.setup.digest_outcome(name, &format!("{:?}", end.end), self.context);
-        self.jobs.remove(&id);
+        if self.jobs.remove(&id).is_some_and(|job| job.has_met_request) {
+            self.setup.record().coverage.drains.insert(name, true);
+        }
         self.notices.push(Notice::Ended(id, Box::new(end)));
     }
 }

@@ -71,6 +71,23 @@ pub(crate) fn read_request(bytes: &[u8], dialect: &mut Dialect) -> Option<Reques
     read_verb(bytes).map(|verb| named(verb.to_owned()))
 }
 
+/// Names a command of Redis or PostgreSQL, if the bytes have all of it, and the server owes it an answer.
+pub(crate) fn name_whole_command(bytes: &[u8], dialect: &mut Dialect) -> Option<String> {
+    if let Some(name) = name_redis(bytes) {
+        let words = take_command(&mut { bytes })?;
+        let is_whole = take_length(&mut { bytes }, b'*') == Some(words.len()) && bytes.ends_with(b"\r\n");
+        // A replica's acknowledgements have no reply.
+        return Some(name).filter(|name| is_whole && !name.starts_with("REPLCONF"));
+    }
+    // A simple query ends with its zero byte. In the extended protocol, nothing is owed before the message Sync.
+    let is_query = match bytes.split_first_chunk() {
+        Some((&[b'Q', a, b, c, d], rest)) => u32::from_be_bytes([a, b, c, d]) as usize <= 4 + rest.len(),
+        _ => false,
+    };
+    let name = name_postgres(bytes, &mut dialect.statements);
+    name.filter(|_| is_query || bytes.ends_with(b"S\0\0\0\x04"))
+}
+
 pub(crate) fn read_reply(bytes: &[u8]) -> Reply {
     let mut headers = [EMPTY_HEADER; HEADERS_MAX];
     let mut response = httparse::Response::new(&mut headers);

@@ -13,13 +13,13 @@ mod tests;
 
 use crate::file::{self, File};
 use crate::settings::KNOWN;
-use simulator::{Ratio, StopSignal};
+use simulator::Ratio;
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use squall_hosting::workload::{Durability, keep_page_cache};
 use squall_scenario::fitting::{Fitting, list_paces};
 use squall_scenario::scenario::{
-    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Flips, Scenario, Signalling, Target,
-    Trigger, When,
+    self, Choice, DEADLINES, DurationRange, FOR_ANY_SYSTEM, Fault, FaultKind, Flips, Rolled, Scenario, Target, Trigger,
+    When,
 };
 use toml::Value;
 
@@ -240,17 +240,16 @@ fn add_upgrades(fitting: &mut Fitting) {
     fitting.drop_list("fault.0.for");
     let scenario = &mut fitting.scenario;
     scenario.time.chaos_ns = 2 * STOPS_CHAOS;
-    scenario.about =
-        "Processes are upgraded one node at a time, and rolled back. Each gets SIGTERM and ten seconds to \
-                      shut down."
-            .to_owned();
+    scenario.about = "One service after another is upgraded or rolled back, one replica at a time.".to_owned();
     scenario.faults[0].when = When::Every(millis(5_000, 10_000));
-    scenario.faults[0].kind = FaultKind::Stop {
-        target: Signalling::new(Target::Any, StopSignal::Term),
+    scenario.faults[0].kind = FaultKind::RollingRestart {
+        rolled: Rolled::AnyProcess,
         lasts: millis(50, 2_000),
-        max_down: Some(1),
+        gap: millis(200, 500),
+        max_down: None,
     };
     let upgrade = FaultKind::Upgrade {
+        rolled: Rolled::AnyProcess,
         lasts: millis(50, 1_000),
         gap: millis(500, 2_000),
         flips: Flips::ALL,

@@ -56,7 +56,7 @@ pub(crate) enum Ending<'a> {
     Crash(&'a Crash),
     /// It has exited or died.
     Exit(&'a JobEnd),
-    /// It has not reacted in time to `SIGTERM` or to a request, and is killed.
+    /// It has not reacted in time to its stop signal or to a request, and is killed.
     Unresponsive,
     /// It is not ready in time after a restart.
     NotReadyInTime,
@@ -113,6 +113,9 @@ fn judge_crash(process: &Standing<'_>, crash: &Crash) -> Verdict {
     if last_crash.is_some_and(|(last, _)| last.is_repeated_by(crash, process.now)) {
         return Verdict::OfLastCrash;
     }
+    if obeys_signal(process.life, crash) {
+        return Verdict::Harmless;
+    }
     // An entry script waits for another server like this, and so does a program that relies on its supervisor.
     let is_tried_again = !process.state.was_ready() && (crash.child.is_some() || process.is_supervised);
     find_excuse(crash, process.follows_disk_error)
@@ -120,6 +123,15 @@ fn judge_crash(process: &Standing<'_>, crash: &Crash) -> Verdict {
         .or_else(|| find_excuse_of_stop(process, crash))
         .or_else(|| may_be_probe(crash).then_some(Excuse::MissingTool))
         .map_or(Verdict::Fails(Offence::Crash), Verdict::Excused)
+}
+
+/// Returns whether a crash is only the way in which a runtime ends a program for the signal that it was sent.
+fn obeys_signal(life: &Life, crash: &Crash) -> bool {
+    let (Some((signal, _)), Cause::Panic(panic)) = (life.signalled, &crash.cause) else {
+        return false;
+    };
+    let is_interrupt = panic.class.as_deref() == Some("KeyboardInterrupt");
+    is_interrupt && Ok(signal) == "INT".parse() || panic.message.starts_with(&format!("SIG{signal}: "))
 }
 
 /// Returns why a crash is no failure, if it only follows from the stop of this process or of its child.

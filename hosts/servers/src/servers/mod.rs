@@ -7,8 +7,12 @@
 //! | `reports` | the failures and excuses that those verdicts give the run |
 //! | `restarts` | when a process runs again |
 //! | `stops` | the faults of single processes |
+//! | `draining` | the requests that a process drops as it stops |
+//! | `health` | the health checks |
 //! | `strikes` | the faults that have struck their calls |
 
+mod draining;
+mod health;
 mod judge;
 mod reports;
 mod restarts;
@@ -19,7 +23,7 @@ mod strikes;
 pub(crate) use judge::{Ending, find_excuse_of_client, find_excuse_of_test};
 
 use crate::dependencies;
-use crate::file::{Command, Process};
+use crate::file::{Command, Lifecycle, Process};
 use crate::machine::{Machine, Notice, Start};
 use crate::order::LOOK_EVERY;
 use crate::setup::Setup;
@@ -172,12 +176,13 @@ impl Servers {
                 // It may never get over that.
                 _ if history.has_known_failure => return None,
                 State::Waiting { .. } if self.may_start(slot) => "has not been started",
+                _ if slot.life.stop_due.is_some() => "has not been stopped",
                 State::Stopping { .. } | State::Stopped { .. } => "has not been started again",
                 _ if history.stable_at.is_some() && !history.was_stable => "keeps exiting",
                 State::BackingOff { .. } if !history.was_stable => "is not ready again",
                 state if state.awaited_until().is_some() => "is not ready again",
                 _ if history.watched_until.is_some() => "has only just been started again",
-                _ => return None,
+                _ => return slot.find_ill_health(self.moment.node),
             };
             let name = &slot.process.name;
             Some(Obstacle {
@@ -229,6 +234,7 @@ impl Servers {
         for slot in &mut self.slots {
             slot.start_if_due(&mut self.machine, moment, context);
             slot.let_time_pass(&self.machine, moment);
+            slot.follow_health(&mut self.machine, moment.now, context);
         }
         if let Some((Endpoint::Client(_), packet)) = &packet {
             self.machine.setup.record().coverage.datagrams += i64::from(matches!(packet.body, Body::Udp { .. }));
@@ -243,6 +249,12 @@ impl Servers {
         self.note_setbacks();
         for notice in notices {
             match notice {
+                // Only its exit code counts.
+                Notice::Crashed(health::FIRST_JOB.., _) => {}
+                Notice::Ended(job @ health::FIRST_JOB.., ended) => {
+                    let slot = find_slot(&mut self.slots, job - health::FIRST_JOB);
+                    slot.take_end_of_check(&ended, &mut self.machine, moment);
+                }
                 Notice::Crashed(job, crash) => {
                     find_slot(&mut self.slots, job).take_crash(&crash, &self.machine, moment);
                 }
@@ -251,6 +263,9 @@ impl Servers {
                     let name = &slot.process.name;
                     let how = describe_exit(&ended.end);
                     context.tell_of("process-ends", name, &format!("its process {name} has {how}"));
+                    slot.judge_requests(&ended, &self.machine, moment, context.exposure());
+                    self.machine.requests.forget_job(job);
+                    slot.life.stop_due = None;
                     slot.take_exit(&ended, &self.machine, moment);
                 }
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
@@ -258,6 +273,8 @@ impl Servers {
         }
         self.kill_struck_processes(context);
         for slot in &mut self.slots {
+            slot.follow_stop(&mut self.machine, moment.now);
+            slot.follow_health(&mut self.machine, moment.now, context);
             slot.follow_readiness(&self.machine, moment, context);
         }
     }
@@ -284,6 +301,8 @@ impl Slot {
             self.state.awaited_until(),
             self.history.find_deadline(),
             self.life.reset_at,
+            self.life.stop_due,
+            self.life.health.find_deadline(),
         ];
         times.into_iter().flatten().min()
     }
@@ -361,20 +380,41 @@ impl Slot {
         }
     }
 
-    /// Returns its second command, if the latest upgrade of its node was no rollback.
-    pub(crate) fn find_upgrade(&self, machine: &Machine) -> Option<&'static Command> {
+    /// Returns how its latest health check has failed, unless one has passed since.
+    pub(crate) fn find_failed_check(&self) -> Option<&str> {
+        self.life.health.last_failure.as_deref()
+    }
+
+    /// Says why the run must wait for its health check.
+    fn find_ill_health(&self, node: NodeId) -> Option<Obstacle> {
+        let name = &self.process.name;
+        let how = self.find_failed_check().unwrap_or("has not passed yet");
+        (self.life.health.is_awaited() && !self.process.is_dependency).then(|| Obstacle {
+            place: intern(&format!("health/{name}")),
+            sentence: format!("the health check of {name} on {node} {how}"),
+            is_late: true,
+        })
+    }
+
+    /// Returns its second version, if the latest upgrade of its node was no rollback.
+    pub(crate) fn find_upgrade(&self, machine: &Machine) -> Option<&'static (Command, Lifecycle)> {
         self.process.upgrade.as_ref().filter(|_| machine.version % 2 == 1)
     }
 
     fn start(&mut self, machine: &mut Machine) {
         let has_input = false;
-        let command = self
-            .find_upgrade(machine)
-            .unwrap_or(&self.process.command)
-            .fill(&machine.setup.names_on(machine.me), has_input);
+        let (command, lifecycle) = match self.find_upgrade(machine) {
+            Some((command, lifecycle)) => (command, lifecycle),
+            None => (&self.process.command, &self.process.lifecycle),
+        };
+        let command = command.fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
         self.state = State::Starting { awaited_until: None };
-        self.life = Life::default();
+        self.life = Life {
+            lifecycle: Some(lifecycle),
+            ..Life::default()
+        };
+        self.await_health(machine);
     }
 
     fn await_ready(&mut self, now: LocalTime, machine: &Machine) {

@@ -74,7 +74,7 @@ impl Slot {
         verdict
     }
 
-    fn follows_disk_error(&self, machine: &Machine, moment: Moment) -> bool {
+    pub(super) fn follows_disk_error(&self, machine: &Machine, moment: Moment) -> bool {
         let kernel = &machine.kernel;
         self.follows_failed_call(moment.now)
             || is_recent(kernel.disk_failed_at(), moment.reading.local) && kernel.has_met_disk_error(self.job, GRACE.0)
@@ -203,7 +203,7 @@ impl Slot {
     }
 
     /// As [`Setup::fail`], for a crash or an exit of this process.
-    fn fail(&mut self, mut failure: Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
+    pub(super) fn fail(&mut self, mut failure: Failure, is_mistake: bool, node: NodeId, machine: &Machine) -> bool {
         let setup = &machine.setup;
         let is_known = !self.blame_dependency(&mut failure, is_mistake, node, machine) && setup.fail(failure);
         let mut record = setup.record();

@@ -9,7 +9,9 @@
 //!
 //! All times are on the node's monotonic clock, which faults do not step.
 
+use super::health::Health;
 use crate::endings::RecentCrash;
+use crate::file::Lifecycle;
 use simulator::internal::supervisor::{Shutdown, StopSignal};
 use simulator::{Duration, LocalTime};
 use squall_linux::End;
@@ -53,7 +55,7 @@ pub(super) enum State {
 pub(super) enum Step {
     /// The signal is sent in the node's next event.
     Ordered(StopSignal),
-    /// The process has had `SIGTERM`. Its grace period is short if the end of the run leaves no more time.
+    /// The process has had its stop signal. Its grace period is short if the end of the run leaves no more time.
     Terminated { killed_at: LocalTime, is_grace_short: bool },
     /// The process has had `SIGKILL`, and its end counts as this.
     Killed(Shutdown),
@@ -141,6 +143,13 @@ pub(super) struct Life {
     pub last_crash: Option<(RecentCrash, Judged)>,
     /// How long it stays down if a fault ends it. With `None`, that is until the faults end.
     pub downtime: Option<Duration>,
+    /// That of the version which runs.
+    pub lifecycle: Option<&'static Lifecycle>,
+    pub health: Health,
+    /// While its stop signal waits for a request, the time at which it is sent all the same.
+    pub stop_due: Option<LocalTime>,
+    /// The signal that has asked it to shut down, and when.
+    pub signalled: Option<(StopSignal, LocalTime)>,
     /// The signal that one of its children is about to get.
     pub for_child: Option<StopSignal>,
     /// When a fault has last killed one of its children.
@@ -216,6 +225,8 @@ pub(super) struct History {
     pub was_stable: bool,
     /// Whether a known failure has ever ended it.
     pub has_known_failure: bool,
+    /// Whether its health check has passed although it listened on no port.
+    pub has_no_port: bool,
     /// Whether it has been restarted for an I/O error.
     pub was_reset: bool,
     /// After a supervised exit, when it will have run for long enough to be stable.

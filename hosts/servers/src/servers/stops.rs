@@ -6,14 +6,14 @@
 use super::judge::Ending;
 use super::state::{State, Step};
 use super::{Servers, Slot};
-use crate::file::Phase;
+use crate::file::{GRACE_PERIOD, Lifecycle, Phase};
 use crate::machine::Machine;
 use simulator::internal::supervisor::{Order, Restart, Shutdown, StopSignal};
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_hosting::hosted::MachineContext;
 
-/// How long a process may take to shut down. Docker gives it as long.
-pub(super) const GRACE_PERIOD: Duration = Duration::from_millis(10_000);
+/// How long the stop signal of a rollout waits for a request.
+const REQUEST_WITHIN: Duration = Duration::from_millis(1_000);
 
 impl Servers {
     /// See [`Supervisor::list_victims`](simulator::internal::supervisor::Supervisor::list_victims).
@@ -22,13 +22,25 @@ impl Servers {
         victims.map(|slot| slot.process.name.as_str()).collect()
     }
 
+    /// See [`Supervisor::find_signal`](simulator::internal::supervisor::Supervisor::find_signal).
+    pub(crate) fn find_signal(&self, order: &Order) -> Option<StopSignal> {
+        let signal = match order {
+            Order::Stop(stop) if stop.is_of_child => return Some(stop.signal),
+            Order::Stop(stop) => stop.signal,
+            _ => StopSignal::Term,
+        };
+        let victims = self.slots.iter().filter(|slot| slot.is_hit_by(order, &self.machine));
+        let mut signals = victims.map(|slot| slot.translate(signal));
+        signals.next().filter(|first| signals.all(|other| other == *first))
+    }
+
     pub(crate) fn has_stopped_process(&self) -> bool {
-        self.slots.iter().any(Slot::is_stopped)
+        self.slots.iter().any(Slot::is_ordered_to_stop)
     }
 
     pub(crate) fn lacks_own_process(&self) -> bool {
         let mut own = self.slots.iter().filter(|slot| !slot.process.is_dependency);
-        own.any(Slot::is_stopped)
+        own.any(Slot::is_ordered_to_stop)
     }
 
     pub(crate) fn has_starting_process(&self) -> bool {
@@ -46,7 +58,11 @@ impl Servers {
             }
             Order::Stop(stop) => {
                 for slot in self.slots.iter_mut().filter(is_hit) {
-                    slot.state.stop(Step::Ordered(stop.signal));
+                    // The node's last event may have been a while ago, so the next one sets the time.
+                    slot.life.stop_due = stop.awaits_request.then_some(LocalTime::ZERO);
+                    if !stop.awaits_request {
+                        slot.state.stop(Step::Ordered(stop.signal));
+                    }
                     slot.life.downtime = stop.restart_after;
                 }
             }
@@ -73,6 +89,10 @@ impl Servers {
             Order::Restart | Order::Heal => {
                 for slot in &mut self.slots {
                     slot.life.downtime = Some(Duration::ZERO);
+                    if order == Order::Heal {
+                        slot.life.stop_due = slot.life.stop_due.map(|_| self.moment.now);
+                        slot.check_health_again(&self.machine, self.moment.now);
+                    }
                     if let State::Stopped { restarts_at } = &mut slot.state {
                         // That time has passed, so the next event starts it.
                         *restarts_at = Some(self.moment.now);
@@ -96,24 +116,35 @@ impl Servers {
         self.signal_one_child(now, context);
         let machine = &mut self.machine;
         for slot in &mut self.slots {
+            slot.follow_stop(machine, now);
             let State::Stopping { step, .. } = slot.state else {
                 continue;
             };
             let next = match step {
-                Step::Ordered(StopSignal::Term) => {
-                    machine.setup.record().incidents.inject("sigterm");
-                    machine.terminate(slot.job);
-                    slot.life.earlier_tail = machine.kernel.job_tail(slot.job);
-                    let grace_period = find_grace_period(machine, context);
-                    Step::Terminated {
-                        killed_at: LocalTime(now.0 + grace_period.0),
-                        is_grace_short: grace_period < GRACE_PERIOD,
-                    }
-                }
-                Step::Ordered(StopSignal::Kill) => {
-                    machine.setup.record().incidents.inject("sigkill");
+                Step::Ordered(signal) if slot.translate(signal) == StopSignal::Kill => {
+                    slot.count_signal(StopSignal::Kill, machine);
                     machine.kernel.doom_job(slot.job);
                     Step::Killed(Shutdown::Kill)
+                }
+                Step::Ordered(signal) => {
+                    let signal = slot.translate(signal);
+                    slot.count_signal(signal, machine);
+                    machine
+                        .setup
+                        .record()
+                        .coverage
+                        .drains
+                        .entry(&slot.process.name)
+                        .or_default();
+                    machine.terminate(slot.job, signal);
+                    slot.life.signalled = Some((signal, now));
+                    slot.life.earlier_tail = machine.kernel.job_tail(slot.job);
+                    let own = slot.lifecycle().stop_grace;
+                    let grace_period = own.min(find_time_to_stop(machine, context));
+                    Step::Terminated {
+                        killed_at: LocalTime(now.0 + grace_period.0),
+                        is_grace_short: grace_period < own,
+                    }
                 }
                 Step::Terminated {
                     killed_at,
@@ -121,7 +152,8 @@ impl Servers {
                 } if killed_at <= now => {
                     slot.judge(Ending::Unresponsive, machine, self.moment);
                     let name = &slot.process.name;
-                    let words = format!("kills its process {name}, which has not ended in time after SIGTERM");
+                    let (signal, _) = slot.life.signalled.unwrap_or_default();
+                    let words = format!("kills its process {name}, which has not ended in time after SIG{signal}");
                     context.tell("process-killed", &words);
                     machine.kernel.doom_job(slot.job);
                     let is_cut_short = is_grace_short || self.was_suspended;
@@ -180,18 +212,13 @@ impl Servers {
         let slot = &mut self.slots[*place];
         slot.life.lost_child_at = Some(now);
         slot.life.earlier_tail = self.machine.kernel.job_tail(slot.job);
-        let name = match signal {
-            StopSignal::Term => "SIGTERM",
-            StopSignal::Kill => "SIGKILL",
-        };
-        self.machine
-            .kernel
-            .signal_child(*id, if *signal == StopSignal::Term { 15 } else { 9 });
+        self.machine.kernel.signal_child(*id, signal.number().into());
+        self.machine.setup.count_hit(slot.process, "child-killed");
         let restart = context.true_time().map(|at| Restart {
             at,
             node: self.moment.node,
             shutdown: match signal {
-                StopSignal::Term => Shutdown::Gentle,
+                StopSignal::Term | StopSignal::Other(_) => Shutdown::Gentle,
                 StopSignal::Kill => Shutdown::Kill,
             },
             is_of_child: true,
@@ -201,7 +228,7 @@ impl Servers {
         let parent = &slot.process.name;
         context.tell(
             "process-killed",
-            &format!("the child \"{child}\" of {parent} gets {name}"),
+            &format!("the child \"{child}\" of {parent} gets SIG{signal}"),
         );
     }
 }
@@ -217,15 +244,52 @@ fn find_patience(machine: &Machine) -> Duration {
     setup.find_time_to_watch(Time(setup.scenario.time.chaos_ns), GRACE_PERIOD)
 }
 
-/// Returns how long a process may take to shut down from now on. A short `time.settle` must still leave the time for
+/// Returns the longest that the run can give a process to shut down. A short `time.settle` must still leave the time for
 /// its recovery.
-fn find_grace_period(machine: &Machine, context: &dyn MachineContext) -> Duration {
+fn find_time_to_stop(machine: &Machine, context: &dyn MachineContext) -> Duration {
     let time = &machine.setup.scenario.time;
     let now = context.true_time().expect("a boot has no faults");
-    GRACE_PERIOD.min(Duration(time.chaos_ns.saturating_sub(now.0) + time.settle_ns / 4))
+    Duration(time.chaos_ns.saturating_sub(now.0) + time.settle_ns / 4)
 }
 
 impl Slot {
+    fn lifecycle(&self) -> &'static Lifecycle {
+        self.life.lifecycle.unwrap_or(&self.process.lifecycle)
+    }
+
+    /// Returns the signal that it gets for that of an order.
+    fn translate(&self, signal: StopSignal) -> StopSignal {
+        match signal {
+            StopSignal::Term => self.lifecycle().stop_signal,
+            other => other,
+        }
+    }
+
+    fn count_signal(&self, signal: StopSignal, machine: &Machine) {
+        let name = format!("sig{signal}").to_ascii_lowercase();
+        machine.setup.record().incidents.inject(&name);
+        machine.setup.count_hit(self.process, &name);
+    }
+
+    fn is_ordered_to_stop(&self) -> bool {
+        self.is_stopped() || self.life.stop_due.is_some()
+    }
+
+    /// Begins a stop that has waited for a request, once there is one or the time is up.
+    pub(super) fn follow_stop(&mut self, machine: &mut Machine, now: LocalTime) {
+        let Some(due) = &mut self.life.stop_due else { return };
+        if *due == LocalTime::ZERO {
+            *due = LocalTime(now.0 + REQUEST_WITHIN.0);
+        }
+        // Another fault may have come in between.
+        if self.state.is_stopped() {
+            self.life.stop_due = None;
+        } else if *due <= now || machine.await_request(self.job) {
+            self.life.stop_due = None;
+            self.state.stop(Step::Ordered(StopSignal::Term));
+        }
+    }
+
     fn is_hit_by(&self, order: &Order, machine: &Machine) -> bool {
         if self.process.is_fixture || !machine.is_running(self.job) {
             return false;

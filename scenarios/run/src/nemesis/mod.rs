@@ -15,6 +15,7 @@ mod lasting;
 mod leader;
 mod network;
 mod process;
+mod rollout;
 mod shape;
 mod stop;
 mod trigger;
@@ -25,6 +26,7 @@ pub(crate) use cues::{CueWatcher, Sign};
 pub(crate) use disk::find_aims;
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub(crate) use leader::LeaderGuess;
+pub(crate) use rollout::list_turns;
 pub use trigger::{PendingAction, Triggers};
 pub use unmatched::explain_unmatched;
 
@@ -83,8 +85,10 @@ struct Planner<'a> {
     next_cut: u32,
     /// The baseline drift of each node's clock, in parts per million.
     rates: Vec<i32>,
-    /// The version of the latest upgrade.
-    version: u32,
+    /// For each node, the version of its latest upgrade.
+    versions: Vec<u32>,
+    /// When the latest rollout of a process is over, at the earliest.
+    rolled_out_at: Time,
     /// The processes of a system whose nodes are whole machines.
     processes: Option<&'static [HostedProcess]>,
     /// The seed, which chooses the process for the first `stop` of the current fault, until that is planned.
@@ -103,7 +107,8 @@ impl<'a> Planner<'a> {
             observed: None,
             next_cut: 0,
             rates: Vec::new(),
-            version: 0,
+            versions: vec![0; draw.all_nodes().into()],
+            rolled_out_at: Time::ZERO,
             processes: scenario.known.processes,
             first_victim: None,
         };
@@ -139,6 +144,7 @@ impl Planner<'_> {
         self.stream = Stream::new(seed, "nemesis", find_stream(fault, number));
         self.origin = Some(number);
         self.first_victim = Some(seed);
+        self.rolled_out_at = Time::ZERO;
         self.fault(fault, end);
     }
 
@@ -163,6 +169,10 @@ impl Planner<'_> {
     /// Plans the actions of one injection at the time `at`. The fault phase lasts until `end`.
     fn plan_injection(&mut self, at: Time, kind: &FaultKind, end: Time) {
         let first = self.plan.len();
+        let kind = &kind.narrowed(&mut |nodes| {
+            let drawn = nodes.nodes().nth(self.stream.below(nodes.len().into()) as usize);
+            drawn.expect("a process runs somewhere").0.into()
+        });
         match kind.describe().domain {
             Domain::Network => self.network(at, kind, end),
             Domain::Process => self.process(at, kind, end),
@@ -191,6 +201,7 @@ fn translate_target(target: Target) -> simulator::Target {
         // If the situation was not observed on a particular node, the fault may hit any node.
         // The actions for a group are aimed at each of its nodes afterwards.
         Target::Any | Target::Observed | Target::Group(_) => simulator::Target::Random,
+        Target::Process { .. } => unreachable!("nemesis: one of its nodes has been drawn"),
         Target::Node(node) => {
             simulator::Target::Node(NodeId(u16::try_from(node).expect("bounded by the scenario format")))
         }

@@ -1,8 +1,9 @@
-//! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
+//! Process faults: crashes of all kinds, pauses, power loss and disk wipes.
 
+use super::rollout::Rollout;
 use super::{Planner, translate_target};
 use simulator::internal::call::{CallOrder, CallPattern};
-use simulator::internal::supervisor::{Stop, StopSignal, ThreadHold};
+use simulator::internal::supervisor::ThreadHold;
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 use squall_scenario::scenario::{self, DurationRange, FaultKind, Identity};
 
@@ -60,7 +61,19 @@ impl Planner<'_> {
                     },
                 );
             }
-            FaultKind::RollingRestart { lasts, gap, .. } => self.rolling_restart(at, lasts, gap, end),
+            FaultKind::RollingRestart { rolled, lasts, gap, .. } | FaultKind::Upgrade { rolled, lasts, gap, .. } => {
+                let is_upgrade = matches!(kind, FaultKind::Upgrade { .. });
+                self.roll(
+                    at,
+                    Rollout {
+                        rolled,
+                        is_upgrade,
+                        lasts,
+                        gap,
+                    },
+                    end,
+                );
+            }
             FaultKind::PowerLoss { lasts } => {
                 for node in 0..self.draw.all_nodes() {
                     let restart_after = Some(self.draw_duration(lasts));
@@ -120,7 +133,6 @@ impl Planner<'_> {
                 victims,
                 ..
             } => self.wipe(at, lasts, identity, victims),
-            FaultKind::Upgrade { lasts, gap, .. } => self.upgrade(at, lasts, gap, end),
             _ => unreachable!("nemesis: {} is not a process fault", kind.name()),
         }
     }
@@ -137,48 +149,5 @@ impl Planner<'_> {
             retires: identity == Identity::New,
         };
         self.add(at, wipe);
-    }
-
-    /// Restarts the nodes one by one with the next version. Those whose turn comes after `end` keep theirs.
-    fn upgrade(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
-        self.version += 1;
-        let version = self.version;
-        let mut at = at;
-        for node in (0..self.draw.all_nodes()).map(NodeId) {
-            if !self.can_upgrade(node) {
-                continue;
-            }
-            let down = self.draw_duration(lasts);
-            if at < end {
-                let upgrade = FaultAction::Upgrade {
-                    target: Target::Node(node),
-                    version,
-                    restart_after: down,
-                };
-                self.add(at, upgrade);
-            }
-            at += down;
-            at += self.draw_duration(gap);
-        }
-    }
-
-    /// Restarts the nodes one by one until `end`. Each is down for `lasts`, and the next follows after `gap`.
-    pub(super) fn rolling_restart(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
-        let mut at = at;
-        for node in (0..self.draw.all_nodes()).map(NodeId) {
-            let down = self.draw_duration(lasts);
-            if at < end {
-                let target = Target::Node(node);
-                let restart_after = Some(down);
-                // An operator asks a real server to stop, and leaves its machine alone.
-                let action = match self.processes {
-                    Some(_) => FaultAction::Stop(Stop::of_all(target, StopSignal::Term, restart_after)),
-                    None => FaultAction::Crash { target, restart_after },
-                };
-                self.add(at, action);
-            }
-            at += down;
-            at += self.draw_duration(gap);
-        }
     }
 }

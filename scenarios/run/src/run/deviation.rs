@@ -8,13 +8,13 @@
 
 use super::Run;
 use crate::activity::{Activity, Counter};
-use crate::nemesis::{EffectEvidence, FaultOrigin, explain_unmatched};
+use crate::nemesis::{EffectEvidence, FaultOrigin, explain_unmatched, list_turns};
 use crate::run_plan::RunPlan;
 use crate::system::Runnable;
 use serde::Serialize;
-use simulator::{Duration, FaultAction, NodeId, SkipReason};
+use simulator::{Duration, FaultAction, SkipReason};
 use squall_base::plain;
-use squall_scenario::scenario::{FaultKind, Fires, Order, When, order_path};
+use squall_scenario::scenario::{FaultKind, Fires, Order, Rolled, When, order_path};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
@@ -168,11 +168,18 @@ impl<S: Runnable> Run<'_, S> {
         if planned.is_empty() || self.world.now() < self.faults_end {
             return None;
         }
-        let mut nodes = usize::from(self.draw.all_nodes());
-        if let (FaultKind::Upgrade { .. }, Some(processes)) = (fault.kind, self.scenario.known.processes) {
-            let is_upgraded = |node: &NodeId| processes.iter().any(|it| it.has_upgrade && it.nodes.contains(node));
-            nodes = self.world.nodes().filter(is_upgraded).count();
-        }
+        let is_upgrade = matches!(fault.kind, FaultKind::Upgrade { .. });
+        let count_turns =
+            |name| list_turns(self.scenario.known.processes, self.draw.all_nodes(), name, is_upgrade).len();
+        let nodes = match fault.kind {
+            FaultKind::RollingRestart { rolled, .. } | FaultKind::Upgrade { rolled, .. } => match rolled {
+                Rolled::Nodes => count_turns(None),
+                Rolled::Process(name) => count_turns(Some(name)),
+                // The scenario has asked for no particular nodes.
+                Rolled::AnyProcess => 0,
+            },
+            _ => 0,
+        };
         let had_no_effect = |origin: &&FaultOrigin| match origin.shows_as {
             // Applying such an action is its effect.
             EffectEvidence::AtOnce => false,
@@ -181,7 +188,7 @@ impl<S: Runnable> Run<'_, S> {
             EffectEvidence::Class(classes) => classes.iter().all(|class| self.world.exposure().count(*class) == 0),
         };
         let outcome = match fault.kind {
-            FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. } if planned.len() < nodes => {
+            _ if planned.len() < nodes => {
                 format!(
                     "had reached {} of the {nodes} nodes when `time.chaos` ended",
                     planned.len()

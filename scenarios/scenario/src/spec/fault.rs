@@ -6,7 +6,7 @@
 pub(crate) mod description;
 pub(crate) mod kinds;
 
-pub use description::{FaultDescription, Signalling, Split};
+pub use description::{FaultDescription, Rolled, Signalling, Split};
 pub use kinds::{Direction, FaultKind, Identity, RotForm, Thaw};
 
 use crate::spec::group::NodeGroup;
@@ -138,6 +138,22 @@ impl FaultKind {
         if let Some(target) = self.target_mut() {
             *target = at;
         }
+        self
+    }
+
+    /// Returns the fault with one node in place of a process in its `target`. `choose` picks that among the process's.
+    #[must_use]
+    pub fn narrowed(mut self, choose: &mut dyn FnMut(NodeGroup) -> u32) -> Self {
+        self.visit_keys(&mut |_, field| {
+            if let Field::Node(target)
+            | Field::Nodes(target)
+            | Field::Victims(target)
+            | Field::Impaired(Impaired::Around { target, .. }) = field
+                && let Target::Process { nodes, .. } = *target
+            {
+                *target = Target::Node(choose(nodes));
+            }
+        });
         self
     }
 

@@ -1,7 +1,7 @@
 //! Several nodes that one fault hits at once, written `target = "n0 n1"`.
 
-use crate::spec::named::{node_names, parse_node};
-use crate::spec::sections::Cluster;
+use crate::spec::named::{node_names, parse_nodes_of};
+use crate::spec::scenario::Scenario;
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use simulator::NodeId;
 use std::fmt;
@@ -51,6 +51,16 @@ impl NodeGroup {
     }
 }
 
+impl FromIterator<NodeId> for NodeGroup {
+    fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> Self {
+        Self(
+            nodes
+                .into_iter()
+                .fold(0, |mask, node| mask | Self::of_one(node.0.into()).0),
+        )
+    }
+}
+
 impl fmt::Display for NodeGroup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes: Vec<u16> = self.nodes().map(|node| node.0).collect();
@@ -68,7 +78,7 @@ fn split_names(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Parses a text for which [`is_group`] holds.
-pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<NodeGroup> {
+pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<NodeGroup> {
     if text.contains('|') {
         return Err(ReadError::unfit(
             mark,
@@ -77,13 +87,13 @@ pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, cluster: &Cl
         ));
     }
     let mut group = NodeGroup::default();
-    for name in split_names(text) {
-        let node = parse_node(mark, path, name, cluster)?;
-        if group.contains(node) {
-            let what = format!("`{path}` names n{node} twice");
+    for (place, name) in split_names(text).enumerate() {
+        group.0 |= parse_nodes_of(mark, path, name, scenario)?.0;
+        // Two processes may well share a node.
+        if split_names(text).take(place).any(|earlier| earlier == name) {
+            let what = format!("`{path}` names {name} twice");
             return Err(ReadError::unfit(mark, what, "name each node of the group once"));
         }
-        group.0 |= 1 << node;
     }
     Ok(group)
 }

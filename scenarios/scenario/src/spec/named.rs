@@ -3,10 +3,14 @@
 //! This module defines, parses and formats them, and computes which nodes they separate. A scenario has at most
 //! [`NODES_MAX`] nodes, so sets of nodes are bitmasks.
 
+use crate::spec::group::NodeGroup;
 use crate::spec::limits::{MAX_NODES, SMALL_NODES_MAX};
+use crate::spec::processes::{find_process, list_process_names};
+use crate::spec::scenario::Scenario;
 use crate::spec::sections::Cluster;
 use crate::syntax::error::{ReadError, Result, SourceMark, shown};
 use crate::syntax::section::Section;
+use crate::syntax::value::unknown_word;
 use std::fmt;
 
 /// The maximum number of nodes in a cluster, including spares.
@@ -129,7 +133,8 @@ fn nodes_of(mask: u64) -> impl Iterator<Item = u16> {
 }
 
 /// Parses groups, which must separate at least one pair of nodes.
-pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<Groups> {
+pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<Groups> {
+    let cluster = &scenario.cluster;
     let mut groups = Groups {
         masks: [0; NODES_MAX],
         count: 0,
@@ -137,7 +142,7 @@ pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, cluster: &C
     for group in text.split('|') {
         let mut mask = 0;
         for name in group.split([' ', ',']).filter(|name| !name.is_empty()) {
-            mask |= 1 << parse_node(mark, path, name, cluster)?;
+            mask |= parse_nodes_of(mark, path, name, scenario)?.mask();
         }
         if mask == 0 || groups.count == NODES_MAX {
             let what = if mask == 0 {
@@ -172,34 +177,34 @@ pub(crate) const LINKS_EXAMPLE: &str = "links = [\"n0-n1\", \"n2>n3\"]";
 pub(crate) fn parse_links(
     section: &Section<'_>,
     words: &[(&str, SourceMark)],
-    cluster: &Cluster,
+    scenario: &Scenario,
 ) -> Result<NamedLinks> {
     let path = section.path("links");
     let mut links = NamedLinks::NONE;
     for (word, mark) in words {
-        let (from, to, is_one_way) = match (word.split_once('-'), word.split_once('>')) {
-            (Some((from, to)), None) => (from, to, false),
-            (None, Some((from, to))) => (from, to, true),
-            _ => {
-                return Err(ReadError::unfit(
-                    *mark,
-                    format!("`{path}`: \"{}\" is not a link", shown(word)),
-                    "write n0-n1 for both directions of a link, or n0>n1 for messages from n0 to n1 only",
-                ));
-            }
+        let Some((from, to, is_one_way)) = split_link(word, scenario) else {
+            return Err(ReadError::unfit(
+                *mark,
+                format!("`{path}`: \"{}\" is not a link", shown(word)),
+                "write n0-n1 for both directions of a link, or n0>n1 for messages from n0 to n1 only",
+            ));
         };
-        let from = parse_node(*mark, &path, from.trim(), cluster)?;
-        let to = parse_node(*mark, &path, to.trim(), cluster)?;
-        if from == to {
+        let senders = parse_nodes_of(*mark, &path, from.trim(), scenario)?;
+        let receivers = parse_nodes_of(*mark, &path, to.trim(), scenario)?;
+        if senders == receivers && senders.len() == 1 {
             return Err(ReadError::unfit(
                 *mark,
                 format!("`{path}`: \"{}\" joins a node with itself", shown(word)),
                 "name two nodes",
             ));
         }
-        links.to[from as usize] |= 1 << to;
-        if !is_one_way {
-            links.to[to as usize] |= 1 << from;
+        for from in senders.nodes() {
+            for to in receivers.nodes().filter(|to| *to != from) {
+                links.to[from.index()] |= 1 << to.0;
+                if !is_one_way {
+                    links.to[to.index()] |= 1 << from.0;
+                }
+            }
         }
     }
     if words.is_empty() {
@@ -210,6 +215,36 @@ pub(crate) fn parse_links(
         ));
     }
     Ok(links)
+}
+
+/// Returns the two ends of a link, and whether it has only one direction.
+fn split_link<'a>(word: &'a str, scenario: &Scenario) -> Option<(&'a str, &'a str, bool)> {
+    // The name of a process may have a hyphen too, but never at its end.
+    if let Some((from, to)) = word.split_once('>') {
+        return (!from.trim().ends_with('-')).then_some((from, to, true));
+    }
+    let is_known = |name: &str| is_node_name(name.trim()) || find_process(name.trim(), scenario).is_some();
+    let splits = word.match_indices('-').map(|(at, _)| (&word[..at], &word[at + 1..]));
+    let (from, to) = splits.min_by_key(|(from, to)| (!is_known(from) || !is_known(to), !is_known(from)))?;
+    Some((from, to, false))
+}
+
+/// Returns whether a word is meant as the name of a node. That node need not exist.
+pub(crate) fn is_node_name(word: &str) -> bool {
+    word.strip_prefix('n')
+        .is_some_and(|digits| digits.parse::<u32>().is_ok())
+}
+
+/// Parses the name of a node, or that of a process, which stands for all its nodes.
+pub(crate) fn parse_nodes_of(mark: SourceMark, path: &str, name: &str, scenario: &Scenario) -> Result<NodeGroup> {
+    match find_process(name, scenario) {
+        Some((_, nodes)) => Ok(nodes),
+        None if scenario.known.processes.is_some() && !is_node_name(name) => {
+            let known = [list_process_names(scenario), vec!["n0"]].concat();
+            Err(unknown_word(mark, path, name, &known))
+        }
+        None => parse_node(mark, path, name, &scenario.cluster).map(NodeGroup::of_one),
+    }
 }
 
 /// Parses a node name such as `n2`. The node must exist for every choice of `cluster.nodes` and `cluster.spares`.

@@ -19,6 +19,13 @@ pub enum Target {
     Observed,
     /// `n0 n1`: all of these nodes, at least two. The fault begins and ends on them together.
     Group(NodeGroup),
+    /// `db`: one of the nodes that run this process of a system file, drawn for each injection.
+    Process {
+        /// The name of the process.
+        name: &'static str,
+        /// Its nodes.
+        nodes: NodeGroup,
+    },
 }
 
 impl Target {
@@ -26,7 +33,7 @@ impl Target {
     pub(crate) fn nodes(self) -> NodeGroup {
         match self {
             Self::Node(node) => NodeGroup::of_one(node),
-            Self::Group(group) => group,
+            Self::Group(nodes) | Self::Process { nodes, .. } => nodes,
             Self::Leader | Self::Backup | Self::Any | Self::Observed => NodeGroup::default(),
         }
     }
@@ -41,6 +48,7 @@ impl Display for Target {
             Self::Node(number) => write!(f, "n{number}"),
             Self::Observed => f.write_str("observed"),
             Self::Group(group) => group.fmt(f),
+            Self::Process { name, .. } => f.write_str(name),
         }
     }
 }

@@ -41,7 +41,8 @@ fn list_spans(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Span> {
         .unwrap_or_default();
     let hit: Vec<Option<u32>> = match kind {
         FaultKind::PowerLoss { .. } => (0..nodes).map(Some).collect(),
-        _ if named.is_empty() => vec![None],
+        // Of the nodes of a process, only one is hit.
+        _ if named.is_empty() || named.len() > 1 && kind.group().is_empty() => vec![None],
         _ => named.nodes().map(|node| Some(node.0.into())).collect(),
     };
     let span = |node| Span {

@@ -9,6 +9,7 @@ use crate::fd::socket::address::Address;
 use crate::fd::socket::{Protocol, Received, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, MORE_INPUT, OUT, OpenFile};
+use crate::intercept::Traffic;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::{Progress, Wait};
 use rustix::io::Errno;
@@ -255,7 +256,11 @@ pub(super) fn put(
                 }
                 let (network, host) = caller.network_and_host();
                 let sent = tcp.send(bytes, offered, blocks(open, flags), open, network, host);
-                sent.inspect(|len| tcp.is_mid_send = *len < bytes.len())
+                if let Ok(len) = sent {
+                    tcp.is_mid_send = len < bytes.len();
+                    caller.report_traffic(tcp, Traffic::Written(&bytes[..len]));
+                }
+                sent
             }
             Protocol::Udp(udp) => {
                 // Sending binds the socket, after which `epoll` has something to watch.
@@ -294,10 +299,16 @@ pub(super) fn take(caller: &mut Caller<'_>, socket: &mut Socket, most: usize, fl
     }
     let sockets = &mut caller.network().sockets;
     match &mut socket.protocol {
-        Protocol::Tcp(tcp) => Ok(Received {
-            bytes: tcp.receive(most, peeks, sockets)?,
-            ..Received::default()
-        }),
+        Protocol::Tcp(tcp) => {
+            let bytes = tcp.receive(most, peeks, sockets)?;
+            if !peeks {
+                caller.report_traffic(tcp, Traffic::Read(&bytes));
+            }
+            Ok(Received {
+                bytes,
+                ..Received::default()
+            })
+        }
         Protocol::Udp(udp) => udp.receive(peeks, flags & libc::MSG_DONTWAIT == 0, sockets),
         Protocol::Unix(unix) => {
             let received = unix.receive(most, peeks)?;

@@ -21,6 +21,7 @@ impl LinkCopies {
                 intakes: link.intakes.each_ref().map(copy_intake),
                 slots: link.slots.each_ref().map(|slot| slot.load(Relaxed).into()),
                 is_accepted: link.is_accepted.load(Relaxed).into(),
+                first_to_leave: link.first_to_leave.clone(),
             })
         });
         *link = Arc::clone(copy);

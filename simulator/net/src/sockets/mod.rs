@@ -30,8 +30,8 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::io::{self, Error, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use time_wait::Lingering;
 
 /// The ports that a socket gets if it asks for none.
@@ -197,6 +197,7 @@ impl Sockets {
             intakes: Default::default(),
             slots: Default::default(),
             is_accepted: false.into(),
+            first_to_leave: OnceLock::new(),
         });
         let connecting_end = 0;
         let connection = Connection::new(link, connecting_end, peer);
@@ -254,6 +255,10 @@ impl Sockets {
     pub fn shut(&mut self, key: Key) {
         let has_peer_shut = self.find_local_peer(key).is_some_and(Connection::is_shut);
         let connection = self.touch(key);
+        // A client may end its own direction, and still wait for the answer.
+        if connection.end == 1 {
+            connection.leave();
+        }
         if !connection.is_shut() {
             connection.shut();
             connection.has_shut_first &= !has_peer_shut;
@@ -264,6 +269,7 @@ impl Sockets {
     pub fn close(&mut self, key: Key, is_abrupt: bool) {
         let is_input_due = self.find_local_peer(key).is_some_and(|peer| peer.measure_unsent() > 0);
         let connection = self.touch(key);
+        connection.leave();
         connection.is_dropped = true;
         connection.probing = None;
         // The peer must learn that some of its bytes were never read (RFC 2525, section 2.17).

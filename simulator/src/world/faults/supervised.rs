@@ -80,6 +80,27 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .is_none_or(|most| self.nodes().filter(is_out).count() < most.into())
     }
 
+    /// Returns whether a planned step of a rollout still waits for room. The later steps must not overtake it.
+    pub(super) fn is_behind_in_rollout(&self, index: usize) -> bool {
+        let mut earlier = self
+            .aims
+            .iter()
+            .filter(|(other, aim)| **other < index && aim.waits_for_room);
+        earlier.any(|(other, _)| self.fired[*other].is_none() && self.plan[*other].at <= self.kernel.now)
+    }
+
+    /// Tells the supervisors of the nodes that an action hits, which is no order.
+    pub(super) fn announce(&self, action: &FaultAction, node: Option<NodeId>) {
+        let sides = match action {
+            FaultAction::Cut { from, to, .. } => [&from[..], &to[..]],
+            _ => [&[][..]; 2],
+        };
+        let cut_off = sides.into_iter().flatten().filter_map(|it| it.node());
+        for supervisor in cut_off.chain(node).filter_map(|node| self.supervisor(node)) {
+            supervisor.note_fault(action.describe());
+        }
+    }
+
     /// Returns the reason to skip an order, if any.
     pub(super) fn find_reason_to_skip(&self, node: NodeId, order: &Order, aim: FaultAim) -> Option<SkipReason> {
         if !self.has_room(aim) {
@@ -96,6 +117,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Has a supervisor stop or upgrade processes.
     pub(super) fn stop_processes(&mut self, node: NodeId, order: Order) -> Step {
         let victims = self.supervisor(node).map(|it| it.list_victims(&order));
+        let signal = self.supervisor(node).and_then(|it| it.find_signal(&order));
         let state = &mut self.kernel.nodes[node.index()];
         let (action, is_restarted) = match order {
             Order::Upgrade { version, restart_after } => {
@@ -121,6 +143,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let step = self.record(Some(node), "squall:stop", StepKind::Reconfigured, || {
             let mut fields = describe(&action);
             fields["processes"] = victims.into();
+            if let Some(signal) = signal {
+                fields["signal"] = signal.to_string().into();
+            }
             fields
         });
         self.give_order(node, order);

@@ -54,8 +54,8 @@ pub(super) enum Form {
     Name,
     /// A regular expression.
     Pattern,
-    /// A regular expression, or a table with these keys.
-    PatternOr(&'static [Key]),
+    /// A text, or a table with these keys.
+    TextOr(&'static [Key]),
     /// A text, or a number or a flag that stands for its spelling.
     Variable,
     /// The text of a file.
@@ -66,8 +66,8 @@ pub(super) enum Form {
     Count(u16),
     /// A list of the names of nodes, which is not empty.
     Nodes,
-    /// A list of the names of processes and tests.
-    Steps,
+    /// A list of names, as of processes or of hosts.
+    Names,
     /// A table whose keys the user names. Each is like this key.
     Entries(&'static Key),
     /// A `[section]` with these keys.
@@ -139,7 +139,7 @@ const CLUSTER: &[Key] = &[optional(
     "nodes",
     Form::Count(MAX_NODES as u16),
     "3",
-    "the number of nodes, whose host names are n0, n1 and so on",
+    "the number of nodes, whose host names are n0, n1 and so on; those of `replicas` are added",
 )];
 
 const TEST: &[Key] = &[
@@ -180,7 +180,7 @@ const TEST: &[Key] = &[
 
 const AFTER: Key = optional(
     "after",
-    Form::Steps,
+    Form::Names,
     r#"["db", "migrate"]"#,
     "the processes that must be ready, and the tests of `setup` that must have passed, before its first start",
 );

@@ -2,6 +2,7 @@
 
 use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
 use super::{AFTER, Form, Key, optional, pattern, required};
+use squall_scenario::scenario::MAX_NODES;
 
 pub(super) const PROCESS: &[Key] = &[
     required(
@@ -14,15 +15,27 @@ pub(super) const PROCESS: &[Key] = &[
     IMAGE,
     optional(
         "upgrade",
-        Form::Text,
+        Form::TextOr(UPGRADE),
         r#""{here}/v2/server --port 6379""#,
-        "the command of the next version, for rolling upgrades; it has the same `directory`, `env` and `files`",
+        "the command of the next version, or a table with its `image`; it has the process's other keys",
     ),
     optional(
         "nodes",
         Form::Nodes,
         r#"["n0", "n1"]"#,
-        "the nodes that run the process; default all",
+        "the nodes that run the process; default all that are no replica",
+    ),
+    optional(
+        "replicas",
+        Form::Count(MAX_NODES as u16),
+        "2",
+        "in place of `nodes`, how many nodes the process has for itself",
+    ),
+    optional(
+        "hosts",
+        Form::Names,
+        r#"["api.pay.example"]"#,
+        "more host names for all its nodes",
     ),
     DIRECTORY,
     ENV,
@@ -35,7 +48,32 @@ pub(super) const PROCESS: &[Key] = &[
         "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
          \"\" at once",
     ),
+    optional(
+        "health",
+        Form::Text,
+        r#""pg_isready -U postgres""#,
+        "a command beside the process, in its container, that exits with 0 once it can serve; default the image's, and \
+         none with \"\"",
+    ),
     AFTER,
+    optional(
+        "stop_signal",
+        Form::Variable,
+        r#""SIGQUIT""#,
+        "the signal that asks it to shut down; default the image's, or SIGTERM",
+    ),
+    optional(
+        "stop_grace",
+        Form::Text,
+        r#""30s""#,
+        "how long it may take to shut down before it is killed; default 10s",
+    ),
+    optional(
+        "drains",
+        Form::Flag,
+        "true",
+        "whether it answers each request that it has read before it exits on its stop signal",
+    ),
     optional(
         "supervised",
         Form::Flag,
@@ -60,13 +98,26 @@ pub(super) const PROCESS: &[Key] = &[
         "situations",
         Form::Entries(&optional(
             "NAME",
-            Form::PatternOr(FUNCTION),
+            Form::TextOr(FUNCTION),
             r#""became leader""#,
             "a regular expression for a line that says that the situation is reached, or a table with a `function`",
         )),
         r#"{ failover = "switch-master" }"#,
         "names for lines and functions, which reports count and faults can wait for",
     ),
+];
+
+const UPGRADE: &[Key] = &[
+    optional(
+        "image",
+        Form::Text,
+        r#""{here}/v2.tar""#,
+        "the image of the next version; default the process's",
+    ),
+    Key {
+        about: "its command; default the process's, or that of its image",
+        ..COMMAND
+    },
 ];
 
 const FUNCTION: &[Key] = &[required(

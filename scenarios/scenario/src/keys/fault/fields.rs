@@ -4,14 +4,15 @@ use crate::keys::fault::call::{check_call, declare_effect, declare_selector};
 use crate::keys::fault::hold_thread::declare_thread;
 use crate::keys::fault::impair::{declare_impaired, declare_impairment};
 use crate::keys::fault::shared::{declare_target, declare_targets, declare_victims};
-use crate::keys::fault::stop::declare_signalling;
+use crate::keys::fault::stop::{declare_rolled, declare_signalling};
 use crate::keys::form::Form;
 use crate::keys::pass::{Keys, Pass};
 use crate::spec::fault::description::{DownLimit, Field};
 use crate::spec::fault::{FaultKind, Identity, Split, When};
 use crate::spec::flips::{Flips, parse_flips};
 use crate::spec::limits::MAX_NODES;
-use crate::spec::named::{LINKS_EXAMPLE, NamedLinks, parse_groups, parse_links};
+use crate::spec::named::{LINKS_EXAMPLE, NamedLinks, is_node_name, parse_groups, parse_links};
+use crate::spec::processes::find_process;
 use crate::spec::range::OffsetRange;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Cluster;
@@ -59,7 +60,6 @@ fn declare_field(
     when: When,
     scenario: &Scenario,
 ) -> Result<()> {
-    let cluster = &scenario.cluster;
     match field {
         Field::Flag(flag, about) => keys.key(name, about).flag(flag, *flag),
         Field::Count(count, bounds, about) => keys.key(name, about).count(count, *count, bounds),
@@ -74,11 +74,12 @@ fn declare_field(
         Field::Durations(range, about) | Field::Gap(range, about) => {
             keys.key(name, about).durations(range, *range, 0..=HOUR)
         }
-        Field::Node(target) => declare_target(keys, target, cluster),
-        Field::Nodes(target) => declare_targets(keys, target, cluster),
-        Field::Victims(victims) => declare_victims(keys, victims, cluster),
+        Field::Node(target) => declare_target(keys, target, scenario),
+        Field::Nodes(target) => declare_targets(keys, target, scenario),
+        Field::Victims(victims) => declare_victims(keys, victims, scenario),
         Field::Thread(_) => declare_thread(keys, when, scenario),
         Field::Signalling(signalling) => declare_signalling(keys, signalling, scenario),
+        Field::Rolled(rolled) => declare_rolled(keys, rolled, scenario),
         Field::Selector(selector, about, example) => declare_selector(keys, name, selector, about, example),
         Field::Effect(effect) => declare_effect(keys, effect),
         Field::MaxDown(max_down, default) => keys
@@ -98,9 +99,9 @@ fn declare_field(
             )
             .default_in_words("no limit")
             .optional_count(max_down, 1, 1..=MAX_NODES),
-        Field::Split(split) => declare_split(keys, split, cluster),
-        Field::Links(links) => declare_links(keys, links, cluster),
-        Field::Impaired(links) => declare_impaired(keys, links, cluster),
+        Field::Split(split) => declare_split(keys, split, scenario),
+        Field::Links(links) => declare_links(keys, links, scenario),
+        Field::Impaired(links) => declare_impaired(keys, links, scenario),
         Field::Impairment(by) => declare_impairment(keys, by),
         Field::Message(message) => declare_message(keys, message, scenario.known.message_kinds),
         Field::Flips(flips) => declare_flips(keys, flips),
@@ -118,7 +119,7 @@ fn declare_field(
     }
 }
 
-fn declare_links(keys: &mut Keys<'_>, links: &mut NamedLinks, cluster: &Cluster) -> Result<()> {
+fn declare_links(keys: &mut Keys<'_>, links: &mut NamedLinks, scenario: &Scenario) -> Result<()> {
     let given = keys
         .key(
             "links",
@@ -127,17 +128,17 @@ fn declare_links(keys: &mut Keys<'_>, links: &mut NamedLinks, cluster: &Cluster)
         .required("links = [\"n0-n1\"], the links that are cut")?
         .texts(Some(&links.names()), LINKS_EXAMPLE)?;
     if let Some(words) = given {
-        *links = parse_links(&keys.section, &words, cluster)?;
+        *links = parse_links(&keys.section, &words, scenario)?;
     }
     Ok(())
 }
 
 const GROUPS_EXAMPLE: &str = "n0 n1 | n2";
 
-fn declare_split(keys: &mut Keys<'_>, split: &mut Split, cluster: &Cluster) -> Result<()> {
+fn declare_split(keys: &mut Keys<'_>, split: &mut Split, scenario: &Scenario) -> Result<()> {
     let key = keys.key("split", "the shape of the partition, or its groups by name");
     match key.pass() {
-        Pass::Read => *split = key.read(Split::Random, &|node, path| parse_split(node, path, cluster))?,
+        Pass::Read => *split = key.read(Split::Random, &|node, path| parse_split(node, path, scenario))?,
         Pass::Write => match split {
             Split::Named(groups) => key.write(quoted(&groups.to_string())),
             shape => key.write(quoted(word_for(&SPLITS, shape))),
@@ -147,16 +148,15 @@ fn declare_split(keys: &mut Keys<'_>, split: &mut Split, cluster: &Cluster) -> R
     Ok(())
 }
 
-fn parse_split(node: &TomlNode, path: &str, cluster: &Cluster) -> Result<Split> {
+fn parse_split(node: &TomlNode, path: &str, scenario: &Scenario) -> Result<Split> {
     let text = value::text(node, path, "\"random\"")?;
     if let Some(shape) = meaning_of(&SPLITS, text) {
         return Ok(shape);
     }
     // A text that looks like groups gets the errors of groups. Any other is taken for a misspelt shape.
     let first = text.split(['|', ' ', ',']).find(|name| !name.is_empty());
-    let number = first.and_then(|name| name.strip_prefix('n'));
-    if text.contains('|') || number.is_some_and(|digits| digits.parse::<u32>().is_ok()) {
-        return parse_groups(node.mark, path, text, cluster).map(Split::Named);
+    if text.contains('|') || first.is_some_and(|name| is_node_name(name) || find_process(name, scenario).is_some()) {
+        return parse_groups(node.mark, path, text, scenario).map(Split::Named);
     }
     let mut expected = list_words(&SPLITS);
     expected.push(GROUPS_EXAMPLE);

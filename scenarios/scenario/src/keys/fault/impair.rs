@@ -8,7 +8,7 @@ use crate::spec::fault::kinds::{CLIENTS, SIDE};
 use crate::spec::impair::{Impaired, Impairment};
 use crate::spec::named::{LINKS_EXAMPLE, parse_groups, parse_links};
 use crate::spec::range::NO_TIME;
-use crate::spec::sections::Cluster;
+use crate::spec::scenario::Scenario;
 use crate::spec::target::Side;
 use crate::syntax::error::{ReadError, Result};
 use crate::syntax::quantity::SIZE;
@@ -16,11 +16,11 @@ use crate::syntax::section::Section;
 use crate::syntax::units::{MINUTE, WHOLE};
 
 /// Declares the three ways to select links, of which a fault uses one.
-pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, cluster: &Cluster) -> Result<()> {
+pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, scenario: &Scenario) -> Result<()> {
     let section = keys.section;
     // The reader starts from `Around`, and goes on to another variant if the file has its key.
     if let Impaired::Around { target, side, clients } = impaired {
-        declare_target(keys, target, cluster)?;
+        declare_target(keys, target, scenario)?;
         keys.key("side", SIDE).word(side, Side::Both, Side::WORDS)?;
         keys.key("clients", CLIENTS).flag(clients, false)?;
     }
@@ -34,7 +34,7 @@ pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, clu
         "instead of `target`, the links between groups, such as \"n0 n1 | n2\"",
     );
     if let Some((text, mark)) = key.text(groups.as_deref(), "\"n0 n1 | n2\"")? {
-        *impaired = Impaired::Between(parse_groups(mark, &section.path("between"), text, cluster)?);
+        *impaired = Impaired::Between(parse_groups(mark, &section.path("between"), text, scenario)?);
     }
 
     let links = match impaired {
@@ -46,7 +46,7 @@ pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, clu
         "instead of `target`, single links: \"n0-n1\" both ways, \"n0>n1\" one way",
     );
     if let Some(words) = key.texts(links.as_deref(), LINKS_EXAMPLE)? {
-        *impaired = Impaired::Links(parse_links(&section, &words, cluster)?);
+        *impaired = Impaired::Links(parse_links(&section, &words, scenario)?);
     }
     check_one_selection(&section)
 }

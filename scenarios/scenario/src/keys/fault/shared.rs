@@ -3,8 +3,9 @@
 use crate::keys::key::Key;
 use crate::keys::pass::Keys;
 use crate::spec::group::{is_group, parse_group};
+use crate::spec::processes::{find_process, list_process_names};
 use crate::spec::range::DurationRange;
-use crate::spec::sections::Cluster;
+use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{Problem, ReadError, Result, SourceMark, shown};
 use crate::syntax::nearest::nearest;
@@ -19,13 +20,13 @@ const TARGETS: [(&str, Target); 4] = [
 ];
 
 /// Declares the `target` of a fault of links, which is one node.
-pub(super) fn declare_target(keys: &mut Keys<'_>, target: &mut Target, cluster: &Cluster) -> Result<()> {
+pub(super) fn declare_target(keys: &mut Keys<'_>, target: &mut Target, scenario: &Scenario) -> Result<()> {
     keys.key(
         "target",
         "the node to hit: leader (any node if none leads), backup, any, observed (where `when` was \
-         reached) or a name such as n2",
+         reached), a name such as n2, or a process, for one of its nodes",
     )
-    .target(target, cluster)?;
+    .target(target, scenario)?;
     let (Some(_), Target::Group(group)) = (keys.reading(), *target) else {
         return Ok(());
     };
@@ -43,23 +44,23 @@ pub(super) fn declare_target(keys: &mut Keys<'_>, target: &mut Target, cluster: 
 }
 
 /// Declares the `target` of a fault of a process, a disk or a clock, which may be a group of nodes.
-pub(super) fn declare_targets(keys: &mut Keys<'_>, target: &mut Target, cluster: &Cluster) -> Result<()> {
+pub(super) fn declare_targets(keys: &mut Keys<'_>, target: &mut Target, scenario: &Scenario) -> Result<()> {
     keys.key(
         "target",
         "the node to hit: leader (any node if none leads), backup, any, observed (where `when` was \
-         reached), a name such as n2, or several at once, such as \"n0 n1\"",
+         reached), a name such as n2, a process, for one of its nodes, or several at once, such as \"n0 n1\"",
     )
-    .target(target, cluster)
+    .target(target, scenario)
 }
 
 /// Declares the `target` of a fault that destroys data.
-pub(super) fn declare_victims(keys: &mut Keys<'_>, victims: &mut Target, cluster: &Cluster) -> Result<()> {
+pub(super) fn declare_victims(keys: &mut Keys<'_>, victims: &mut Target, scenario: &Scenario) -> Result<()> {
     keys.key(
         "target",
-        "the nodes to hit, such as n2 or \"n0 n1\", which then count towards `budget.damage`; or any within it",
+        "the nodes to hit, such as n2, \"n0 n1\" or a process, which then count towards `budget.damage`; or any within it",
     )
-    .target(victims, cluster)?;
-    if keys.reading().is_none() || matches!(victims, Target::Any | Target::Node(_) | Target::Group(_)) {
+    .target(victims, scenario)?;
+    if keys.reading().is_none() || !matches!(victims, Target::Leader | Target::Backup | Target::Observed) {
         return Ok(());
     }
     let path = keys.section.path("target");
@@ -85,11 +86,11 @@ impl Key<'_, '_> {
     }
 
     /// A node, by its role or by its name, or a group of nodes.
-    fn target(self, field: &mut Target, cluster: &Cluster) -> Result<()> {
+    fn target(self, field: &mut Target, scenario: &Scenario) -> Result<()> {
         let path = self.path();
         let key = self.default_in_words("any");
         if let Some((text, mark)) = key.text(Some(&field.to_string()), "\"leader\", or \"n0 n1\" for a group")? {
-            *field = parse_nodes(mark, &path, text, cluster)?;
+            *field = parse_nodes(mark, &path, text, scenario)?;
         }
         Ok(())
     }
@@ -100,36 +101,44 @@ pub(super) fn is_role(word: &str) -> bool {
 }
 
 /// Reads a role, a node or a group.
-pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<Target> {
+pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<Target> {
     if is_group(text) {
-        parse_group(mark, path, text, cluster).map(Target::Group)
+        let group = parse_group(mark, path, text, scenario)?;
+        // Several processes may all run on one node.
+        Ok(match group.last() {
+            Some(only) if group.len() == 1 => Target::Node(only),
+            _ => Target::Group(group),
+        })
     } else {
-        parse_target(mark, path.to_owned(), text, cluster)
+        parse_target(mark, path.to_owned(), text, scenario)
     }
 }
 
-fn parse_target(mark: SourceMark, path: String, word: &str, cluster: &Cluster) -> Result<Target> {
+fn parse_target(mark: SourceMark, path: String, word: &str, scenario: &Scenario) -> Result<Target> {
     if let Some(role) = meaning_of(&TARGETS, word) {
         return Ok(role);
+    }
+    if let Some((name, nodes)) = find_process(word, scenario) {
+        return Ok(Target::Process { name, nodes });
     }
     let digits = word
         .strip_prefix('n')
         .filter(|digits| digits.bytes().all(|b| b.is_ascii_digit()));
     let Some(number) = digits.filter(|digits| *digits == "0" || !digits.starts_with(['0', '+']) && !digits.is_empty())
     else {
-        let known = list_words(&TARGETS);
+        let mut known = [list_process_names(scenario), list_words(&TARGETS)].concat();
+        let nearest = nearest(word, &known).map(str::to_owned);
+        known.push("n0, n1, ... for one node");
         let problem = Problem::UnknownWord {
             path,
             word: shown(word),
-            nearest: nearest(word, &known).map(str::to_owned),
-            known: ["leader", "backup", "any", "observed", "n0, n1, ... for one node"]
-                .map(str::to_owned)
-                .to_vec(),
+            nearest,
+            known: known.into_iter().map(str::to_owned).collect(),
         };
         return Err(ReadError::new(mark, problem));
     };
-    let nodes = cluster.nodes.smallest();
-    let spares = cluster.spares.smallest();
+    let nodes = scenario.cluster.nodes.smallest();
+    let spares = scenario.cluster.spares.smallest();
     let fewest = nodes + spares;
     number
         .parse()

@@ -1,17 +1,16 @@
-//! The keys `target` and `signal` of the fault `stop`.
+//! The keys `target` and `signal` of the fault `stop`, and the `target` of a rollout.
 
 use crate::keys::fault::shared::{is_role, parse_nodes};
 use crate::keys::pass::Keys;
-use crate::spec::fault::Signalling;
+use crate::spec::fault::{Rolled, Signalling};
 use crate::spec::group::is_group;
-use crate::spec::processes::HostedProcess;
+use crate::spec::named::is_node_name;
+use crate::spec::processes::{HostedProcess, find_process, list_process_names};
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use crate::syntax::value::unknown_word;
 use simulator::StopSignal;
-
-const SIGNALS: [(&str, StopSignal); 2] = [("TERM", StopSignal::Term), ("KILL", StopSignal::Kill)];
 
 const CHILD_OF: &str = "child of ";
 const ON: &str = " on ";
@@ -36,9 +35,10 @@ pub(super) fn declare_signalling(keys: &mut Keys<'_>, stop: &mut Signalling, sce
     };
     keys.key(
         "signal",
-        "the first signal, KILL by default for a child; whatever is left 10 s after TERM is killed",
+        "the first signal, KILL by default for a child; TERM stands for the process's `stop_signal`, and whatever is left \
+         after its `stop_grace` is killed",
     )
-    .word(&mut stop.signal, usual, &SIGNALS)
+    .word(&mut stop.signal, usual, &StopSignal::NAMED)
 }
 
 impl Signalling {
@@ -64,9 +64,9 @@ impl Signalling {
         let process = processes.iter().find(|it| it.name == name && name != "any");
         let nodes = match (process, nodes) {
             (Some(_), nodes) => nodes.unwrap_or("any"),
-            (None, None) if is_role(text) || is_group(text) && text.starts_with('n') || is_node(text) => text,
+            (None, None) if is_role(text) || is_group(text) || is_node_name(text) => text,
             (None, _) => {
-                let mut known: Vec<&str> = processes.iter().map(|it| it.name).collect();
+                let mut known: Vec<&str> = list_process_names(scenario);
                 if nodes.is_none() {
                     known.extend([
                         "any",
@@ -81,7 +81,15 @@ impl Signalling {
                 return Err(unknown_word(mark, path, name, &known));
             }
         };
-        self.nodes = parse_nodes(mark, path, nodes, &scenario.cluster)?;
+        self.nodes = parse_nodes(mark, path, nodes, scenario)?;
+        // "api worker" stands for their nodes, which would stop the other processes there too.
+        if nodes
+            .split([' ', ','])
+            .any(|name| !is_role(name) && find_process(name, scenario).is_some())
+        {
+            let what = format!("`{path}` names several processes, and a stop hits one");
+            return Err(ReadError::unfit(mark, what, "write a [[fault]] for each"));
+        }
         self.process = process.map(|it| it.name);
         process.map_or(Ok(()), |process| self.check_nodes(process, mark, path))
     }
@@ -101,7 +109,34 @@ impl Signalling {
     }
 }
 
-fn is_node(word: &str) -> bool {
-    word.strip_prefix('n')
-        .is_some_and(|digits| digits.parse::<u32>().is_ok())
+/// Declares the `target` of a fault that goes from node to node.
+pub(super) fn declare_rolled(keys: &mut Keys<'_>, rolled: &mut Rolled, scenario: &Scenario) -> Result<()> {
+    let key = keys
+        .key(
+            "target",
+            "with a system file, the only process to roll: its name, or any for another one each time",
+        )
+        .default_in_words("all nodes");
+    let path = key.path();
+    let current = match *rolled {
+        Rolled::Nodes => None,
+        Rolled::AnyProcess => Some("any"),
+        Rolled::Process(name) => Some(name),
+    };
+    let Some((text, mark)) = key.text(current, "\"any\", or the name of a process")? else {
+        return Ok(());
+    };
+    if scenario.known.processes.is_none() {
+        let what = format!("`{path}` needs the processes of a system file");
+        return Err(ReadError::unfit(mark, what, "leave it out: each node has its turn"));
+    }
+    *rolled = match find_process(text, scenario) {
+        _ if text == "any" => Rolled::AnyProcess,
+        Some((name, _)) => Rolled::Process(name),
+        None => {
+            let known = [list_process_names(scenario), vec!["any"]].concat();
+            return Err(unknown_word(mark, &path, text, &known));
+        }
+    };
+    Ok(())
 }

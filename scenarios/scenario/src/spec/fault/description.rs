@@ -111,6 +111,8 @@ pub(crate) enum Field<'a> {
     Thread(&'a mut Target),
     /// `target` and `signal`.
     Signalling(&'a mut Signalling),
+    /// The `target` of a rollout.
+    Rolled(&'a mut Rolled),
     /// A text that selects calls. The last part is an example.
     Selector(&'a mut Option<&'static str>, About, &'static str),
     /// `do`.
@@ -193,6 +195,17 @@ pub enum Split {
     Bridge,
     /// `n0 n1 | n2`: explicit groups, the same for every injection.
     Named(Groups),
+}
+
+/// What a `rolling-restart` or an `upgrade` goes through, one node at a time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rolled {
+    /// All nodes, with all their processes.
+    Nodes,
+    /// `any`: the replicas of one process, which is drawn for each injection.
+    AnyProcess,
+    /// The replicas of the process with this name.
+    Process(&'static str),
 }
 
 /// Which processes a `stop` signals, and how.

@@ -5,7 +5,7 @@ use super::description::Field::{
     Count, Drift, Durations, File, Flag, Gap, Length, Links, MaxDown, MaxStopped, Message, Node, Nodes, Probability,
     Region, Selector, Step, Thread, Victims, Word,
 };
-use super::description::{About, DownLimit, FaultDescription, Field, NodeState, Signalling, Split, Worded};
+use super::description::{About, DownLimit, FaultDescription, Field, NodeState, Rolled, Signalling, Split, Worded};
 use crate::spec::flips::Flips;
 use crate::spec::impair::{Impaired, Impairment};
 use crate::spec::limits::MAX_NODES;
@@ -215,7 +215,8 @@ kinds! {
     };
 
     RollingRestart "rolling-restart"
-        "crashes and restarts each node in turn; the processes of a system file get SIGTERM instead" {
+        "crashes and restarts each node in turn; the processes of a system file get their stop signals instead" {
+        "target" rolled: Rolled = Rolled::Nodes => Field::Rolled(rolled),
         "for" lasts: DurationRange = NO_TIME => Length(lasts, EACH_DOWN),
         "gap" gap: DurationRange = millis(200, 1_000) => Gap(gap, RESTART_GAP),
         "max_down" max_down: Option<u32> = None => MaxDown(max_down, DownLimit::One),
@@ -271,6 +272,7 @@ kinds! {
     Upgrade "upgrade"
         "restarts each node in turn with some settings flipped, or with a process's `upgrade`; the next one rolls \
          back" {
+        "target" rolled: Rolled = Rolled::Nodes => Field::Rolled(rolled),
         "for" lasts: DurationRange = NO_TIME => Length(lasts, EACH_DOWN),
         "gap" gap: DurationRange = millis(200, 1_000) => Gap(gap, RESTART_GAP),
         "flips" flips: Flips = Flips::ALL => Field::Flips(flips),

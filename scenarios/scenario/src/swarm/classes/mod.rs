@@ -11,7 +11,7 @@ mod outlived;
 mod process;
 mod turns;
 
-use crate::spec::fault::{Direction, FaultKind, Split, Thaw};
+use crate::spec::fault::{Direction, FaultKind, Rolled, Split, Thaw};
 use crate::spec::range::{DurationRange, OffsetRange};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::OrderMix;
@@ -124,6 +124,7 @@ pub const CLASSES: &[Class] = &[
             let kind = draws.of(&[
                 FaultKind::PowerLoss { lasts },
                 FaultKind::RollingRestart {
+                    rolled: Rolled::Nodes,
                     lasts,
                     gap,
                     max_down: None,

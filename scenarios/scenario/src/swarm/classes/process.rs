@@ -1,6 +1,6 @@
 //! Swarm classes that kill processes in unusual ways, wipe disks and change settings mid-run.
 
-use crate::spec::fault::{FaultKind, Identity};
+use crate::spec::fault::{FaultKind, Identity, Rolled};
 use crate::spec::flips::{Flip, Flips};
 use crate::spec::limits::MAX_NODES;
 use crate::spec::log;
@@ -92,6 +92,7 @@ pub(super) const UPGRADE: Class = Class {
         };
         let flips = Flips::of(picks).expect("compression is among them");
         let kind = FaultKind::Upgrade {
+            rolled: Rolled::Nodes,
             lasts: draws.lasts(),
             gap: draws.up_to(10, 1_000),
             flips,

@@ -1,7 +1,7 @@
 //! Swarm classes that take a leader, a promise or a disk away at the moment when the protocol relies on it.
 
 use crate::spec::cue::{Cue, Kinds};
-use crate::spec::fault::{FaultKind, Identity, RotForm, When};
+use crate::spec::fault::{FaultKind, Identity, Rolled, RotForm, When};
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Mix;
 use crate::spec::target::{Side, Target};
@@ -120,6 +120,7 @@ pub(super) const AFTER_ROT: Class = Class {
         add(scenario, When::Every(around(scales.election)), rot);
         // Rot shows only at a start, and it is not known which node it has hit.
         let restart = FaultKind::RollingRestart {
+            rolled: Rolled::Nodes,
             lasts: around(scales.round_trip / 8),
             gap: around(scales.heartbeat),
             max_down: None,

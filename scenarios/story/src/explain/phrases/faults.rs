@@ -65,10 +65,14 @@ fn describe_stop(event: &TraceEvent) -> String {
         [one] => format!("its process {one} gets"),
         _ => format!("its processes {} get", names.join(", ")),
     };
+    let signal = event.fields.get("signal").and_then(Value::as_str).unwrap_or("TERM");
     match event.fields.number("version") {
-        Some(version) if version % 2 == 1 => format!("{who} SIGTERM, for an upgrade"),
-        Some(_) => format!("{who} SIGTERM, for a rollback"),
-        None => format!("{who} SIG{}", text(event, "signal")),
+        Some(version) if version % 2 == 1 => format!("{who} SIG{signal}, for an upgrade"),
+        Some(_) => format!("{who} SIG{signal}, for a rollback"),
+        None if event.fields.get("awaits_request").is_some() => {
+            format!("{who} SIG{signal} as soon as it has read a request")
+        }
+        None => format!("{who} SIG{signal}"),
     }
 }
 

@@ -5,12 +5,13 @@ use crate::fd::socket::tcp::Tcp;
 use crate::fs::Node;
 use crate::fs::path::Place;
 use crate::fs::regular::Content;
-use crate::intercept::{Access, CallError, FileOperation, Interference, StreamEnd};
+use crate::intercept::{Access, CallError, FileOperation, Interference, StreamEnd, Traffic};
 use crate::outcome::{Outcome, SyscallError, fail};
 use crate::thread::Wait;
 use rustix::io::Errno;
 use squall_net::connection::Connection;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 /// The folders whose files are on no disk, even where the simulation keeps them on one.
 const DISKLESS: [&str; 3] = ["/dev/", "/proc/", "/sys/"];
@@ -116,6 +117,20 @@ impl Caller<'_> {
             _ => return Ok(false),
         }
         Ok(true)
+    }
+
+    /// Comes after bytes were moved on a connection.
+    pub(crate) fn report_traffic(&mut self, tcp: &Tcp, traffic: Traffic<'_>) {
+        let (Some(job), Some(key)) = (self.process().job, tcp.key()) else {
+            return;
+        };
+        let connection = self.network().sockets.get(key);
+        if describe_end(connection).has_accepted && !tcp.is_bypassed() {
+            let link = Arc::clone(&connection.link);
+            if self.host.note_traffic(job, &link, traffic) {
+                self.kernel.events.cut_short();
+            }
+        }
     }
 
     /// Comes before a read from a connection.
