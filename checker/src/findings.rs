@@ -1,5 +1,5 @@
-//! The report of the checks that count anomalies by kind and search for no order: [`eventual`](crate::eventual) and
-//! `kafka`.
+//! The report of the checks that count anomalies by kind and search for no order: [`eventual`](crate::eventual),
+//! `kafka` and `effects`.
 
 use crate::sort;
 use serde::Serialize;
@@ -13,7 +13,7 @@ pub const EXAMPLES_MAX: usize = 4;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// What the history was checked as: `set`, `counter` or `kafka`.
+    /// What the history was checked as: `set`, `counter`, `kafka` or `effects`.
     pub model: &'static str,
     /// Inconsistent exactly if a finding is forbidden.
     pub verdict: Verdict,

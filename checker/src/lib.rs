@@ -46,7 +46,7 @@
 //! | `formats` | history files: [`History::read`](history::History::read), `history::{jsonl, edn, jepsen}`, and parsing of values |
 //! | `pictures` | a refusal or an anomaly as SVG, and a history as a web page |
 //! | `by-name` | [`check_history`](linearizability::check_history) and its kin, which take a model's name, and the guessing of models |
-//! | `consistency` | the modules [`eventual`] and [`findings`], and the checks of weaker levels and of `kafka` |
+//! | `consistency` | the modules [`eventual`] and [`findings`], and the checks of weaker levels, of `kafka` and of `effects` |
 //!
 //! # The models
 //!
@@ -80,6 +80,8 @@ mod brute;
 #[cfg(feature = "consistency")]
 mod consistency;
 #[cfg(feature = "consistency")]
+mod effects;
+#[cfg(feature = "consistency")]
 pub mod eventual;
 #[cfg(feature = "consistency")]
 pub mod findings;
@@ -110,6 +112,16 @@ pub mod internal {
     #[cfg(feature = "consistency")]
     pub mod consistency {
         pub use crate::consistency::*;
+    }
+
+    #[cfg(feature = "consistency")]
+    pub mod effects {
+        pub use crate::effects::*;
+    }
+
+    #[cfg(feature = "consistency")]
+    pub mod duplicates {
+        pub use crate::eventual::duplicates::*;
     }
 
     #[cfg(feature = "consistency")]

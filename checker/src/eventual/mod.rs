@@ -24,6 +24,7 @@
 //! ```
 
 mod counter;
+pub(crate) mod duplicates;
 mod ending;
 mod set;
 mod sums;

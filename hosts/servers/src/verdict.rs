@@ -15,7 +15,8 @@ use squall_fs::Volume;
 use squall_hosting::add_lines;
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Excuse;
-use squall_hosting::workload::Durability;
+use squall_hosting::workload::{Durability, effects};
+use squall_linux::JobId;
 use squall_run::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
 
 /// How many of each process's last lines the failure of a stalled cluster shows.
@@ -84,6 +85,11 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
         && let Some(other) = find_cause_of_stall(setup, failure)
     {
         *failure = other;
+    } else if effects::is_missing(failure)
+        // Nobody calls a worker, but its effects are missed all the same.
+        && let Some(known) = find_known_outage(setup, "a missing effect", |_| true)
+    {
+        *failure = known;
     }
     // Each node that is up asks.
     if std::mem::replace(&mut setup.record().has_hints, true) {
@@ -127,16 +133,21 @@ fn blame_dependency(setup: &Setup, failure: &Failure) -> Option<Failure> {
     })
 }
 
+/// Returns the known failure that keeps down a process which `is_needed`, and counts it as the excuse of `check`.
+fn find_known_outage(setup: &Setup, check: &'static str, is_needed: impl Fn(JobId) -> bool) -> Option<Failure> {
+    let outages = setup.record().known_outages.clone();
+    let (_, known) = outages.into_iter().find(|((_, job), _)| is_needed(*job))?;
+    setup.record().incidents.excuse(check, Excuse::KnownOutage);
+    Some(known)
+}
+
 /// Returns what ends the run in place of a missed recovery, if that is no new bug of the servers.
 fn find_cause_of_stall(setup: &Setup, stall: &Failure) -> Option<Failure> {
     let scenario = &setup.scenario;
-    let mut record = setup.record();
-    let mut outages = record.known_outages.iter();
-    if let Some((_, known)) = outages.find(|((_, job), _)| record.contacts.may_be_missed(*job)) {
-        let known = known.clone();
-        record.incidents.excuse("the recovery", Excuse::KnownOutage);
+    if let Some(known) = find_known_outage(setup, "the recovery", |job| setup.record().contacts.may_be_missed(job)) {
         return Some(known);
     }
+    let record = setup.record();
     // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
     if setup.file.client.is_none() || !record.was_ready {
         return None;

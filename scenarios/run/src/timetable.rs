@@ -34,18 +34,25 @@ pub struct Call {
 impl Timetable {
     /// Collects the times of a run that has ended.
     pub(crate) fn new(watcher: &Watcher, clients: &mut dyn Iterator<Item = &Client>) -> Self {
-        let mut calls = Vec::new();
+        let mut calls: Vec<Call> = Vec::new();
         for client in clients {
             let in_flight = client.in_flight();
             let mut gave_up_at = client.gave_up_at().iter();
-            for (task, record) in client.recorded().iter().chain(&in_flight).enumerate() {
+            let first = calls.len();
+            for (place, record) in client.recorded().iter().chain(&in_flight).enumerate() {
                 let returned_at = record.returned.as_ref().map(|(time, _)| time);
+                let until = returned_at.or_else(|| gave_up_at.next()).unwrap_or(&record.call).0;
+                // A task lasts until its last repeat ends.
+                if let Some(repeated) = calls.last_mut().filter(|_| client.is_repeat(place)) {
+                    repeated.until = until;
+                    continue;
+                }
                 calls.push(Call {
                     seq: record.event,
                     from: record.call.0,
-                    until: returned_at.or_else(|| gave_up_at.next()).unwrap_or(&record.call).0,
+                    until,
                     client: record.client() as usize,
-                    task,
+                    task: calls.len() - first,
                 });
             }
         }

@@ -5,6 +5,7 @@ use super::{Arrival, Call, ClientMachineContext, HostedCluster};
 use crate::stalls::Stalls;
 use crate::workload::to_body;
 use simulator::{ClientContext, ClientOf};
+use squall_base::signatures::covers;
 use squall_net::packet::Packet;
 use squall_run::prelude::*;
 use squall_run::system::caller::{Caller, Outcome};
@@ -100,6 +101,12 @@ impl<C: HostedCluster> Caller<Node<C>> for Client<C> {
 
     fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
         self.shared.cluster.take_outcome(self.id, now)
+    }
+
+    fn is_cluster_restarting(&self) -> bool {
+        // The other obstacles are tests, which hold up no process.
+        let obstacle = self.shared.cluster.find_obstacle();
+        obstacle.is_some_and(|obstacle| covers("restarts", obstacle.place))
     }
 
     fn find_lasting_error(&self) -> Option<String> {

@@ -142,7 +142,7 @@ fn list_read_results(service: Service, response: &Value) -> Value {
         .collect()
 }
 
-fn to_owned(value: &Value) -> OwnedValue {
+pub(super) fn to_owned(value: &Value) -> OwnedValue {
     match value {
         Value::Null => OwnedValue::Null,
         Value::String(text) => OwnedValue::Text(text.clone()),

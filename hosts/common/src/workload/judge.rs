@@ -1,10 +1,11 @@
 //! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
 
 use super::history::Exchange;
-use super::{Service, Workload, current, levels, list_items};
+use super::{Service, Workload, current, effects, levels, list_items};
 use checker::eventual;
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
+use checker::internal::duplicates::find_duplicates;
 use checker::internal::kafka;
 use checker::transactions::{Anomaly, IsolationVerdict, Level, check_isolation};
 use serde_json::Value;
@@ -23,21 +24,24 @@ const ADDS_SHOWN: usize = 6;
 /// The rule of `system.current_reads`.
 pub(super) const STALE_READ: &str = "stale-read";
 
+/// The rule of `system.duplicates`.
+pub(super) const DUPLICATED: &str = "duplicated";
+
 /// The findings that blame a read which is then stale too.
 const WORSE_THAN_STALE: [&str; 4] = ["lost", "diverged", "wrong-final-read", "impossible-read"];
 
 /// What is wrong with a history, or why it was not decided.
-struct Finding {
-    kind: FailureKind,
-    rule: &'static str,
-    message: String,
-    details: String,
+pub(super) struct Finding {
+    pub kind: FailureKind,
+    pub rule: &'static str,
+    pub message: String,
+    pub details: String,
     /// The indexes in the history of the operations that show it.
-    shown_by: Vec<usize>,
+    pub shown_by: Vec<usize>,
 }
 
 impl Finding {
-    fn new(rule: &'static str, message: String, shown_by: Vec<usize>) -> Self {
+    pub(super) fn new(rule: &'static str, message: String, shown_by: Vec<usize>) -> Self {
         Self {
             kind: FailureKind::Safety,
             rule,
@@ -63,9 +67,26 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         Service::UniqueIds => Vec::from_iter(find_repeated_id(&read_exchanges(records))),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
         Service::Kafka => judge_kafka(records, history),
+        Service::Effects => return effects::judge::judge(workload, records, history, None),
         _ if workload.settings.has_current_reads => judge_current(service, records, history),
         _ => judge_eventual(service, records, history),
     };
+    if workload.settings.forbids_duplicates {
+        findings.extend(
+            find_duplicates(history)
+                .into_iter()
+                .flat_map(|report| read_report(Ok(report))),
+        );
+    }
+    combine(workload, records, findings)
+}
+
+/// Returns the failure for the first of `findings`, with one of each other kind in it.
+pub(super) fn combine(
+    workload: &Workload,
+    records: &[&OperationRecord],
+    mut findings: Vec<Finding>,
+) -> Option<Failure> {
     // A violation outweighs a check that is undecided.
     if findings.iter().any(|finding| finding.kind == FailureKind::Safety) {
         findings.retain(|finding| finding.kind == FailureKind::Safety);
@@ -102,7 +123,12 @@ fn to_failure(workload: &Workload, records: &[&OperationRecord], mut finding: Fi
         time: last.map(|(_, time)| time.0),
         operations: shown_by.iter().map(|record| record.event).collect(),
         details: plain::block(&finding.details).into_owned(),
-        ..Failure::new(finding.kind, workload.settings.service.name(), finding.rule, message)
+        ..Failure::new(
+            finding.kind,
+            workload.settings.service.name_property(),
+            finding.rule,
+            message,
+        )
     }
 }
 
@@ -258,7 +284,7 @@ fn read_report(checked: Result<Report, String>) -> Vec<Finding> {
     forbidden.map(read_finding).collect()
 }
 
-fn read_finding(finding: findings::Finding) -> Finding {
+pub(super) fn read_finding(finding: findings::Finding) -> Finding {
     let example = finding.examples.into_iter().next().unwrap_or_default();
     let cited = finding.shown_by.into_iter().map(OperationId::index).collect();
     Finding {

@@ -10,9 +10,9 @@
 //! counter. That can cost a write while the faults last. So after such a restart, only the life that follows the faults
 //! and the last restart is checked.
 
-use super::judge::STALE_READ;
+use super::judge::{DUPLICATED, STALE_READ};
 use super::refusals::{Item, list_seen, list_written, to_item};
-use super::{Durability, Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
+use super::{Durability, Service, Workload, effects, list_items, to_body, to_operation, to_reply, to_response};
 use serde_json::Value;
 use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, Time};
@@ -45,7 +45,7 @@ pub(super) fn excuse(
     let service = workload.settings.service;
     let is_unstated = workload.durability == Durability::Unstated;
     // An echo has no state to lose. And a check that was undecided has shown no loss to ask about.
-    if ![LINEARIZABLE, service.name()].contains(&failure.property.as_str())
+    if ![LINEARIZABLE, service.name_property()].contains(&failure.property.as_str())
         || service == Service::Echo
         || is_unstated && failure.kind != FailureKind::Safety
     {
@@ -56,13 +56,54 @@ pub(super) fn excuse(
     let unclaimed = restarts.iter().filter(is_unclaimed);
     let unclaimed: Vec<&Restart> = unclaimed.filter(|restart| restart.at <= last_result).collect();
     let first = unclaimed.first()?;
-    let unexplained =
-        find_invention(service, records, judge).or_else(|| check_lives(workload, records, &unclaimed, judge));
+    let unexplained = if service == Service::Effects {
+        check_effects(workload, records, &unclaimed)
+    } else {
+        let other =
+            find_invention(service, records, judge).or_else(|| check_lives(workload, records, &unclaimed, judge));
+        if service.is_set() {
+            add_duplicates(other, failure)
+        } else {
+            other
+        }
+    };
     Some(match unexplained {
         Some(other) => Loss::Unexplained(other),
         None if is_unstated => Loss::Unclaimed(ask_for_claim(failure, first)),
         None => Loss::Allowed,
     })
+}
+
+/// Checks the effects again, and lets those be missing whose requests began before the last life.
+///
+/// A duplicate is no loss, even if a lost key of idempotency has caused it.
+fn check_effects(workload: &Workload, records: &[OperationRecord], restarts: &[&Restart]) -> Option<Failure> {
+    let (lost_until, _) = list_lives(workload, restarts).pop()?;
+    let records: Vec<&OperationRecord> = records.iter().collect();
+    let history = effects::judge::record(&workload.settings, &records);
+    effects::judge::judge(workload, &records, &history, lost_until)
+}
+
+/// Adds the duplicates of a set, which are among the findings of `failure`, to what else no loss explains.
+fn add_duplicates(unexplained: Option<Failure>, failure: &Failure) -> Option<Failure> {
+    let is_of_duplicates = |it: &&Failure| it.rule() == DUPLICATED;
+    let Some(duplicates) = failure.others.iter().chain([failure]).find(is_of_duplicates) else {
+        return unexplained;
+    };
+    let duplicates = Failure {
+        others: Vec::new(),
+        ..duplicates.clone()
+    };
+    let mut unexplained = unexplained.unwrap_or_else(|| duplicates.clone());
+    if !unexplained
+        .others
+        .iter()
+        .chain([&unexplained])
+        .any(|it| is_of_duplicates(&it))
+    {
+        unexplained.others.push(duplicates);
+    }
+    Some(unexplained)
 }
 
 fn ask_for_claim(failure: &Failure, first: &Restart) -> Failure {

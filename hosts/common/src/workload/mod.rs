@@ -2,13 +2,15 @@
 //! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's. `settings` chooses one of
 //! the workloads in `service`, `levels` maps the consistency models, and `protocol` has what clients and nodes share.
 //! `durability` has what a system claims to keep over a restart, and `losses` what a restart then excuses. `current`
-//! holds every read of a set or a counter to what was known before it.
+//! holds every read of a set or a counter to what was known before it. `effects` is the one workload that is not
+//! Maelstrom's.
 //!
 //! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
 //! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
 
 mod current;
 mod durability;
+pub mod effects;
 pub mod figures;
 mod history;
 mod judge;
@@ -32,7 +34,7 @@ use checker::transactions::Level;
 use protocol::strip_numbers;
 use serde_json::{Value, json};
 use simulator::internal::supervisor::Restart;
-use simulator::{ClientId, Ratio, Time};
+use simulator::{ClientId, Duration, Ratio, Time};
 use squall_base::plain;
 use squall_run::operation::{Operation, Reply};
 use squall_run::system::Answer;
@@ -63,6 +65,11 @@ pub struct Workload {
     key_pool: Arc<Mutex<paced::KeyPool>>,
     /// When each client has got its last write through.
     last_writes: Arc<Mutex<Vec<Time>>>,
+    /// For `effects`, how the requests of all clients have ended.
+    ledger: effects::SharedLedger,
+    /// How long TCP may take to deliver a message once the faults have ended.
+    retransmission: Duration,
+    has_known_failures: bool,
 }
 
 impl Workload {
@@ -87,6 +94,9 @@ impl Workload {
             acknowledged: Arc::default(),
             key_pool: Arc::default(),
             last_writes: Arc::default(),
+            ledger: effects::SharedLedger::default(),
+            retransmission: crate::network::catch_up(scenario),
+            has_known_failures: !scenario.expect.known_failures.is_empty(),
         }
     }
 
@@ -111,7 +121,10 @@ impl Workload {
 
 impl OwnWorkload for Workload {
     fn script(&self, client: ClientId, draw: &Parameters) -> Box<dyn OwnScript> {
-        Box::new(script::Script::new(self, client, draw))
+        match self.settings.service {
+            Service::Effects => Box::new(effects::Script::new(self, client, draw.clients)),
+            _ => Box::new(script::Script::new(self, client, draw)),
+        }
     }
 
     fn follows_model(&self) -> bool {
@@ -149,14 +162,20 @@ impl OwnWorkload for Workload {
     /// Returns the options with which `squall check` judges a saved history as the run does. There are none for a
     /// workload whose rule only this crate has, or unless `system.isolation` is a single level that the checker knows.
     fn check_options(&self) -> Option<String> {
+        let duplicates = if self.settings.forbids_duplicates {
+            " --no-duplicates"
+        } else {
+            ""
+        };
         let level = match self.settings.service {
+            Service::Effects => return Some("--model effects".to_owned()),
             Service::Echo | Service::UniqueIds => return None,
             Service::Kafka => return Some("--model kafka".to_owned()),
             Service::LinKv => return Some("--model kv".to_owned()),
             // The checker has no level for current reads. This is the nearest, and fails whenever the run does.
             service if self.settings.has_current_reads => {
                 let model = if service.is_set() { "set" } else { "counter" };
-                return Some(format!("--model {model}"));
+                return Some(format!("--model {model}{duplicates}"));
             }
             Service::Broadcast | Service::GSet | Service::GCounter | Service::PnCounter => "eventual",
             Service::TxnRegister | Service::TxnList => self.settings.isolation.parse::<Level>().ok()?.name(),
@@ -166,16 +185,20 @@ impl OwnWorkload for Workload {
         } else {
             ""
         };
-        Some(format!("--consistency {level}{initial}"))
+        Some(format!("--consistency {level}{initial}{duplicates}"))
     }
 
-    /// The checks of transactions and logs tell a read of an aborted write from one of a value that nobody wrote.
+    /// The checks of transactions and logs tell a read of an aborted write from one of a value that nobody wrote. An
+    /// effect has a rule for refusals.
     fn records_refusal(&self, operation: &Operation) -> bool {
-        to_body(operation).is_some_and(|body| body["type"] == "txn" || body["type"] == "send")
+        to_body(operation).is_some_and(|body| matches!(body["type"].as_str(), Some("txn" | "send" | "do")))
     }
 
     fn record(&self, records: &[&OperationRecord]) -> History {
-        history::record(&self.settings, records)
+        match self.settings.service {
+            Service::Effects => effects::judge::record(&self.settings, records),
+            _ => history::record(&self.settings, records),
+        }
     }
 
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {

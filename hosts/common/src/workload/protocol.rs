@@ -15,6 +15,11 @@ pub const KEY_DOES_NOT_EXIST: u64 = 20;
 /// The error code for a compare-and-set that has found another value.
 pub const PRECONDITION_FAILED: u64 = 22;
 
+/// Returns whether a request has certainly had no effect after an error of this code. Any other leaves that open.
+pub(super) fn is_definite(code: u64) -> bool {
+    matches!(code, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30)
+}
+
 /// Adds the `name` that Maelstrom gives to an error's code, for the trace. Any other body stays as it is.
 pub fn name_error(body: &mut Value) {
     if body["type"] != "error" || body.get("name").is_some() {

@@ -22,7 +22,8 @@ pub(super) fn explain(
     find_code: &dyn Fn(&OperationRecord) -> Option<u64>,
     failure: &mut Failure,
 ) {
-    if failure.kind != FailureKind::Safety {
+    // The failure of an effect says so itself.
+    if failure.kind != FailureKind::Safety || workload.settings.service == Service::Effects {
         return;
     }
     let service = workload.settings.service;

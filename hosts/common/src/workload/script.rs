@@ -5,7 +5,7 @@
 //! write. Where reads may lag, that comes first, and the time to converge counts from the last client's write.
 
 use super::paced::{self, Paced};
-use super::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, round_up_clients};
+use super::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, is_definite, round_up_clients};
 use super::replies::find_lack;
 use super::{Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
 use serde_json::{Map, Value, json};
@@ -16,9 +16,6 @@ use squall_run::system::own_workload::OwnScript;
 use squall_scenario::parameters::Parameters;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
-
-/// The codes of errors after which a request has certainly had no effect. Any other leaves that open.
-const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
 /// Where the count of values restarts for the last operations. A replay takes the earlier requests from a file without
 /// counting them, so this must lie above any count that they have used.
@@ -423,6 +420,7 @@ impl OwnScript for Script {
             Service::LinKv => return self.draw_kv_operation(stream),
             Service::TxnRegister | Service::TxnList => self.draw_transaction(stream),
             Service::Kafka => self.draw_kafka_request(stream),
+            Service::Effects => unreachable!("it has a script of its own"),
         })
     }
 
@@ -487,6 +485,7 @@ impl OwnScript for Script {
                 return Some((to_operation(&self.poll([next])), Some(NodeId(self.polled_node))));
             }
             Service::Kafka => self.poll([next]),
+            Service::Effects => unreachable!("it has a script of its own"),
         };
         // For these services `left` holds nodes. For the others it holds keys, and any node may answer.
         let node = self.service.asks_every_node().then_some(NodeId(next as u16));
@@ -511,7 +510,7 @@ impl OwnScript for Script {
             match (operation, response["code"].as_u64()) {
                 (Operation::Read { .. } | Operation::Cas { .. }, Some(KEY_DOES_NOT_EXIST))
                 | (Operation::Cas { .. }, Some(PRECONDITION_FAILED)) => {}
-                (_, Some(code)) if DEFINITE.contains(&code) => {
+                (_, Some(code)) if is_definite(code) => {
                     self.refused.push((operation.clone(), code));
                     return Ok(Reply::Refused);
                 }

@@ -1,8 +1,8 @@
-//! Maelstrom's workloads, by the service that each asks of a program.
+//! The workloads, by the service that each asks of a program. All but `effects` are Maelstrom's.
 
 /// What a program offers to its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each is the workload of Maelstrom with that name")]
+#[expect(missing_docs, reason = "each is the workload with that name")]
 pub enum Service {
     Echo,
     UniqueIds,
@@ -14,10 +14,11 @@ pub enum Service {
     TxnRegister,
     TxnList,
     Kafka,
+    Effects,
 }
 
 impl Service {
-    pub(super) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::Echo,
         Self::UniqueIds,
         Self::Broadcast,
@@ -28,6 +29,7 @@ impl Service {
         Self::TxnRegister,
         Self::TxnList,
         Self::Kafka,
+        Self::Effects,
     ];
 
     /// Returns the name of its workload.
@@ -43,6 +45,15 @@ impl Service {
             Self::TxnRegister => "txn-rw-register",
             Self::TxnList => "txn-list-append",
             Self::Kafka => "kafka",
+            Self::Effects => "effects",
+        }
+    }
+
+    /// Returns the first part of the signatures of its failures.
+    pub(super) fn name_property(self) -> &'static str {
+        match self {
+            Self::Effects => super::effects::judge::PROPERTY,
+            _ => self.name(),
         }
     }
 

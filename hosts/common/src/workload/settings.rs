@@ -1,5 +1,6 @@
 //! The keys of `[system]` that choose a workload and shape it.
 
+use super::effects::{Effect, measure_watch};
 use super::{DURABLE, Service, describe_unknown, levels};
 use squall_run::binding::Origin;
 use squall_run::prelude::{Duration, Setting, SettingValue, Time};
@@ -15,7 +16,7 @@ pub const RATE_MAX: u32 = 100_000;
 pub const WORKLOAD: Setting = Setting::text(
     "workload",
     "what clients ask of it: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-rw-register, \
-     txn-list-append or kafka",
+     txn-list-append, kafka or, for a system file, effects",
 );
 /// The levels by which transactions are judged.
 pub const ISOLATION: Setting = Setting::text_or(
@@ -38,6 +39,13 @@ pub const CURRENT_READS: Setting = Setting::flag(
     "whether every read of a set or a counter must have all that was confirmed or read before it began",
 )
 .fixed();
+/// Whether a set may hold an element twice.
+pub const DUPLICATES: Setting = Setting::flag(
+    "duplicates",
+    true,
+    "whether a read of a set may hold an element more often than it was added",
+)
+.fixed();
 /// Whether `lin-kv` uses compare-and-set.
 pub const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set").fixed();
 /// Whether `kafka` commits offsets.
@@ -53,7 +61,16 @@ pub const RATE: Setting = Setting::count(
 .fixed();
 
 /// The keys that a system file has. Its clients have no rate.
-pub const FOR_CLIENTS: [Setting; 7] = [WORKLOAD, ISOLATION, CONVERGE, CURRENT_READS, DURABLE, CAS, COMMITS];
+pub const FOR_CLIENTS: [Setting; 8] = [
+    WORKLOAD,
+    ISOLATION,
+    CONVERGE,
+    CURRENT_READS,
+    DUPLICATES,
+    DURABLE,
+    CAS,
+    COMMITS,
+];
 
 /// The workload of one scenario.
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +83,10 @@ pub struct Settings {
     pub(super) has_commits: bool,
     /// Only a set or a counter has this.
     pub(super) has_current_reads: bool,
+    /// Only a set has this.
+    pub(super) forbids_duplicates: bool,
+    /// What must follow from a request of `effects`.
+    pub(super) effects: &'static [Effect],
     /// When the last fault ends.
     pub faults_end: Time,
     /// Whether every node has a client of its own.
@@ -84,13 +105,17 @@ pub enum SettingsError {
     UnknownWorkload(&'static str),
     /// `system.isolation` has an unknown level. The text names the known ones.
     UnknownLevel(String),
+    /// The workload is `effects`, but there are none.
+    NoEffects,
+    /// There are effects, but the workload is this other one.
+    StrayEffects(&'static str),
 }
 
 impl SettingsError {
     /// Returns the key whose value is wrong.
     pub fn key(&self) -> &'static str {
         match self {
-            Self::NoWorkload | Self::UnknownWorkload(_) => "system.workload",
+            Self::NoWorkload | Self::UnknownWorkload(_) | Self::NoEffects | Self::StrayEffects(_) => "system.workload",
             Self::UnknownLevel(_) => "system.isolation",
         }
     }
@@ -107,6 +132,14 @@ impl fmt::Display for SettingsError {
             ),
             Self::UnknownWorkload(name) => f.write_str(&describe_unknown("workload", name, &workloads)),
             Self::UnknownLevel(why) => write!(f, "`{}`: {why}", self.key()),
+            Self::NoEffects => f.write_str(
+                "the workload `effects` has nothing to check: add an [[effect]] to the system file, which says what \
+                 must follow from a request",
+            ),
+            Self::StrayEffects(name) => write!(
+                f,
+                "the workload `{name}` does not check an [[effect]]: write `system.workload = \"effects\"`"
+            ),
         }
     }
 }
@@ -114,11 +147,19 @@ impl fmt::Display for SettingsError {
 impl std::error::Error for SettingsError {}
 
 impl Settings {
-    /// Reads and checks the settings.
+    /// Reads and checks the settings of a system that has no effects.
     ///
     /// # Errors
     /// Says what is missing or wrong, with a remedy.
     pub fn read(scenario: &Scenario) -> Result<Self, SettingsError> {
+        Self::read_with_effects(scenario, &[])
+    }
+
+    /// Reads and checks the settings of a system file, which declares these `effects`.
+    ///
+    /// # Errors
+    /// Says what is missing or wrong, with a remedy.
+    pub fn read_with_effects(scenario: &Scenario, effects: &'static [Effect]) -> Result<Self, SettingsError> {
         let service = match read_word(scenario, &WORKLOAD) {
             "" => return Err(SettingsError::NoWorkload),
             name => Service::ALL
@@ -126,6 +167,11 @@ impl Settings {
                 .find(|service| service.name() == name)
                 .ok_or(SettingsError::UnknownWorkload(name))?,
         };
+        match (service, effects) {
+            (Service::Effects, []) => return Err(SettingsError::NoEffects),
+            (Service::Effects, _) | (_, []) => {}
+            _ => return Err(SettingsError::StrayEffects(service.name())),
+        }
         let isolation = match read_word(scenario, &ISOLATION) {
             // Only a run that an earlier release has stored names no level. These were the defaults then.
             "" if service == Service::TxnRegister => "read-committed",
@@ -140,6 +186,8 @@ impl Settings {
             has_commits: scenario.setting(&COMMITS) == SettingValue::Flag(true),
             has_current_reads: (service.is_set() || service.is_counter())
                 && scenario.setting(&CURRENT_READS) == SettingValue::Flag(true),
+            forbids_duplicates: service.is_set() && scenario.setting(&DUPLICATES) == SettingValue::Flag(false),
+            effects,
             faults_end: Time(scenario.time.chaos_ns),
             has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
             rate: read_optional(scenario, &RATE),
@@ -152,12 +200,12 @@ impl Settings {
         matches!(self.service, Service::TxnRegister | Service::TxnList).then_some(self.isolation)
     }
 
-    /// Returns how long the clients wait after the faults, before their last requests.
+    /// Returns how long the clients wait after the faults, before their last requests or observations.
     pub fn wait(&self) -> Duration {
         if self.service.is_eventual() {
             self.converge
         } else {
-            Duration::ZERO
+            measure_watch(self.effects)
         }
     }
 }

@@ -5,11 +5,12 @@ use crate::check::question::{KAFKA, Question};
 use crate::error::CliError;
 use checker::history::{History, OwnedValue};
 use checker::internal::consistency::{SequentialOutcome, decide_sequential_history};
-use checker::internal::kafka;
+use checker::internal::duplicates::find_duplicates;
 use checker::internal::linearizability::{CheckError, Guide, check_history_guided, has_answers, verify_history};
 use checker::internal::models::{ModelError, Transactions};
 use checker::internal::recorded::blanks::has_only_blanks;
 use checker::internal::recorded::unseen;
+use checker::internal::{effects, kafka};
 use checker::linearizability::{Report, Spent, Verdict, Witness, WitnessError};
 use checker::models::Model;
 use checker::transactions::{IsolationReport, IsolationVerdict, Level, check_isolation};
@@ -32,7 +33,16 @@ impl Question<'_> {
     /// Decides the question for `history`, while `held` bytes of memory are taken by histories.
     pub(super) fn decide(&self, history: &History, held: u64) -> Result<Answer, CliError> {
         let memory_max = self.args.memory.saturating_sub(held);
+        if self.args.no_duplicates
+            && let Some(report) = find_duplicates(history)
+        {
+            return Ok(Answer::Findings(report));
+        }
         let model = match (self.model, &self.args.consistency) {
+            (Some(effects::MODEL), _) => {
+                let report = effects::check(history, effects::Scope::default());
+                return Ok(Answer::Findings(report.map_err(CheckError::from)?));
+            }
             (Some(KAFKA), _) => {
                 let report = kafka::exceeds(history, memory_max).map_or_else(|| kafka::check(history), Ok);
                 return Ok(Answer::Findings(report.map_err(CheckError::from)?));

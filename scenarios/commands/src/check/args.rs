@@ -70,7 +70,8 @@ pub(crate) struct CheckArgs {
     /// Guess nothing: read only what the options name, and need `--model`. Stop if another field changes the verdict
     #[arg(long)]
     pub(super) no_guess: bool,
-    /// The model to check against (`squall list models`), `kafka`, or `auto` for the first one that fits all operations
+    /// The model to check against (`squall list models`), `kafka`, `effects`, or `auto` for the first one that fits all
+    /// operations
     #[arg(long, default_value = AUTO)]
     pub(super) model: String,
     /// The initial value of each object, as JSON: null, 5, "five" (including the quotes), or a list. Or `empty`, or
@@ -148,6 +149,9 @@ pub(crate) struct CheckArgs {
     /// Maelstrom, the default is the level of its workload
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", value_parser = consistency)]
     pub(super) consistency: Consistency,
+    /// Fail if a read of a set holds an element more often than it was added
+    #[arg(long, conflicts_with = "verify")]
+    pub(super) no_duplicates: bool,
     /// Give up with an unknown verdict after this many search steps (default: 10000000, or 50 per operation if that is
     /// more)
     #[arg(long, value_name = "STEPS")]

@@ -8,7 +8,7 @@ use checker::history::{Atom, Clock, Format, History, Note, Output, OwnedValue, V
 use checker::internal::consistency::with_stale_reads;
 use checker::internal::linearizability::check_history;
 use checker::internal::recorded::balances;
-use checker::internal::{kafka, models};
+use checker::internal::{effects, kafka, models};
 use checker::linearizability::Options;
 use squall_base::file_error::FileError;
 use squall_base::text::counted;
@@ -67,7 +67,10 @@ pub(super) fn validate(args: &CheckArgs) -> Result<(), CliError> {
     let is_inferred = args.model.starts_with("bank") && args.initial_value().is_none()
         || args.model == "transactions"
         || args.model == "counter" && matches!(args.initial_value(), Some(OwnedValue::Integer(_)));
-    if ![AUTO, KAFKA].contains(&&*args.model) && !is_inferred && args.consistency != Consistency::Eventual {
+    if ![AUTO, KAFKA, effects::MODEL].contains(&&*args.model)
+        && !is_inferred
+        && args.consistency != Consistency::Eventual
+    {
         check_history(&History::new(), &args.model, &options)?;
     }
     Ok(())
@@ -193,6 +196,7 @@ fn choose_model<'a>(args: &'a CheckArgs, subject: &mut Subject<'_>) -> Result<Op
     let history = &subject.history;
     let model = match args.initial_value() {
         _ if args.model != AUTO => &args.model,
+        _ if effects::is_of_effects(history) => effects::MODEL,
         _ if kafka::is_kafka(history) => KAFKA,
         _ if args.consistency == Consistency::Eventual => return Ok(None),
         Some(initial) => {
@@ -209,6 +213,18 @@ fn choose_model<'a>(args: &'a CheckArgs, subject: &mut Subject<'_>) -> Result<Op
     if model == KAFKA && !matches!(args.consistency, Consistency::Linearizable | Consistency::Eventual) {
         return Err(CliError::Usage(format!(
             "{}: sends and polls are checked as Kafka's logs, at no other level; leave out --consistency",
+            args.name()
+        )));
+    }
+    if model == effects::MODEL && !matches!(args.consistency, Consistency::Linearizable | Consistency::Eventual) {
+        return Err(CliError::Usage(format!(
+            "{}: effects are checked by the rules in their keys, at no other level; leave out --consistency",
+            args.name()
+        )));
+    }
+    if args.no_duplicates && model != "set" {
+        return Err(CliError::Usage(format!(
+            "{}: --no-duplicates applies to the model set, but not to {model}; leave it out, or give `--model set`",
             args.name()
         )));
     }

@@ -72,7 +72,9 @@ pub(super) fn answer(question: &Question<'_>, history: &History, held: u64) -> R
         note: None,
         part: Part::None,
     };
+    // No start explains what the checks that count anomalies have found.
     if !is_stated
+        && !matches!(started.answer, Answer::Findings(_))
         && started.answer.outcome() == Outcome::Fails
         && let Some((open, values)) = solve(question, history, held)?
     {

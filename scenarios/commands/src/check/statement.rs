@@ -109,6 +109,7 @@ impl CheckArgs {
         }
         for (flag, is_set) in [
             ("--no-guess", self.no_guess),
+            ("--no-duplicates", self.no_duplicates),
             ("--keep-nil-reads", self.keep_nil_reads),
             ("--drop-nil-reads", self.drop_nil_reads),
         ] {

@@ -17,9 +17,9 @@ pub struct FindingsResult {
     tool: &'static str,
     /// The path of the history, as given on the command line.
     history: String,
-    /// `set`, `counter` or `kafka`.
+    /// `set`, `counter`, `kafka` or `effects`.
     model: &'static str,
-    /// `eventually-consistent`, or `consistent` for the model `kafka`; that name prefixed with `not-`; or `unknown`.
+    /// `eventually-consistent`, or `consistent` for `kafka` and `effects`; that name prefixed with `not-`; or `unknown`.
     pub verdict: String,
     /// The process exit code.
     exit_code: u8,
@@ -63,7 +63,7 @@ impl FindingsResult {
             count: finding.count,
             examples: finding.examples.clone(),
         };
-        let holds = if report.model == "kafka" {
+        let holds = if matches!(report.model, "kafka" | "effects") {
             "consistent"
         } else {
             "eventually-consistent"

@@ -80,6 +80,8 @@ impl Reached {
 #[derive(Clone, Debug)]
 pub struct RecoveryProgress {
     faults_end: Time,
+    /// When the faults have stopped holding the nodes up.
+    pub(crate) calm_from: Time,
     /// The deadline of each milestone.
     deadlines: [Time; 4],
     /// The deadline for all milestones to hold at once.
@@ -168,6 +170,7 @@ impl RecoveryProgress {
         });
         Self {
             faults_end,
+            calm_from: begin,
             firm,
             deadlines: Milestone::ALL.map(|milestone| deadline(milestone).min(firm[milestone as usize])),
             last: last.max(begin + time_to_serve).min(firm_last),

@@ -9,6 +9,7 @@ use crate::out_of_line::collect_nodes;
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
 use crate::setup;
 use crate::system::hooks::{HostHooks, TestScript};
+use crate::system::own_workload::Aftermath;
 use crate::system::{Cluster, Inspector, Runnable, Survivors};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
@@ -170,15 +171,33 @@ impl<S: Runnable> Run<'_, S> {
         // A scenario may list several cluster sizes. The deadlines must depend only on the one that was drawn, because
         // a replay of this run knows no other.
         let sized = self.draw.to_fixed(self.scenario);
+        let progress = RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world);
+        let lost = collect_nodes(&mut retired);
+        drop(retired);
+        self.tell_aftermath(progress.calm_from);
         self.phase = Phase::Recovery(Box::new(Recovering {
             faults_applied,
-            progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
-            lost: collect_nodes(&mut retired),
+            progress,
+            lost,
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;
         self.restart_broken_nodes()?;
         self.apply_permanent_losses(&down_before_healing)
+    }
+
+    /// Tells the clients of a system's own workload what the faults have left behind.
+    fn tell_aftermath(&mut self, calm_from: Time) {
+        let aftermath = Aftermath {
+            faults_end: self.faults_end,
+            calm_from,
+            has_faults: !self.world.exposure().is_zero(),
+        };
+        for id in self.world.clients() {
+            if let Some(client) = self.world.client_mut(id).client_mut() {
+                client.note_aftermath(aftermath);
+            }
+        }
     }
 
     /// Keeps some nodes unavailable after the faults end, if the scenario asks for it.

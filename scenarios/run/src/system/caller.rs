@@ -62,6 +62,11 @@ pub trait Caller<P: Process>: Sized + 'static {
         None
     }
 
+    /// Returns whether a process of the cluster has yet to come back from a restart, if the library can tell.
+    fn is_cluster_restarting(&self) -> bool {
+        false
+    }
+
     /// Returns the error with which the latest attempts have ended, if several in a row have failed.
     fn find_lasting_error(&self) -> Option<String> {
         None

@@ -174,6 +174,17 @@ pub struct OrderClue {
     pub last_arrival: Option<u64>,
 }
 
+/// What the faults of a run have left behind.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Aftermath {
+    /// When they ended.
+    pub faults_end: Time,
+    /// From when no held thread, no clock that was set back and no queue of messages holds the nodes up.
+    pub calm_from: Time,
+    /// Whether any has struck.
+    pub has_faults: bool,
+}
+
 /// Generates the operations of one client. A `Client` holds it, and so has only the auto traits that are named here.
 pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Draws an operation of the fault phase. A capsule has those written down, so this may never be called.
@@ -186,6 +197,18 @@ pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
 
     /// Learns of an operation that the client begins, whether it was drawn or stored.
     fn note_invoked(&mut self, _operation: &Operation) {}
+
+    /// Returns the operation to invoke again in the fault phase, because its outcome is unknown, and the pause before
+    /// that. A capsule does not store such a repeat, so a replay makes it only if it is still called for.
+    fn find_repeat(&self) -> Option<(Operation, Duration)> {
+        None
+    }
+
+    /// Learns what the faults have left behind, when they end.
+    fn note_aftermath(&mut self, _aftermath: Aftermath) {}
+
+    /// Learns whether a process has yet to come back from a restart, before each call of [`find_due`](Self::find_due).
+    fn note_restarting(&mut self, _is_restarting: bool) {}
 
     /// Draws the pause before the next operation of the fault phase, unless `workload.think` decides it.
     fn draw_pause(&mut self, _now: Time, _stream: &mut Stream) -> Option<Duration> {

@@ -324,8 +324,9 @@ impl Client {
 
     /// Returns the operations and pauses of the fault phase.
     pub fn tasks(&self) -> Tasks {
-        let done = self.history().take(self.started as usize);
-        Tasks::new(&self.pauses, done.map(|recorded| recorded.operation))
+        let firsts = self.history().enumerate().filter(|(place, _)| !self.is_repeat(*place));
+        let done = firsts.take(self.started as usize);
+        Tasks::new(&self.pauses, done.map(|(_, recorded)| recorded.operation))
     }
 
     #[inline]
@@ -375,6 +376,9 @@ impl Client {
                 Some(_) => self.serve_own(ctx),
                 None => self.serve_next(ctx),
             };
+        }
+        if let Some(operation) = self.take_repeat() {
+            return self.invoke(operation, Some(ctx.now() + self.config.timeout), ctx);
         }
         let Some(operation) = self.draw(ctx) else {
             return self.wake(self.config.faults_end, ctx);
@@ -730,6 +734,9 @@ impl Client {
     fn pause<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let mut think = Duration::ZERO;
         if ctx.now() < self.config.faults_end {
+            if let Some(pause) = self.find_pause_before_repeat() {
+                return ctx.set_timer(Some(ctx.now() + pause));
+            }
             think = self.think(ctx);
             self.pauses.push(think);
             if let Some(aimed) = &mut self.aimed {

@@ -5,7 +5,8 @@
 
 use super::{ActorContext, Client, OperationRecord, operation_to_json};
 use crate::operation::{Operation, Reply};
-use crate::system::own_workload::{OwnScript, OwnWorkload};
+use crate::system::caller::Caller;
+use crate::system::own_workload::{Aftermath, OwnScript, OwnWorkload};
 use crate::system::{Answer, Runnable};
 use crate::workloads::chains::Chains;
 use crate::workloads::history::count_read_bytes;
@@ -29,6 +30,8 @@ pub(super) struct OwnPart {
     must_pause: bool,
     /// Why a response was no valid answer to its operation.
     misfit: Option<String>,
+    /// The places in the client's history of the operations that only [repeat](OwnScript::find_repeat) another.
+    repeats: Vec<usize>,
 }
 
 impl Clone for OwnPart {
@@ -39,6 +42,7 @@ impl Clone for OwnPart {
             carries_commands: self.carries_commands,
             must_pause: self.must_pause,
             misfit: self.misfit.clone(),
+            repeats: self.repeats.clone(),
         }
     }
 }
@@ -60,12 +64,40 @@ impl Client {
             carries_commands: workload.carries_commands(),
             must_pause: false,
             misfit: None,
+            repeats: Vec::new(),
         }));
     }
 
     /// Returns whether the client sends the user's own commands.
     pub(crate) fn has_own_commands(&self) -> bool {
         self.own.as_ref().is_some_and(|own| own.carries_commands)
+    }
+
+    /// Returns whether the operation at this place of its history only repeats the one before it.
+    pub(crate) fn is_repeat(&self, place: usize) -> bool {
+        self.own
+            .as_ref()
+            .is_some_and(|own| own.repeats.binary_search(&place).is_ok())
+    }
+
+    /// Returns the pause before the last operation is invoked again, if it is.
+    pub(super) fn find_pause_before_repeat(&self) -> Option<Duration> {
+        Some(self.own.as_ref()?.script.find_repeat()?.1)
+    }
+
+    /// Returns the last operation if it is to be invoked again, and notes that the next one is a repeat.
+    pub(super) fn take_repeat(&mut self) -> Option<Operation> {
+        let own = self.own.as_mut()?;
+        let (operation, _) = own.script.find_repeat()?;
+        own.repeats.push(self.history.len());
+        Some(operation)
+    }
+
+    /// Tells its script what the faults have left behind.
+    pub(crate) fn note_aftermath(&mut self, aftermath: Aftermath) {
+        if let Some(own) = &mut self.own {
+            own.script.note_aftermath(aftermath);
+        }
     }
 
     /// Returns how long it waits after the faults, before its last operations.
@@ -160,6 +192,7 @@ impl Client {
     pub(super) fn serve_own<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(own) = &mut self.own else { return };
         let now = ctx.now();
+        own.script.note_restarting(ctx.line.caller.is_cluster_restarting());
         // The script may give the cluster time to settle after the faults. A try without a result is followed by a
         // pause too.
         let begin = own.script.find_due(self.config.faults_end, now);

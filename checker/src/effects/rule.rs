@@ -1,0 +1,193 @@
+//! How often an effect may happen, given how the requests of its identifier have ended.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// How often something may happen: `1`, `0..1` or `1..`. Both ends are included.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Count {
+    min: u32,
+    /// `u32::MAX` if there is no limit.
+    max: u32,
+}
+
+/// Why a text is no [`Count`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CountError {
+    /// It is neither a whole number nor a range of those.
+    #[error("write a whole number such as 1, or a range such as \"0..1\" or \"1..\"")]
+    Syntax,
+    /// Its range is empty.
+    #[error("write the lower end of the range first")]
+    Reversed,
+}
+
+impl Count {
+    /// Returns the count that allows only `times`.
+    pub const fn exactly(times: u32) -> Self {
+        Self { min: times, max: times }
+    }
+
+    /// Returns the fewest times that it allows.
+    pub fn min(self) -> u32 {
+        self.min
+    }
+
+    /// Returns it as words that follow "must happen".
+    pub(super) fn describe(self) -> String {
+        match (self.min, self.max) {
+            (min, max) if min == max => describe_times(min),
+            (min, u32::MAX) => format!("at least {}", describe_times(min)),
+            (0, max) => format!("at most {}", describe_times(max)),
+            (min, max) => format!("{min} to {max} times"),
+        }
+    }
+}
+
+pub(super) fn describe_times(times: u32) -> String {
+    match times {
+        1 => "once".to_owned(),
+        2 => "twice".to_owned(),
+        _ => format!("{times} times"),
+    }
+}
+
+impl FromStr for Count {
+    type Err = CountError;
+
+    fn from_str(text: &str) -> Result<Self, CountError> {
+        let (min, max) = text.split_once("..").unwrap_or((text, text));
+        let min = min.trim().parse().map_err(|_| CountError::Syntax)?;
+        let max = match max.trim() {
+            "" => u32::MAX,
+            max => max.parse().map_err(|_| CountError::Syntax)?,
+        };
+        if min > max {
+            return Err(CountError::Reversed);
+        }
+        Ok(Self { min, max })
+    }
+}
+
+impl fmt::Display for Count {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.min, self.max) {
+            (min, max) if min == max => write!(f, "{min}"),
+            (min, u32::MAX) => write!(f, "{min}.."),
+            (min, max) => write!(f, "{min}..{max}"),
+        }
+    }
+}
+
+/// What a client knows after all its requests under one identifier.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// One of them has succeeded.
+    Confirmed,
+    /// Every one was refused.
+    Refused,
+    /// None has succeeded, and one has had no definite answer. A later refusal says nothing about that one.
+    Unknown,
+}
+
+/// The requests under one identifier.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Attempts {
+    /// How many were begun.
+    pub begun: u32,
+    /// How many of those were refused.
+    pub refused: u32,
+    /// Whether one has succeeded.
+    pub is_confirmed: bool,
+}
+
+impl Attempts {
+    /// Returns what they add up to.
+    pub fn outcome(self) -> Outcome {
+        if self.is_confirmed {
+            Outcome::Confirmed
+        } else if self.refused == self.begun {
+            Outcome::Refused
+        } else {
+            Outcome::Unknown
+        }
+    }
+}
+
+/// How an effect breaks its rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Anomaly {
+    /// It has happened too seldom. Only this can mend itself.
+    Missing,
+    /// It has happened too often.
+    Duplicated,
+    /// It has happened, and must not.
+    Unexpected,
+}
+
+/// How often an effect may happen after each [`Outcome`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rule {
+    ok: Count,
+    refused: Count,
+    unknown: Count,
+}
+
+impl Rule {
+    /// Fills in the defaults: once after a success, and never after a refusal. An unknown outcome is one of those two,
+    /// so it allows whatever they do.
+    pub fn new(ok: Option<Count>, refused: Option<Count>, unknown: Option<Count>) -> Self {
+        let ok = ok.unwrap_or(Count::exactly(1));
+        let refused = refused.unwrap_or(Count::exactly(0));
+        let unknown = unknown.unwrap_or(Count {
+            min: ok.min.min(refused.min),
+            max: ok.max.max(refused.max),
+        });
+        Self { ok, refused, unknown }
+    }
+
+    /// Returns how often the effect may happen after `outcome`.
+    pub fn count(self, outcome: Outcome) -> Count {
+        match outcome {
+            Outcome::Confirmed => self.ok,
+            Outcome::Refused => self.refused,
+            Outcome::Unknown => self.unknown,
+        }
+    }
+
+    /// Judges an effect that has happened so many `times`. An identifier that nobody has asked for has no outcome.
+    pub fn judge(self, outcome: Option<Outcome>, times: u32) -> Option<Anomaly> {
+        let count = outcome.map_or(Count::exactly(0), |outcome| self.count(outcome));
+        if times < count.min {
+            Some(Anomaly::Missing)
+        } else if times <= count.max {
+            None
+        } else if count.max == 0 {
+            Some(Anomaly::Unexpected)
+        } else {
+            Some(Anomaly::Duplicated)
+        }
+    }
+
+    /// Returns the key under which a history has the observations of the effect `name`. It holds the rule, so that the
+    /// history can be checked without the system file.
+    pub fn to_key(self, name: &str) -> String {
+        format!(
+            "{name} ok={} refused={} unknown={}",
+            self.ok, self.refused, self.unknown
+        )
+    }
+
+    /// Returns the name and the rule in such a key.
+    pub(super) fn from_key(key: &str) -> Option<(&str, Self)> {
+        let (name, counts) = key.split_once(" ok=")?;
+        let (ok, counts) = counts.split_once(" refused=")?;
+        let (refused, unknown) = counts.split_once(" unknown=")?;
+        let rule = Self {
+            ok: ok.parse().ok()?,
+            refused: refused.parse().ok()?,
+            unknown: unknown.parse().ok()?,
+        };
+        Some((name, rule))
+    }
+}
