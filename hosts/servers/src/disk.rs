@@ -2,16 +2,15 @@
 //!
 //! A dependency's syncs may save the names of the node's other files, as on ext4.
 
+use crate::file::{Command, Names};
+use crate::setup::Setup;
 use simulator::internal::volume::{Drive, SyncEnding};
-use simulator::{DiskConfig, DiskEffect, DiskModel, FaultClass, Ratio, Stream, SyncToken, Time, Topic};
-use squall_fs::{Controller, Directory, Entry, Extent, FileError, Files, Opening, REGULAR, Volume};
+use simulator::{DiskConfig, DiskEffect, DiskModel, Endpoint, FaultClass, Ratio, Stream, SyncToken, Time, Topic};
+use squall_fs::{Controller, Directory, Entry, Extent, FileError, Files, MountTable, Volume};
+use squall_linux::PROVIDED_FILES;
 use std::pin::pin;
 use std::sync::PoisonError;
 use std::task::{Context, Poll, Waker};
-
-/// Only a machine's own user gets access, which satisfies programs that guard their keys.
-const PLAIN_MODE: u32 = 0o600;
-const PROGRAM_MODE: u32 = 0o700;
 
 pub(crate) struct IdealDisk {
     volume: Volume,
@@ -20,8 +19,8 @@ pub(crate) struct IdealDisk {
     stream: Stream,
     syncs: Vec<SyncToken>,
     misdirects: bool,
-    /// Where its paths begin.
-    pub root: Directory,
+    /// What its paths mean.
+    view: Files,
     /// The memory that its files take.
     pub held_bytes: u64,
 }
@@ -37,7 +36,7 @@ impl IdealDisk {
             stream,
             syncs: Vec::new(),
             misdirects: false,
-            root: Directory::ROOT,
+            view: Files::new(volume),
             held_bytes: 0,
         }
     }
@@ -46,6 +45,7 @@ impl IdealDisk {
     pub(crate) fn copy(&self, volume: &Volume) -> Self {
         Self {
             volume: volume.clone(),
+            view: Files::new(volume),
             stream: self.stream.clone(),
             syncs: self.syncs.clone(),
             ..*self
@@ -74,42 +74,99 @@ impl IdealDisk {
             .expect("this disk has no errors");
     }
 
-    /// Creates a folder with all above it.
-    pub(crate) fn put_folder(&mut self, path: &str, is_spared: bool) -> Result<(), FileError> {
-        self.carry_out(is_spared, async |files| {
-            files.adopt_directories(&expand(files, path)?).await
-        })
+    /// Gives a machine that boots the files that these commands begin with. Its disk `is_new` if it is empty.
+    pub(crate) fn prepare(&mut self, setup: &Setup, me: Endpoint, boots: u32, is_new: bool, commands: &[&Command]) {
+        // The kernel keeps the folders of `/dev/shm` on the disk, but a real one starts empty. If a crash has damaged
+        // them so that some cannot be removed, the program meets what is left.
+        _ = self.empty_folder("/dev/shm");
+        for root in self.volume.list_mounts() {
+            self.view = Files::new(&self.volume).within(root);
+            self.reset_container(commands);
+        }
+        if is_new {
+            // A wipe has left the files of a dependency, which may have changed them.
+            let new = commands.iter().filter(|command| boots == 1 || !command.is_spared);
+            self.put_files(setup, me, boots, &new.copied().collect::<Vec<_>>());
+            // Those files are the user's configuration and scripts, and no data.
+            self.volume.let_new_files_decay();
+        }
     }
 
-    /// Writes a file with all folders above it. No fault ever reaches one that `is_spared`.
-    pub(crate) fn put_file(&mut self, path: &str, text: &str, is_spared: bool) -> Result<(), FileError> {
-        let how = Opening {
-            creates: true,
-            truncates: true,
-            mode: Some(
-                REGULAR
-                    | if text.starts_with("#!") {
-                        PROGRAM_MODE
-                    } else {
-                        PLAIN_MODE
-                    },
-            ),
-            ..Opening::default()
-        };
-        self.carry_out(is_spared, async |files| {
-            let path = &expand(files, path)?;
-            let (folder, _) = path.rsplit_once('/').expect("it begins at the root");
-            files.adopt_directories(&format!("{folder}/")).await?;
-            let Entry::File(file) = files.open(Directory::ROOT, path, how).await? else {
-                return Err(FileError::IsADirectory);
-            };
-            files.write_all(&file, Some(0), text.into()).await.map(drop)
-        })
+    /// Takes from the root of an image what a container's runtime makes anew at each start.
+    fn reset_container(&mut self, commands: &[&Command]) {
+        _ = self.empty_folder("/dev/shm");
+        for name in PROVIDED_FILES {
+            let path = format!("/etc/{name}");
+            let mut files = commands.iter().flat_map(|command| &command.files);
+            if files.all(|(own, _)| *own != path) {
+                let is_spared = false;
+                _ = self.carry_out(is_spared, async |files| files.remove_file(Directory::ROOT, &path).await);
+            }
+        }
+    }
+
+    /// Takes the view of a command. Returns `false` if a file is in the way of a mount, which its job will say.
+    fn enter(&mut self, command: &Command, setup: &Setup, names: &Names<'_>) -> bool {
+        let image = command.image.as_ref();
+        let root = image.map_or(Directory::ROOT, |it| self.volume.mount(&it.image.tree));
+        let files = Files::new(&self.volume).sharing(Some(setup.shared_disk.volume()));
+        let mounts = names.volumes.list_mounts(&command.mounts, &names.node);
+        files.within(root).mount(&mounts).map(|view| self.view = view).is_ok()
+    }
+
+    fn put_files(&mut self, setup: &Setup, me: Endpoint, boots: u32, commands: &[&Command]) {
+        let names = &setup.names_on(me);
+        for command in commands {
+            if !self.enter(command, setup, names) {
+                continue;
+            }
+            for (path, text) in command
+                .files
+                .iter()
+                .filter(|(path, _)| !command.mounts.is_in_tmpfs(path))
+            {
+                // A shared volume outlives a wipe, and another machine may have had the file first.
+                if self.is_shared(path) && (boots > 1 || self.is_written(path)) {
+                    continue;
+                }
+                let put = self.carry_out(command.is_spared, async |files| {
+                    files.put_file(path, &names.fill(text)).await
+                });
+                // Two paths can still collide through links or volumes. The program then misses its file.
+                assert!(
+                    put.is_ok()
+                        || command.image.is_some()
+                        || !self.volume.list_volumes().is_empty()
+                        || !command.mounts.is_empty(),
+                    "the paths were checked when the system file was read"
+                );
+            }
+        }
+        // A job would create its directory too, but a crash could undo that. If a file is in the way, the job says so.
+        for command in commands {
+            if let Some(path) = command.find_own_directory(names)
+                && self.enter(command, setup, names)
+            {
+                _ = self.carry_out(command.is_spared, async |files| {
+                    files.adopt_directories(&expand(files, &path)?).await
+                });
+            }
+        }
+        self.sync_all();
+    }
+
+    fn is_shared(&self, path: &str) -> bool {
+        expand(&self.view, path).is_ok_and(|path| MountTable::is_shared(&self.view.mounts().to_global(&path)))
+    }
+
+    fn is_written(&self, path: &str) -> bool {
+        let found = self.view.find(Directory::ROOT, path, true);
+        found.is_ok_and(|entry| !self.view.is_pristine(&entry))
     }
 
     /// Removes all that lies in a folder, if that exists.
-    pub(crate) fn empty_folder(&mut self, path: &str) -> Result<(), FileError> {
-        let files = Files::new(&self.volume).within(self.root);
+    fn empty_folder(&mut self, path: &str) -> Result<(), FileError> {
+        let files = self.view.clone();
         let follows_links = false;
         let Ok(Entry::Directory(folder)) = files.find(Directory::ROOT, path, follows_links) else {
             return Ok(());
@@ -127,14 +184,8 @@ impl IdealDisk {
         Ok(())
     }
 
-    /// Removes a file, if there is one.
-    pub(crate) fn remove_file(&mut self, path: &str) {
-        let is_spared = false;
-        _ = self.carry_out(is_spared, async |files| files.remove_file(Directory::ROOT, path).await);
-    }
-
     fn carry_out<T>(&mut self, is_spared: bool, work: impl AsyncFnOnce(&Files) -> T) -> T {
-        let files = Files::new(&self.volume).spared(is_spared).within(self.root);
+        let files = self.view.clone().spared(is_spared);
         let mut future = pin!(work(&files));
         loop {
             if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {

@@ -1,7 +1,7 @@
 //! What the machines of one run share.
 
 use crate::calls::{Calls, Surroundings};
-use crate::file::{File, Names, Process};
+use crate::file::{File, Names, Process, Volumes};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
 use simulator::internal::supervisor::Restart;
@@ -9,7 +9,7 @@ use simulator::{Duration, Endpoint, Time};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux;
 use squall_hosting::network::Network;
-use squall_linux::Launcher;
+use squall_linux::{Launcher, SharedDisk};
 use squall_net::addresses::{Directory, to_ip};
 use squall_run::prelude::Cluster;
 use squall_run::setup::Parameters;
@@ -26,6 +26,8 @@ pub(crate) struct Setup {
     draw: Parameters,
     choices: NamedChoices,
     pub network: Network,
+    volumes: Volumes,
+    pub shared_disk: SharedDisk,
     /// A run that starts from a copy has the launcher of its original.
     launcher: OnceCell<io::Result<Rc<Launcher>>>,
     /// The nanoseconds that the boot has taken, by which all clocks are ahead of the run's.
@@ -55,6 +57,8 @@ impl Setup {
             draw: *cluster.draw,
             choices: cluster.scenario.named_choices(),
             network: Network::new(directory, packets::describe),
+            volumes: Volumes::of(file),
+            shared_disk: SharedDisk::new(cluster.scenario.disk.model.ordered_listings),
             launcher: OnceCell::new(),
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
@@ -124,6 +128,7 @@ impl Setup {
             here: &self.file.seen_here,
             choices: &self.choices,
             listed: self.file.find_choices(),
+            volumes: &self.volumes,
         }
     }
 

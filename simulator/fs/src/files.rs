@@ -2,20 +2,28 @@
 //! goes through the task's [`Device`], and only a sync takes simulated time.
 
 use crate::device::Device;
-use crate::model::{FileSystem, Layout, LowerFile, NewFile, Volume, lock};
-use crate::{Directory, Entry, Extent, FileError, FileTime, Handle, Listed, Opening, Renaming, Result, Status};
+use crate::model::{FileSystem, Layout, LowerFile, LowerTree, NewFile, Volume, is_shared, lock};
+use crate::mounts::{MountTable, Route};
+use crate::{
+    Directory, Entry, Extent, FileError, FileTime, Handle, Inode, Listed, Opening, REGULAR, Renaming, Result, Status,
+};
 use simulator::LocalTime;
 use simulator::internal::volume::Drive;
 use std::ops::Range;
 use std::sync::MutexGuard;
 
+/// Only a machine's own user gets access to the files of its host, which satisfies programs that guard their keys.
+const PLAIN_MODE: u32 = 0o600;
+const PROGRAM_MODE: u32 = 0o700;
+
 #[derive(Clone, Debug)]
 pub struct Files {
     pub device: Device,
     volume: Volume,
+    shared: Option<Volume>,
     now: LocalTime,
     is_spared: bool,
-    root: Directory,
+    pub(crate) mounts: MountTable,
 }
 
 /// Looking.
@@ -26,7 +34,8 @@ impl Files {
             volume: volume.clone(),
             now: LocalTime::ZERO,
             is_spared: false,
-            root: Directory::ROOT,
+            shared: None,
+            mounts: MountTable::default(),
         }
     }
 
@@ -45,45 +54,79 @@ impl Files {
     /// Makes `root` what [`Directory::ROOT`] and absolute paths mean in this view. See [`Volume::mount`].
     #[must_use]
     pub fn within(self, root: Directory) -> Self {
-        Self { root, ..self }
+        self.with_mounts(MountTable::of_root(root))
     }
 
-    fn look(&self) -> MutexGuard<'_, FileSystem> {
-        let mut files = lock(&self.volume.0);
-        files.root = self.root;
+    /// Gives this view the root and the volumes of another.
+    #[must_use]
+    pub fn with_mounts(self, mounts: MountTable) -> Self {
+        Self { mounts, ..self }
+    }
+
+    /// Lets this view reach the [shared](Volume::for_sharing) file system too.
+    #[must_use]
+    pub fn sharing(self, shared: Option<&Volume>) -> Self {
+        let shared = shared.cloned();
+        Self { shared, ..self }
+    }
+
+    pub fn mounts(&self) -> &MountTable {
+        &self.mounts
+    }
+
+    pub(crate) fn find_volume(&self, is_shared: bool) -> &Volume {
+        self.shared.as_ref().filter(|_| is_shared).unwrap_or(&self.volume)
+    }
+
+    /// Returns the file system that has an inode.
+    pub(crate) fn look(&self, inode: Inode) -> MutexGuard<'_, FileSystem> {
+        let mut files = lock(&self.find_volume(is_shared(inode)).0);
+        files.root = self.mounts.root();
         files
+    }
+
+    /// Returns what an image has in one of its directories, as a tree of its own.
+    pub fn cut_lower(&self, directory: Directory) -> Option<LowerTree> {
+        self.look(directory.0).cut_lower(directory)
     }
 
     /// Returns where the content of a file is, if that is still its image's. Such a file cannot be read or written
     /// here.
     pub fn find_lower(&self, file: &Handle) -> Option<LowerFile> {
-        self.look().find_lower(file.inode())
+        self.look(file.inode()).find_lower(file.inode())
     }
 
     /// Gives a lower file its content, so that it can be changed. That is no operation of the disk.
     pub fn copy_up(&self, file: &Handle, bytes: &[u8]) {
-        self.look().copy_up(file.inode(), bytes);
+        self.look(file.inode()).copy_up(file.inode(), bytes);
     }
 
     /// Returns whether an entry comes from an image, and holds nothing that a program has written.
     pub fn is_pristine(&self, entry: &Entry) -> bool {
-        self.look().is_pristine(entry.inode())
+        self.look(entry.inode()).is_pristine(entry.inode())
     }
 
     /// Opens what exists at a path. Unless it `follows` links, that may be one.
     pub fn find(&self, base: Directory, path: &str, follows: bool) -> Result<Entry> {
-        self.look().find(base, path, follows)
+        if !self.mounts.has_volumes() {
+            return self.look(base.0).find(base, path, follows);
+        }
+        let Route { base, path, .. } = self.route(base, path, follows || path.ends_with('/'))?;
+        self.look(base.0).find(base, &path, false)
     }
 
     /// Returns a path from the root that has no symbolic links of this disk, or `None` if `path` has none either. The
     /// last name stays unless it `follows` links. What the path leads to need not exist.
     pub fn expand(&self, base: Directory, path: &str, follows: bool) -> Result<Option<String>> {
-        self.look().expand(base, path, follows)
+        if self.mounts.has_volumes() {
+            return self.expand_across(base, path, follows);
+        }
+        self.look(base.0).expand(base, path, follows)
     }
 
     /// Returns the target of a symbolic link.
     pub fn read_link(&self, entry: &Entry) -> Result<String> {
-        let files = self.look();
+        let files = self.look(entry.inode());
         files
             .target_of(entry.inode())
             .map(str::to_owned)
@@ -92,49 +135,59 @@ impl Files {
 
     /// Returns another description of an open file.
     pub fn reopen(&self, file: &Handle) -> Handle {
-        self.look().open_file(file.inode())
+        self.look(file.inode()).open_file(file.inode())
     }
 
     pub fn status(&self, entry: &Entry) -> Status {
-        self.look().status(entry.inode())
+        self.look(entry.inode()).status(entry.inode())
     }
 
     pub fn measure(&self, file: &Handle) -> u64 {
-        self.look().status(file.inode()).len
+        self.look(file.inode()).status(file.inode()).len
     }
 
     /// Returns the first part of a file that has room on the disk, from `offset` on.
     pub fn find_data(&self, file: &Handle, offset: u64) -> Option<Range<u64>> {
-        self.look().content(file.inode())?.find_data(offset)
+        self.look(file.inode()).content(file.inode())?.find_data(offset)
     }
 
     /// Calls `visit` with the offset and the bytes of each page that may hold anything but zeros.
     pub fn visit_pages(&self, file: &Handle, visit: impl FnMut(u64, &[u8])) {
-        if let Some(content) = self.look().content(file.inode()) {
+        if let Some(content) = self.look(file.inode()).content(file.inode()) {
             content.visit_pages(visit);
         }
     }
 
     /// Returns the first `most` names of a directory that come after the position `after`.
     pub fn list(&self, directory: Directory, after: u64, most: usize) -> Vec<Listed> {
-        self.look().list(directory, after, most)
+        if self.mounts.has_point_in(directory) {
+            return self.list_with_points(directory, after, most);
+        }
+        self.look(directory.0).list(directory, after, most)
     }
 
     /// Sets those times that are given.
     pub fn set_times(&self, entry: &Entry, accessed: Option<FileTime>, modified: Option<FileTime>) {
-        self.look().set_times(entry.inode(), accessed, modified, self.now);
+        self.look(entry.inode())
+            .set_times(entry.inode(), accessed, modified, self.now);
     }
 }
 
 /// Changing names.
 impl Files {
+    /// Has `work` done on the file system that has `inode`.
     async fn ask<T: Send + 'static>(
         &self,
+        inode: Inode,
         work: impl FnOnce(&mut FileSystem, &mut dyn Drive) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let Self {
-            now, is_spared, root, ..
-        } = *self;
+        let Self { now, is_spared, .. } = *self;
+        if is_shared(inode) {
+            let mut files = self.look(inode);
+            files.now = now;
+            return files.operate_at_once(work);
+        }
+        let root = self.mounts.root();
         let timed = move |files: &mut FileSystem, drive: &mut dyn Drive| {
             files.now = now;
             files.root = root;
@@ -145,13 +198,21 @@ impl Files {
 
     /// Opens the file or directory at `path`, and creates or truncates a file if `how` says so.
     pub async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
-        let path = path.to_owned();
-        self.ask(move |files, drive| files.open(base, &path, how, drive)).await
+        let has_slash = path.ends_with('/');
+        let follows = if how.creates {
+            !how.stops_at_link && !how.is_exclusive && !has_slash
+        } else {
+            !how.stops_at_link || has_slash
+        };
+        let Route { base, path, .. } = self.route(base, path, follows)?;
+        self.ask(base.0, move |files, drive| files.open(base, &path, how, drive))
+            .await
     }
 
-    /// Creates a file that has no name, but may be given one.
-    pub async fn create_nameless(&self, mode: u32) -> Result<Handle> {
-        self.ask(move |files, _| Ok(files.create_nameless(mode))).await
+    /// Creates a file that has no name, but may be given one on the file system of `directory`.
+    pub async fn create_nameless(&self, directory: Directory, mode: u32) -> Result<Handle> {
+        self.ask(directory.0, move |files, _| Ok(files.create_nameless(mode)))
+            .await
     }
 
     pub async fn create_directory(&self, base: Directory, path: &str, mode: u32) -> Result<()> {
@@ -168,43 +229,102 @@ impl Files {
     }
 
     async fn create(&self, base: Directory, path: &str, new: NewFile) -> Result<()> {
-        let path = path.to_owned();
-        self.ask(move |files, drive| files.create_at(base, &path, new, drive))
+        let Route { base, path, .. } = self.route(base, path, false)?;
+        if let NewFile::Existing(Entry::File(file)) = &new {
+            let home = self.look(file.inode()).place_of(file.inode()).map(|it| it.directory);
+            self.require_one_mount(home.unwrap_or(base), base)?;
+            // A file that has never had a name is in no mount.
+            if is_shared(file.inode()) != is_shared(base.0) {
+                return Err(FileError::CrossesMounts);
+            }
+        }
+        self.ask(base.0, move |files, drive| files.create_at(base, &path, new, drive))
             .await
     }
 
     /// Makes each directory of a path that is missing, as if it had always been there. It is for those that a program
     /// sees on the real machine, and so will not sync.
     pub async fn adopt_directories(&self, path: &str) -> Result<()> {
-        let path = path.to_owned();
-        self.ask(move |files, drive| files.adopt_directories(&path, drive))
-            .await
+        let (base, missing) = self.find_existing(path);
+        self.ask(base.0, move |files, drive| {
+            files.adopt_directories(base, &missing, drive)
+        })
+        .await
+    }
+
+    /// Writes a file of the host at an absolute path, with all folders above it. A script becomes executable.
+    pub async fn put_file(&self, path: &str, text: &str) -> Result<()> {
+        let permissions = if text.starts_with("#!") {
+            PROGRAM_MODE
+        } else {
+            PLAIN_MODE
+        };
+        let how = Opening {
+            creates: true,
+            truncates: true,
+            mode: Some(REGULAR | permissions),
+            ..Opening::default()
+        };
+        let expanded = self.expand(Directory::ROOT, path, true)?;
+        let path = expanded.as_deref().unwrap_or(path);
+        let (folder, _) = path.rsplit_once('/').ok_or(FileError::Invalid)?;
+        self.adopt_directories(folder).await?;
+        let Entry::File(file) = self.open(Directory::ROOT, path, how).await? else {
+            return Err(FileError::IsADirectory);
+        };
+        self.write_all(&file, Some(0), text.into()).await.map(drop)
     }
 
     pub async fn remove_file(&self, base: Directory, path: &str) -> Result<()> {
-        let path = path.to_owned();
-        self.ask(move |files, drive| files.remove_file(base, &path, drive))
+        let Route {
+            base,
+            path,
+            is_mount_point,
+        } = self.route(base, path, false)?;
+        // A mounted directory gets the error of any other.
+        if is_mount_point && matches!(self.find(base, &path, false), Ok(Entry::File(_))) {
+            return Err(FileError::Busy);
+        }
+        self.ask(base.0, move |files, drive| files.remove_file(base, &path, drive))
             .await
     }
 
     pub async fn remove_directory(&self, base: Directory, path: &str) -> Result<()> {
-        let path = path.to_owned();
-        self.ask(move |files, drive| files.remove_directory(base, &path, drive))
+        let Route {
+            base,
+            path,
+            is_mount_point,
+        } = self.route(base, path, false)?;
+        if is_mount_point {
+            return Err(FileError::Busy);
+        } else if self.mounts.has_volumes()
+            && let Ok(Entry::Directory(directory)) = self.find(base, path.trim_end_matches('/'), false)
+            && self.mounts.has_point_in(directory)
+        {
+            return Err(FileError::NotEmpty);
+        }
+        self.ask(base.0, move |files, drive| files.remove_directory(base, &path, drive))
             .await
     }
 
     /// Each end is a directory and a path that starts there.
     pub async fn rename(&self, from: (Directory, &str), to: (Directory, &str), how: Renaming) -> Result<()> {
-        let from = (from.0, from.1.to_owned());
-        let to = (to.0, to.1.to_owned());
-        self.ask(move |files, drive| files.rename((from.0, &from.1), (to.0, &to.1), how, drive))
-            .await
+        let from = self.route(from.0, from.1, false)?;
+        let to = self.route(to.0, to.1, false)?;
+        if from.is_mount_point || to.is_mount_point {
+            return Err(FileError::Busy);
+        }
+        self.require_one_mount(from.base, to.base)?;
+        self.ask(from.base.0, move |files, drive| {
+            files.rename((from.base, &from.path), (to.base, &to.path), how, drive)
+        })
+        .await
     }
 
     /// Sets the permissions.
     pub async fn set_mode(&self, entry: &Entry, mode: u32) -> Result<()> {
         let entry = entry.clone();
-        self.ask(move |files, drive| {
+        self.ask(entry.inode(), move |files, drive| {
             files.set_mode(entry.inode(), mode, drive);
             Ok(())
         })
@@ -221,7 +341,7 @@ impl Files {
         work: impl FnOnce(&mut FileSystem, u32, &mut dyn Drive) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let file = file.clone();
-        self.ask(move |files, drive| {
+        self.ask(file.inode(), move |files, drive| {
             files.follow_file(file.inode());
             work(files, file.inode(), drive)
         })
@@ -292,7 +412,7 @@ impl Files {
 
     /// Returns the free bytes if the disk is full, which are those that were freed since it filled up.
     pub async fn find_room(&self) -> Result<Option<u64>> {
-        self.ask(|files, drive| {
+        self.ask(Directory::ROOT.0, |files, drive| {
             // A removed file that has just been closed gives its room back.
             files.tidy(drive);
             Ok(files.find_room(drive))
@@ -302,6 +422,9 @@ impl Files {
 
     /// Waits for a sync. It also reports, once, that another sync of the file has failed since this one was opened.
     pub async fn sync(&self, extent: Extent) -> Result<()> {
+        if extent.is_shared() {
+            return Ok(());
+        }
         let file = match &extent {
             Extent::Whole(Entry::File(file))
             | Extent::Part(file, _)
@@ -310,11 +433,16 @@ impl Files {
             Extent::Whole(Entry::Directory(_)) | Extent::All => None,
         };
         let token = self
-            .ask(move |files, drive| Ok(files.start_sync(&extent, drive)))
+            .ask(Directory::ROOT.0, move |files, drive| {
+                Ok(files.start_sync(&extent, drive))
+            })
             .await?;
         let result = self.device.wait_for(token).await;
         match file {
-            Some(file) => self.ask(move |files, _| files.take_error(&file).and(result)).await,
+            Some(file) => {
+                self.ask(file.inode(), move |files, _| files.take_error(&file).and(result))
+                    .await
+            }
             None => result,
         }
     }

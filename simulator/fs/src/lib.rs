@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `files` | [`Files`], a task's view, with a method for each operation |
 //! | `paths` | what a path means, and which of several errors comes first |
+//! | `mounts` | the volumes that a view has mounted, and paths that lead across them |
 //! | `spelling` | names that are not UTF-8 |
 //! | `device` | carrying a task's operation to the node, which alone has the simulator's context |
 //! | `model` | the `FileSystem`: its page cache, its disk, and the rules between them |
@@ -36,12 +37,14 @@
 mod device;
 mod files;
 mod model;
+mod mounts;
 mod paths;
 pub mod spelling;
 
 pub use device::{Controller, Device};
 pub use files::Files;
-pub use model::{LowerBody, LowerFile, LowerNode, LowerTree, Volume, VolumeCopy};
+pub use model::{LowerBody, LowerFile, LowerNode, LowerTree, Volume, VolumeCopy, is_shared};
+pub use mounts::{Mount, MountTable, strip_folder};
 pub use paths::normalize;
 
 use simulator::LocalTime;
@@ -76,6 +79,7 @@ pub enum FileError {
     Invalid,
     Loop,
     NotPermitted,
+    CrossesMounts,
 }
 
 type Result<T> = std::result::Result<T, FileError>;
@@ -175,6 +179,15 @@ pub enum Extent {
 }
 
 impl Extent {
+    /// Returns whether it lies on the shared file system, where all is durable at once.
+    pub fn is_shared(&self) -> bool {
+        match self {
+            Self::Whole(entry) => is_shared(entry.inode()),
+            Self::Part(file, _) | Self::PartAndInode(file, _) | Self::WriteOut(file, _) => is_shared(file.inode()),
+            Self::All => false,
+        }
+    }
+
     /// Returns what `fdatasync` covers. For a directory that is the same as with `fsync`.
     pub fn data_of(entry: Entry) -> Self {
         match entry {

@@ -8,7 +8,7 @@ use simulator::internal::volume::Drive;
 const NAME_BYTES_MAX: usize = 255;
 const PATH_BYTES_MAX: usize = 4_095;
 /// The most symbolic links that one path may lead through.
-const LINKS_MAX: usize = 40;
+pub(crate) const LINKS_MAX: usize = 40;
 
 /// Returns the names that lead from the root to `path`, without `.` and `..`. It follows no links.
 pub fn normalize(path: &str) -> Vec<&str> {
@@ -37,7 +37,7 @@ impl Last {
     }
 }
 
-fn check_text(path: &str) -> Result<()> {
+pub(crate) fn check_text(path: &str) -> Result<()> {
     if path.contains('\0') {
         return Err(FileError::Invalid);
     }
@@ -98,7 +98,7 @@ impl FileSystem {
     }
 
     /// Returns what one name leads to.
-    fn step(&mut self, directory: Directory, name: &str) -> Result<Inode> {
+    pub(crate) fn step(&mut self, directory: Directory, name: &str) -> Result<Inode> {
         self.unfold(directory);
         match name {
             "" | "." => Ok(directory.0),
@@ -224,8 +224,8 @@ impl FileSystem {
         self.create(last.place, new, drive).map(drop)
     }
 
-    pub(crate) fn adopt_directories(&mut self, path: &str, drive: &mut dyn Drive) -> Result<()> {
-        let mut directory = self.root;
+    pub(crate) fn adopt_directories(&mut self, base: Directory, path: &str, drive: &mut dyn Drive) -> Result<()> {
+        let mut directory = base;
         for name in normalize(path) {
             directory = match self.step(directory, name) {
                 Err(FileError::NotFound) => self.create_old_directory(&Place::new(directory, name), 0o700, drive),

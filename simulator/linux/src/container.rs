@@ -4,7 +4,7 @@
 //! whoever looks at it. That satisfies entry scripts which `chown` their data, and servers which check who owns it.
 
 use crate::kernel::USER;
-use squall_fs::{Directory, LowerTree};
+use squall_fs::LowerTree;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -21,12 +21,14 @@ pub struct Container {
     pub groups: Vec<u32>,
     /// The only real folder that it sees, as the path of one of the node's [mounts](crate::Mounts).
     pub shared_folder: Option<String>,
+    /// Whether process 1 is an init, as with `docker run --init`. Like the node's, that is no real process. It passes
+    /// signals on to the command, reaps orphans at once, and ends with the command.
+    pub has_init: bool,
 }
 
-/// What a process in a container sees of the node's files.
+/// What a process in a container sees beside its mounts.
 #[derive(Clone)]
 pub(crate) struct Root {
-    pub directory: Directory,
     pub shared_folder: Option<Rc<str>>,
 }
 

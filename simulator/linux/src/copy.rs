@@ -8,6 +8,7 @@
 
 use crate::fd::{Changes, OpenFile, OpenFiles};
 use crate::fs::address_space::list_mappings;
+use crate::fs::sharing::SharedDisk;
 use crate::kernel::Kernel;
 use crate::thread::ThreadId;
 use squall_fs::VolumeCopy;
@@ -84,12 +85,20 @@ impl Copier<'_> {
 
 impl Kernel {
     /// Returns a copy whose disk is `volume`, which must be a copy of its own. All machines that have connections to
-    /// each other must be copied with the same `links`.
+    /// each other must be copied with the same `links`. `shared` must be a copy of its shared disk, if it has one.
     ///
     /// # Errors
     /// Fails if the kernel is in a state that cannot be copied, or if the system refuses another process.
-    pub fn copy(&mut self, volume: &mut VolumeCopy, links: &mut LinkCopies) -> io::Result<Self> {
+    pub fn copy(
+        &mut self,
+        volume: &mut VolumeCopy,
+        shared: Option<&SharedDisk>,
+        links: &mut LinkCopies,
+    ) -> io::Result<Self> {
         self.check_can_be_copied()?;
+        if let Some(shared) = shared {
+            volume.share(shared.volume());
+        }
         let tracees = self.copy_real_processes()?;
         let copier = &mut Copier {
             volume,
@@ -105,7 +114,7 @@ impl Kernel {
             timers: self.timers.copy(copier),
             processes: self.processes.copy(copier),
             threads: self.threads.copy(tracees, copier),
-            files: self.files.copy(copier),
+            files: self.files.copy(copier, shared),
             jobs: self.jobs.copy(copier),
             // The sockets wake files, so they come after all that has one.
             network: self.network.copy(links, copier),

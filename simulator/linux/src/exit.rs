@@ -59,7 +59,7 @@ impl Kernel {
             }
             Some(job) if self.jobs[&job].leader == pid => {
                 host.end_job(job, self.describe_process(pid), end);
-                self.kill_job(job, host);
+                self.remove_job(job, host);
             }
             _ => self.remove_process(pid, exit, host),
         }

@@ -5,6 +5,9 @@
 //! other ways in which a job ends.
 
 mod shutdown;
+mod volumes;
+
+pub use volumes::Tmpfs;
 
 use crate::clock::KernelTime;
 use crate::container::{Container, Root};
@@ -19,6 +22,7 @@ use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::pid::{Namespace, Pid};
 use shutdown::Shutdown;
+use squall_fs::{Mount, MountTable};
 use squall_tracer::exchange;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -62,7 +66,11 @@ pub struct Command {
     pub container: Option<Container>,
     /// The host name that it sees in place of the node's.
     pub host_name: Option<String>,
-    /// A running job whose `container` and `host_name` it has in place of its own, as with `docker exec`. If that job
+    /// Its volumes. For a shared one, the kernel must [have](Kernel::share_disk) the shared disk.
+    pub mounts: Vec<Mount>,
+    /// Its mounts in memory.
+    pub tmpfs: Vec<Tmpfs>,
+    /// A running job whose container, mounts and host name it has in place of its own, as with `docker exec`. If that job
     /// has a container, this one shares its process IDs, and is killed when it ends. The host is told of that kill.
     pub joins: Option<JobId>,
 }
@@ -72,6 +80,9 @@ pub(crate) struct Job {
     /// Until the first process has asked for it.
     command: Option<Command>,
     container: Option<Container>,
+    /// Whether it has started that container, and has not only joined it.
+    owns_container: bool,
+    mounts: MountTable,
     host_name: Option<String>,
     input: Option<PipeEnd>,
     is_spared: bool,
@@ -118,6 +129,8 @@ impl Job {
             leader: self.leader,
             command: self.command.clone(),
             container: self.container.clone(),
+            owns_container: self.owns_container,
+            mounts: self.mounts.clone(),
             host_name: self.host_name.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
             is_spared: self.is_spared,
@@ -167,21 +180,28 @@ impl Kernel {
     /// Starts a job, whose code runs in the next event. The launcher must be one [for jobs](Launcher::for_jobs).
     ///
     /// # Errors
-    /// Fails if the system refuses another process.
+    /// Fails if the system refuses another process, or if a program has put a file in the way of a mount.
     ///
     /// # Panics
     /// Panics if the job runs already, or if the one that it joins does not.
     pub fn start_job(&mut self, id: JobId, mut command: Command, launcher: &Launcher) -> io::Result<()> {
         assert!(!self.jobs.running.contains_key(&id), "the job {id} runs already");
-        let namespace = match command.joins {
+        let owns_container = command.container.is_some() && command.joins.is_none();
+        let (namespace, mounts) = match command.joins {
             Some(other) => {
                 let other = self.jobs.running.get(&other).expect("the job to join runs");
                 command.container.clone_from(&other.container);
                 command.host_name.clone_from(&other.host_name);
-                other.leader.namespace
+                (other.leader.namespace, other.mounts.clone())
             }
-            None if command.container.is_some() => self.threads.make_namespace(),
-            None => Namespace::NODE,
+            None => {
+                let mounts = self.mount_for_job(id, &command)?;
+                let namespace = command
+                    .container
+                    .as_ref()
+                    .map(|it| self.threads.make_namespace(it.has_init));
+                (namespace.unwrap_or(Namespace::NODE), mounts)
+            }
         };
         let leader = self.copy_template(launcher, namespace)?;
         let mut files = vec![
@@ -198,14 +218,15 @@ impl Kernel {
         }
         let process = self.processes.get(leader);
         process.job = Some(id);
+        process.mounts = mounts.clone();
+        process.working_directory.on_disk = Some(mounts.root());
         if let Some(container) = &command.container {
-            let directory = self.files.mount_image(&container.tree);
             let shared_folder = container.shared_folder.as_deref().map(Into::into);
-            process.root = Some(Root {
-                directory,
-                shared_folder,
-            });
-            process.working_directory.on_disk = Some(directory);
+            process.root = Some(Root { shared_folder });
+            if owns_container && container.has_init {
+                process.family.parent = namespace.init();
+                process.family.session = namespace.init();
+            }
             process.credentials = container.credentials();
         }
         for (fd, file, flags) in files {
@@ -217,6 +238,8 @@ impl Kernel {
             leader,
             is_spared: command.is_spared,
             container: command.container.take(),
+            owns_container,
+            mounts,
             host_name: command.host_name.take(),
             command: Some(command),
             input,
@@ -240,11 +263,24 @@ impl Kernel {
 
     /// Kills all processes of a job, if it runs. The host is not told of that end.
     pub fn kill_job(&mut self, id: JobId, host: &mut dyn Host) {
-        let Some(leader) = self.jobs.running.get(&id).map(|job| job.leader) else {
+        // This may come between two events, and the other machines must learn that its locks are gone. If catching up
+        // fails, it does so again in the next event.
+        let has_caught_up = self.catch_up().is_ok();
+        self.remove_job(id, host);
+        if has_caught_up {
+            self.publish(host);
+        }
+    }
+
+    pub(crate) fn remove_job(&mut self, id: JobId, host: &mut dyn Host) {
+        let Some(&Job {
+            leader, owns_container, ..
+        }) = self.jobs.running.get(&id)
+        else {
             return;
         };
         let pids = self.list_processes_of(id);
-        if leader.leads_container() {
+        if owns_container {
             self.kill_joined_jobs(id, leader.namespace, host);
             self.threads.forget_namespace(leader.namespace);
         }
@@ -261,6 +297,13 @@ impl Kernel {
         self.jobs.running.remove(&id);
     }
 
+    /// Returns the command of a container whose process 1 is an [init](Container::has_init).
+    pub(crate) fn find_child_of_init(&self, namespace: Namespace) -> Option<Pid> {
+        let mut jobs = self.jobs.running.values();
+        let job = jobs.find(|job| job.owns_container && job.leader.namespace == namespace)?;
+        Some(job.leader).filter(|leader| !leader.leads_container())
+    }
+
     fn kill_joined_jobs(&mut self, owner: JobId, namespace: Namespace, host: &mut dyn Host) {
         let leaders = self.jobs.running.iter().map(|(id, job)| (*id, job.leader));
         let joined: Vec<_> = leaders
@@ -268,7 +311,7 @@ impl Kernel {
             .collect();
         for (id, leader) in joined {
             host.end_job(id, self.describe_process(leader), End::Killed(libc::SIGKILL));
-            self.kill_job(id, host);
+            self.remove_job(id, host);
         }
     }
 

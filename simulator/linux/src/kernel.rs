@@ -244,7 +244,7 @@ impl Kernel {
 
     /// Returns when the node next has something to do, on its own clock.
     pub fn deadline(&self) -> Option<LocalTime> {
-        let of_programs = [self.threads.deadline(), self.timers.deadline()];
+        let of_programs = [self.threads.deadline(), self.timers.deadline(), self.find_next_look()];
         // While the node is busy, no deadline of a program can make a thread run earlier.
         let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());
         let of_programs = of_programs.filter(|_| !self.events.is_suspended);
@@ -279,7 +279,7 @@ impl Kernel {
         &mut self,
         reading: Reading,
         packet: Option<(Endpoint, Packet)>,
-        mut host: &mut dyn Host,
+        host: &mut dyn Host,
     ) -> Result<(), End> {
         let step = self.clock.follow(reading);
         // clock_nanosleep(2): a step of the wall clock moves the absolute deadlines on that clock, and no others.
@@ -287,6 +287,13 @@ impl Kernel {
             self.threads.follow_step(step);
             self.timers.follow_step(step);
         }
+        self.catch_up()?;
+        let result = self.handle_event(packet, host);
+        self.publish(host);
+        result.and_then(|()| self.check_shared_disk())
+    }
+
+    fn handle_event(&mut self, packet: Option<(Endpoint, Packet)>, mut host: &mut dyn Host) -> Result<(), End> {
         let now = self.clock.now().as_nanos();
         self.network.cuts.refill(host.stream());
         self.kill_doomed_jobs(host);
@@ -411,8 +418,16 @@ impl Kernel {
                 libc::IN_CLOSE_NOWRITE
             };
             match file {
-                File::Regular(regular) => self.files.watchers.announce(&regular.path, event),
-                File::Directory(it) => self.files.watchers.announce(&it.folder.path, event | libc::IN_ISDIR),
+                File::Regular(regular) => self
+                    .files
+                    .watchers
+                    .seen_from(&regular.mounts)
+                    .announce(&regular.path, event),
+                File::Directory(it) => self
+                    .files
+                    .watchers
+                    .seen_from(&it.mounts)
+                    .announce(&it.folder.path, event | libc::IN_ISDIR),
                 File::Socket(mut socket) => {
                     socket.close(&mut self.network);
                     // A thread may wait to connect or send to this socket, and must now get its error.

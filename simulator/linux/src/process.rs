@@ -16,6 +16,7 @@ use crate::job::JobId;
 use crate::pid::Pid;
 use crate::signal::{Actions, Disposition, Pending, SignalSet};
 use crate::thread::ThreadId;
+use squall_fs::MountTable;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -64,6 +65,7 @@ pub(crate) struct Process {
     pub working_directory: Folder,
     /// Only a process in a container has a root of its own.
     pub root: Option<Root>,
+    pub mounts: MountTable,
     pub credentials: Credentials,
     pub umask: u32,
     pub actions: Actions,
@@ -151,6 +153,7 @@ impl Process {
             descriptors,
             working_directory: Folder::root(),
             root: None,
+            mounts: MountTable::default(),
             credentials: Credentials::default(),
             umask: 0o022,
             actions,
@@ -197,6 +200,7 @@ impl Process {
             descriptors: self.descriptors.clone(),
             working_directory: self.working_directory.clone(),
             root: self.root.clone(),
+            mounts: self.mounts.clone(),
             credentials: self.credentials.clone(),
             umask: self.umask,
             actions: self.actions.clone(),
@@ -223,6 +227,7 @@ impl Process {
             descriptors: self.descriptors.copy(copier),
             working_directory: self.working_directory.clone(),
             root: self.root.clone(),
+            mounts: self.mounts.clone(),
             credentials: self.credentials.clone(),
             actions: self.actions.clone(),
             pending: self.pending.clone(),

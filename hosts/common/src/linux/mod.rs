@@ -19,7 +19,8 @@ use simulator::{Context, Endpoint, Process};
 use squall_engine::internal::machine;
 use squall_fs::VolumeCopy;
 use squall_linux::{
-    Boot, Command, End, Gap, Identity, JobId, Kernel, Launcher, Loop, MEMORY_BYTES, Reading, Rules, Suspicion,
+    Boot, Command, End, Gap, Identity, JobId, Kernel, Launcher, Loop, MEMORY_BYTES, Reading, Rules, SharedDisk,
+    Suspicion,
 };
 use squall_net::packet::Packet;
 use squall_net::sockets::LinkCopies;
@@ -142,9 +143,14 @@ impl HostedKernel {
     ///
     /// # Errors
     /// Fails if the kernel is in a state that cannot be copied, or if the system refuses another process.
-    pub fn copy(&mut self, volume: &mut VolumeCopy, links: &mut LinkCopies) -> io::Result<Self> {
+    pub fn copy(
+        &mut self,
+        volume: &mut VolumeCopy,
+        shared: Option<&SharedDisk>,
+        links: &mut LinkCopies,
+    ) -> io::Result<Self> {
         Ok(Self {
-            kernel: self.kernel.copy(volume, links)?,
+            kernel: self.kernel.copy(volume, shared, links)?,
             monitor: self.monitor.clone(),
             name: self.name.clone(),
             remedy: self.remedy,

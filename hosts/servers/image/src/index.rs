@@ -119,7 +119,8 @@ pub(crate) fn read(folder: &Path) -> Option<LowerTree> {
         });
     Some(LowerTree {
         contents: folder.join(FILES).to_str()?.to_owned(),
-        programs: folder.join(PROGRAMS).to_str()?.to_owned(),
+        programs: Some(folder.join(PROGRAMS).to_str()?.to_owned()),
+        numbers: None,
         nodes: nodes.collect(),
     })
 }

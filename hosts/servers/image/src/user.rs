@@ -37,12 +37,13 @@ impl Image {
         String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
     }
 
-    /// Returns the user that its configuration names.
+    /// Returns the user that `wanted` names as `USER` or `USER:GROUP`, or else the one of its configuration.
     ///
     /// # Errors
     /// Fails if that is a name which the image does not have. A number needs no entry.
-    pub fn find_user(&self) -> Result<User> {
-        let (user, group) = self.config.user.split_once(':').unwrap_or((&self.config.user, ""));
+    pub fn find_user(&self, wanted: Option<&str>) -> Result<User> {
+        let text = wanted.unwrap_or(&self.config.user);
+        let (user, group) = text.split_once(':').unwrap_or((text, ""));
         let passwd = self.read_text("/etc/passwd");
         let account = find_row(&passwd, if user.is_empty() { "0" } else { user });
         let field = |index: usize| account.as_ref().and_then(|row| row.get(index).copied());
@@ -92,6 +93,7 @@ fn find_row<'a>(table: &'a str, name_or_id: &str) -> Option<Vec<&'a str>> {
 }
 
 fn parse_id(text: &str, kind: &str, table: &str) -> Result<u32> {
-    let missing = |_| ImageError::NoSuchUser(format!("{kind} \"{}\" in its {table}", shorten(text)));
-    text.parse().map_err(missing)
+    let missing = || ImageError::NoSuchUser(format!("{kind} \"{}\" in its {table}", shorten(text)));
+    // To `setuid`, the highest number means no change.
+    text.parse().ok().filter(|id| *id != u32::MAX).ok_or_else(missing)
 }

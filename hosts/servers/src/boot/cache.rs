@@ -15,7 +15,7 @@ use squall_engine::internal::{machine, real_files};
 use squall_fs::Volume;
 use squall_hosting::hosted::BootReport;
 use squall_hosting::settings::TIMER_SLACK;
-use squall_linux::{KnownLoop, KnownLoops, Launcher, SavedMemory};
+use squall_linux::{KnownLoop, KnownLoops, Launcher, SavedMemory, SharedDisk};
 use squall_net::sockets::LinkCopies;
 use squall_run::watchdog;
 use squall_scenario::scenario::{Setting, SettingValue};
@@ -62,6 +62,7 @@ pub(crate) struct Key {
 struct Kept {
     key: Key,
     cluster: Booted,
+    shared_disk: SharedDisk,
     report: BootReport,
     launcher: Rc<Launcher>,
     memory: SavedMemory,
@@ -143,9 +144,11 @@ pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<(
         Some(all.remove(place))
     })?;
     kept.launcher.claim_processor();
-    let Ok(copy) = kept.cluster.copy(setup, volumes) else {
+    setup.shared_disk.copy_from(&kept.shared_disk);
+    let Ok(copy) = kept.cluster.copy(setup, volumes, &setup.shared_disk) else {
         // The run boots by itself, on disks that must be empty again.
         volumes.iter().for_each(Volume::erase);
+        setup.shared_disk.copy_from(&SharedDisk::new(key.has_ordered_listings));
         return None;
     };
     kept.launcher.restore_memory(&kept.memory);
@@ -182,10 +185,13 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
         }
         let volumes: Vec<Volume> = cluster.nodes.iter().map(|_| Volume::default()).collect();
         let memory = launcher.save_memory();
-        match cluster.copy(setup, &volumes) {
+        let shared_disk = SharedDisk::new(key.has_ordered_listings);
+        shared_disk.copy_from(&setup.shared_disk);
+        match cluster.copy(setup, &volumes, &shared_disk) {
             Ok(cluster) => all.push(Kept {
                 key,
                 cluster,
+                shared_disk,
                 report,
                 launcher: Rc::clone(launcher),
                 memory,
@@ -201,12 +207,12 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
 }
 
 impl Booted {
-    fn copy(&mut self, setup: &Rc<Setup>, volumes: &[Volume]) -> io::Result<Self> {
+    fn copy(&mut self, setup: &Rc<Setup>, volumes: &[Volume], shared: &SharedDisk) -> io::Result<Self> {
         let links = &mut LinkCopies::default();
         let nodes = self.nodes.iter_mut().zip(volumes);
-        let nodes = nodes.map(|(node, volume)| node.copy(setup, volume, links));
+        let nodes = nodes.map(|(node, volume)| node.copy(setup, volume, shared, links));
         let nodes = nodes.collect::<io::Result<_>>()?;
-        let clients = self.clients.iter_mut().map(|client| client.copy(setup, links));
+        let clients = self.clients.iter_mut().map(|client| client.copy(setup, shared, links));
         Ok(Self {
             nodes,
             clients: clients.collect::<io::Result<_>>()?,

@@ -1,12 +1,14 @@
-//! The keys `command`, `directory`, `env` and `files`, which a process, the client and a test all have.
+//! The keys `command`, `directory`, `env`, `files` and `hostname`, which a process, the client and a test all have.
 
 use super::directory::{OF_KERNEL, WorkingDirectory};
 use super::escape::unescape;
-use super::image::{self, Imported, Words};
+use super::image::{self, FirstView, Imported, Words};
 use super::keys::NAMES;
 use super::layout::Layout;
 use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
+use super::volumes::{OwnMounts, Volumes};
+use squall_fs::{Files, Volume};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
 use squall_scenario::scenario::{NamedChoices, nearest};
@@ -14,6 +16,8 @@ use std::path::Path;
 use toml::Value;
 
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
+/// gethostname(2): `HOST_NAME_MAX`.
+const HOST_NAME_BYTES_MAX: usize = 64;
 
 pub(crate) struct Command {
     /// The first is an absolute path as the node sees it, and has no names left in it.
@@ -23,6 +27,9 @@ pub(crate) struct Command {
     /// Those of the system file. They override the image's.
     variables: Vec<(String, String)>,
     pub image: Option<Imported>,
+    pub mounts: OwnMounts,
+    /// With `{node}` and `{number}` still in it.
+    host_name: Option<String>,
     directory: WorkingDirectory,
     /// Whether it is that of a dependency, whose files no fault reaches.
     pub is_spared: bool,
@@ -41,6 +48,8 @@ pub(crate) struct Names<'a> {
     pub choices: &'a NamedChoices,
     /// The text of the file's own `system.choices`. A stored run may be older than one of its lists.
     pub listed: &'a str,
+    /// What the names of volumes stand for.
+    pub volumes: &'a Volumes,
 }
 
 impl Names<'_> {
@@ -65,6 +74,10 @@ impl Command {
         }
         let directory = WorkingDirectory::read(section, layout, choices)?;
         let mut files = read_files(section, &directory)?;
+        let mounts = OwnMounts::read(section, layout, None)?;
+        mounts.check_files(section, &files)?;
+        mounts.mount_over(Files::new(&Volume::default()), section)?;
+        let host_name = read_host_name(section)?;
         let mut words = read_words(section, key)?;
         image::check_entrypoint(section, key, &words, false)?;
         let program = layout.fill_here(&words[0]);
@@ -106,6 +119,7 @@ impl Command {
 
         let mut variables = programs::list_usual_variables(Path::new(&words[0]));
         variables.extend(directory.text.clone().map(|text| ("PWD".to_owned(), text)));
+        variables.extend(host_name.clone().map(|name| ("HOSTNAME".to_owned(), name)));
         variables.extend(list_sdk_variables());
         for (name, value) in read_variables(section)? {
             if SEARCH_PATHS.contains(&name.as_str()) {
@@ -121,6 +135,8 @@ impl Command {
             fixed_words: 1,
             variables,
             image: None,
+            mounts,
+            host_name,
             directory,
             is_spared: is_dependency(section),
             files,
@@ -131,13 +147,21 @@ impl Command {
     fn read_in_image(
         section: &Section<'_>,
         key: &str,
-        layout: &Layout,
+        layout: &mut Layout,
         choices: &str,
         image: Imported,
     ) -> Result<Self> {
         let directory = WorkingDirectory::read_in_image(section, layout, choices, &image.image.config.directory)?;
         let files = read_files(section, &directory)?;
-        image.check_files(section, &files)?;
+        let mounts = OwnMounts::read(section, layout, Some(&image.image.view()))?;
+        mounts.check_files(section, &files)?;
+        let view = FirstView {
+            files: mounts.mount_over(image.image.view(), section)?,
+            mounts: &mounts,
+            own_files: &files,
+        };
+        view.check_files(section)?;
+        let host_name = read_host_name(section)?;
         let own = section
             .table
             .contains_key(key)
@@ -152,7 +176,10 @@ impl Command {
             return section.refuse("image", what, "name one of its programs in `command`");
         }
 
-        let mut variables = vec![("HOSTNAME".to_owned(), "{node}".to_owned())];
+        let mut variables = vec![(
+            "HOSTNAME".to_owned(),
+            host_name.as_deref().unwrap_or("{node}").to_owned(),
+        )];
         variables.extend(list_sdk_variables());
         for (name, value) in read_variables(section)? {
             variables.retain(|(usual, _)| *usual != name);
@@ -168,7 +195,7 @@ impl Command {
                 let of_image = image.list_variables();
                 let search_path = variables.iter().chain(&of_image).find(|(name, _)| name == "PATH");
                 let search_path = search_path.map_or("", |(_, value)| value);
-                image.find_program(section, key, &program, search_path, &directory, &files)?
+                view.find_program(section, key, &program, search_path, &directory)?
             }
         };
         Ok(Self {
@@ -176,6 +203,8 @@ impl Command {
             fixed_words,
             variables,
             image: Some(image),
+            mounts,
+            host_name,
             directory,
             is_spared: is_dependency(section),
             files,
@@ -250,7 +279,9 @@ impl Command {
             has_input,
             directory: self.directory.text.as_ref().map(|text| names.fill(text)),
             is_spared: self.is_spared,
-            host_name: None,
+            host_name: self.host_name.as_ref().map(|name| names.fill(name)),
+            mounts: names.volumes.list_mounts(&self.mounts, &names.node),
+            tmpfs: self.mounts.list_tmpfs(&self.files, &|text| names.fill(text)),
             joins: None,
         }
     }
@@ -278,6 +309,22 @@ impl Command {
 fn is_dependency(section: &Section<'_>) -> bool {
     let is_set = |key: &&str| section.table.get(*key) == Some(&Value::Boolean(true));
     ["dependency", "fixture"].iter().any(is_set)
+}
+
+fn read_host_name(section: &Section<'_>) -> Result<Option<String>> {
+    if !section.table.contains_key("hostname") {
+        return Ok(None);
+    }
+    let text = section.text("hostname");
+    let longest = text.replace("{node}", "n999").replace("{number}", "999");
+    let has_fit_letters = longest
+        .chars()
+        .all(|it| it.is_ascii_alphanumeric() || "-._".contains(it));
+    if !has_fit_letters || !(1..=HOST_NAME_BYTES_MAX).contains(&longest.len()) {
+        let remedy = "use up to 64 letters, digits, `-`, `_` and `.`. Only {node} and {number} are replaced in it";
+        return section.refuse("hostname", format!("\"{}\" cannot be a host name", shown(text)), remedy);
+    }
+    Ok(Some(text.to_owned()))
 }
 
 fn list_sdk_variables() -> [(String, String); 2] {

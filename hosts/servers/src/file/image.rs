@@ -1,8 +1,9 @@
-//! The key `image`: what a command takes from a container image, and what the system file overrides.
+//! The keys `image`, `user` and `init`: what a command takes from a container image, and what the file overrides.
 
 use super::directory::WorkingDirectory;
 use super::layout::Layout;
 use super::section::{Result, Section, shown};
+use super::volumes::OwnMounts;
 use squall_base::plain;
 use squall_fs::{Directory, Entry, FileError, Files};
 use squall_image::{Cache, Image, ImageError, User};
@@ -20,6 +21,7 @@ const USUAL_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 pub(crate) struct Imported {
     pub image: Arc<Image>,
     user: User,
+    has_init: bool,
     /// What stands for `{here}`, if the command's section names that. Otherwise it sees no real file.
     shared_folder: Option<String>,
 }
@@ -33,6 +35,21 @@ pub(super) struct Words {
 /// Returns the image that a section names, if it names one.
 pub(super) fn read(section: &Section<'_>, layout: &mut Layout) -> Result<Option<Imported>> {
     if !section.table.contains_key("image") {
+        if section.table.contains_key("user") {
+            let what = "only a command with an `image` has a `user`".to_owned();
+            return section.refuse(
+                "user",
+                what,
+                "remove it: any other runs as the user `node`, who is not root",
+            );
+        } else if section.flag("init") {
+            let what = "only a command with an `image` has an `init`".to_owned();
+            return section.refuse(
+                "init",
+                what,
+                "remove it: any other is not process 1, and its orphans are reaped",
+            );
+        }
         return Ok(None);
     }
     let text = section.text("image");
@@ -53,15 +70,32 @@ pub(super) fn read(section: &Section<'_>, layout: &mut Layout) -> Result<Option<
         };
     }
     let image = Arc::clone(&layout.images[&reference]);
-    let user = match image.find_user() {
+    let wanted = section
+        .table
+        .get("user")
+        .map(|user| user.as_str().map_or_else(|| user.to_string(), str::to_owned));
+    let user = match image.find_user(wanted.as_deref()) {
         Ok(user) => user,
+        Err(error) if wanted.is_some() => {
+            let what = format!("the image \"{}\" {error}", shown(text));
+            return section.refuse(
+                "user",
+                what,
+                "write NAME, ID, NAME:GROUP or ID:GROUP. A number needs no entry in the image",
+            );
+        }
         Err(error) => return refuse(error),
     };
-    let mut others = section.table.iter().filter(|(key, _)| *key != "image");
+    // A mount shows its own folder, and no other.
+    let mut others = section
+        .table
+        .iter()
+        .filter(|(key, _)| !["image", "volumes"].contains(&key.as_str()));
     let sees_here = others.any(|(key, value)| names_here(key, value));
     Ok(Some(Imported {
         image,
         user,
+        has_init: section.flag("init"),
         shared_folder: sees_here.then(|| layout.seen_here.clone()),
     }))
 }
@@ -94,6 +128,7 @@ impl Imported {
             group: self.user.group,
             groups: self.user.groups.clone(),
             shared_folder: self.shared_folder.clone(),
+            has_init: self.has_init,
         }
     }
 
@@ -118,8 +153,18 @@ impl Imported {
         };
         Words { of_image, of_file }
     }
+}
 
-    /// Returns the absolute path of a program, as `execvp` would find it in the image or among the command's `files`.
+/// What a command in an image sees when it first starts.
+pub(super) struct FirstView<'a> {
+    /// The image with the volumes.
+    pub files: Files,
+    pub mounts: &'a OwnMounts,
+    pub own_files: &'a [(String, String)],
+}
+
+impl FirstView<'_> {
+    /// Returns the absolute path of a program, as `execvp` would find it.
     pub(super) fn find_program(
         &self,
         section: &Section<'_>,
@@ -127,7 +172,6 @@ impl Imported {
         program: &str,
         search_path: &str,
         directory: &WorkingDirectory,
-        own_files: &[(String, String)],
     ) -> Result<String> {
         let candidates = if program.contains('/') {
             vec![directory.require(program, section, key)?]
@@ -137,18 +181,20 @@ impl Imported {
                 .filter_map(|it| directory.resolve(&format!("{it}/{program}")))
                 .collect()
         };
-        let files = self.image.view();
+        let files = &self.files;
         let mut flaw = format!("has no program \"{}\"", shown(program));
         if !program.contains('/') {
             flaw += &format!(" on its PATH, which is {}", plain::line(search_path));
         }
         for path in candidates {
-            if own_files.iter().any(|(own, _)| *own == path) {
+            if self.own_files.iter().any(|(own, _)| *own == path) {
                 return Ok(path);
             }
             match files.find(Directory::ROOT, &path, true) {
                 Ok(file @ Entry::File(_)) if files.status(&file).mode & 0o111 != 0 => return Ok(path),
                 Ok(_) => flaw = format!("has \"{}\", but that is not executable", shown(&path)),
+                // Another command may put it there.
+                Err(_) if program.contains('/') && self.mounts.may_be_filled(&path) => return Ok(path),
                 Err(_) => {}
             }
         }
@@ -158,10 +204,9 @@ impl Imported {
     }
 
     /// Refuses one of `files` for which the image has no place.
-    pub(super) fn check_files(&self, section: &Section<'_>, own_files: &[(String, String)]) -> Result<()> {
-        let files: Files = self.image.view();
-        for (path, _) in own_files {
-            let why = match files.find(Directory::ROOT, path, true) {
+    pub(super) fn check_files(&self, section: &Section<'_>) -> Result<()> {
+        for (path, _) in self.own_files {
+            let why = match self.files.find(Directory::ROOT, path, true) {
                 Ok(Entry::File(_)) | Err(FileError::NotFound) => continue,
                 Ok(Entry::Directory(_)) => "is a folder of the image",
                 Err(_) => "lies below a file of the image",

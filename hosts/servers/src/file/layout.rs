@@ -1,5 +1,6 @@
 //! Gives `{here}` and each installation a fixed path, so that the same files give the same run wherever they lie.
 
+use squall_fs::LowerTree;
 use squall_hosting::programs::{SEARCH_PATHS, list_links};
 use squall_image::Image;
 use squall_linux::{Mounts, is_in_system_folder};
@@ -25,6 +26,8 @@ pub(super) struct Layout {
     installations: Vec<String>,
     /// The images that have been read, by their real paths and tags.
     pub images: BTreeMap<String, Arc<Image>>,
+    /// The same for the real folders and files of `volumes`.
+    pub real_trees: BTreeMap<String, Arc<LowerTree>>,
 }
 
 fn to_text(path: &Path) -> String {
@@ -72,6 +75,7 @@ impl Layout {
             programs: BTreeMap::new(),
             installations: Vec::new(),
             images: BTreeMap::new(),
+            real_trees: BTreeMap::new(),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Copies a volume with its open files, for a run that goes on in several ways. Pages are shared until they change.
 
-use super::{Volume, lock};
+use super::{Volume, is_shared, lock};
 use crate::{Description, Handle};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,6 +17,8 @@ impl Volume {
 #[derive(Debug)]
 pub struct VolumeCopy {
     volume: Volume,
+    /// The copy of the shared file system, in which some of the handles may be.
+    shared: Option<Volume>,
     /// By the addresses of their originals, which are only looked up.
     handles: BTreeMap<usize, Handle>,
 }
@@ -31,8 +33,14 @@ impl VolumeCopy {
         *lock(&target.0) = files;
         Self {
             volume: target.clone(),
+            shared: None,
             handles: BTreeMap::new(),
         }
+    }
+
+    /// Has the handles of shared files stand for those of `shared`, which must be a copy already.
+    pub fn share(&mut self, shared: &Volume) {
+        self.shared = Some(shared.clone());
     }
 
     /// Returns the copy.
@@ -43,7 +51,8 @@ impl VolumeCopy {
     /// Returns the handle that stands for one of the original's.
     pub fn copy_handle(&mut self, Handle(original): &Handle) -> Handle {
         let copy = self.handles.entry(Arc::as_ptr(original).addr()).or_insert_with(|| {
-            let files = lock(&self.volume.0);
+            let shared = self.shared.as_ref().filter(|_| is_shared(original.inode));
+            let files = lock(&shared.unwrap_or(&self.volume).0);
             let node = files.nodes.get(&original.inode);
             Handle(Arc::new(Description {
                 inode: original.inode,

@@ -4,13 +4,16 @@
 //! names of this file system when their directory is first used. So renames, removals and crashes need no whiteouts,
 //! and links are followed here, where they cannot lead to a real file. The content of a file stays on the real machine
 //! until the file is *copied up*.
+//!
+//! A volume is such a tree too. It begins empty, as a part of an image, or as a real folder.
 
 use super::content::Content;
+use super::shared::SHARED_BIT;
 use super::tree::{Body, Listing, Node, weigh_name};
 use super::{FIRST_LOWER_INODE, FileSystem, Place, Volume, is_lower, lock};
-use crate::{Directory, FileTime, Inode};
+use crate::{DIRECTORY, Directory, FileTime, Inode};
 use simulator::LocalTime;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,11 +26,67 @@ pub struct LowerTree {
     /// The real folder that has the content of each regular file, under the file's `path`.
     pub contents: String,
     /// The same for the copies of its programs that Linux can start: see `squall_places::loader`.
-    pub programs: String,
+    /// A real folder has none.
+    pub programs: Option<String>,
     pub nodes: Vec<LowerNode>,
+    /// The number of each node, from which its inode follows. They ascend from 0, and are below [`Self::NUMBERS`].
+    /// Without them, a node has its index as its number.
+    pub numbers: Option<Vec<u32>>,
 }
 
-#[derive(Debug)]
+impl LowerTree {
+    pub const NUMBERS: u32 = 1 << 21;
+
+    /// Returns a tree that has only its root, with these permissions.
+    pub fn empty(permissions: u32) -> Self {
+        let root = LowerNode {
+            mode: DIRECTORY | permissions,
+            modified: Duration::ZERO,
+            links: 1,
+            body: LowerBody::Directory(Vec::new()),
+        };
+        Self {
+            contents: String::new(),
+            programs: None,
+            nodes: vec![root],
+            numbers: None,
+        }
+    }
+
+    /// Returns the part that begins at the directory with this index.
+    fn cut(&self, top: u32) -> Self {
+        let mut indices = BTreeMap::from([(top, 0)]);
+        let mut pending = VecDeque::from([top]);
+        let mut links = vec![1];
+        let mut nodes = Vec::new();
+        while let Some(index) = pending.pop_front() {
+            let mut node = self.nodes[index as usize].clone();
+            if let LowerBody::Directory(entries) = &mut node.body {
+                for (_, index) in entries {
+                    *index = *indices.entry(*index).or_insert_with(|| {
+                        pending.push_back(*index);
+                        links.push(0);
+                        links.len() as u32 - 1
+                    });
+                    // The hard links outside the part do not count.
+                    links[*index as usize] += 1;
+                }
+            }
+            nodes.push(node);
+        }
+        for (node, links) in nodes.iter_mut().zip(links) {
+            node.links = links;
+        }
+        Self {
+            contents: self.contents.clone(),
+            programs: self.programs.clone(),
+            nodes,
+            numbers: None,
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
 pub struct LowerNode {
     /// With the kind of file.
     pub mode: u32,
@@ -37,7 +96,7 @@ pub struct LowerNode {
     pub body: LowerBody,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum LowerBody {
     /// `path` is absolute. A file without content has no real file.
     File {
@@ -54,8 +113,8 @@ pub enum LowerBody {
 pub struct LowerFile {
     /// The real path of its content.
     pub content: String,
-    /// The real path of the copy that Linux can start, if it is a program with a loader.
-    pub program: String,
+    /// The real path of the copy that Linux can start, if it is a program with a loader. A file of a real folder has none.
+    pub program: Option<String>,
     pub len: u64,
 }
 
@@ -64,11 +123,34 @@ pub(super) struct Mount {
     tree: Arc<LowerTree>,
     /// The inode of its root. Those of its other nodes follow.
     first: Inode,
+    /// If it is a volume: its name, and the path of its first mount point, by which a trace calls its files.
+    volume: Option<(String, String)>,
 }
 
 impl Mount {
     fn end(&self) -> Inode {
-        self.first + self.tree.nodes.len() as Inode
+        match self.tree.numbers {
+            Some(_) => self.first + LowerTree::NUMBERS,
+            None => self.first + self.tree.nodes.len() as Inode,
+        }
+    }
+
+    fn to_inode(&self, index: u32) -> Inode {
+        self.first + self.tree.numbers.as_ref().map_or(index, |all| all[index as usize])
+    }
+
+    fn to_index(&self, inode: Inode) -> u32 {
+        let number = inode - self.first;
+        let numbers = self.tree.numbers.as_ref();
+        numbers.map_or(number, |all| all.partition_point(|it| *it < number) as u32)
+    }
+
+    fn find_node(&self, inode: Inode) -> &LowerNode {
+        &self.tree.nodes[self.to_index(inode) as usize]
+    }
+
+    fn name(&self) -> Option<&str> {
+        Some(&self.volume.as_ref()?.0)
     }
 }
 
@@ -76,26 +158,72 @@ impl Volume {
     /// Returns the root directory that this disk has for a tree, and makes one if there is none.
     pub fn mount(&self, tree: &Arc<LowerTree>) -> Directory {
         let files = &mut *lock(&self.0);
-        if let Some(mount) = files.mounts.iter().find(|it| it.tree.contents == tree.contents) {
-            return Directory(mount.first);
+        let mut images = files.mounts.iter().filter(|it| it.volume.is_none());
+        match images.find(|it| it.tree.contents == tree.contents) {
+            Some(mount) => Directory(mount.first),
+            None => files.add_tree(tree, None),
         }
-        let mount = Mount {
-            tree: Arc::clone(tree),
-            first: files.mounts.last().map_or(FIRST_LOWER_INODE, Mount::end),
-        };
-        files.has_made_links = true;
-        files.add_lower(&mount, 0, None);
-        files.mounts.push(mount.clone());
-        Directory(mount.first)
     }
 
-    /// Returns the root directories of the mounted trees.
+    /// The same for a volume, which is about to be mounted at `path`.
+    pub(crate) fn add_volume(&self, name: &str, path: &str, tree: &Arc<LowerTree>) -> Directory {
+        let files = &mut *lock(&self.0);
+        match files.mounts.iter().find(|it| it.name() == Some(name)) {
+            Some(mount) => Directory(mount.first),
+            None => files.add_tree(tree, Some((name.to_owned(), path[1..].to_owned()))),
+        }
+    }
+
+    /// Returns the name and the root directory of each volume.
+    pub fn list_volumes(&self) -> Vec<(String, Directory)> {
+        let files = lock(&self.0);
+        let mounts = files.mounts.iter();
+        mounts
+            .filter_map(|it| Some((it.name()?.to_owned(), Directory(it.first))))
+            .collect()
+    }
+
+    /// Empties a volume of the [shared](Self::for_sharing) file system, if that has one of this name.
+    pub fn clear_volume(&self, name: &str) {
+        let files = &mut *lock(&self.0);
+        if let Some(mount) = files.mounts.iter().find(|it| it.name() == Some(name)) {
+            files.clear(Directory(mount.first));
+        }
+    }
+
+    /// Returns the root directories of the mounted images.
     pub fn list_mounts(&self) -> Vec<Directory> {
-        lock(&self.0).mounts.iter().map(|it| Directory(it.first)).collect()
+        let files = lock(&self.0);
+        let images = files.mounts.iter().filter(|it| it.volume.is_none());
+        images.map(|it| Directory(it.first)).collect()
     }
 }
 
 impl FileSystem {
+    fn add_tree(&mut self, tree: &Arc<LowerTree>, volume: Option<(String, String)>) -> Directory {
+        let lowest = FIRST_LOWER_INODE | self.last_inode & SHARED_BIT;
+        let mount = Mount {
+            tree: Arc::clone(tree),
+            first: self.mounts.last().map_or(lowest, Mount::end),
+            volume,
+        };
+        self.has_made_links = true;
+        self.add_lower(&mount, 0, None);
+        self.mounts.push(mount.clone());
+        Directory(mount.first)
+    }
+
+    /// Returns the path at which a directory was first mounted, if it is the root of a volume.
+    pub(super) fn find_mount_point(&self, directory: Directory) -> Option<&str> {
+        let mount = self.mounts.iter().find(|it| it.first == directory.0)?;
+        Some(&mount.volume.as_ref()?.1)
+    }
+
+    pub(crate) fn cut_lower(&self, directory: Directory) -> Option<LowerTree> {
+        let mount = self.find_mount(directory.0)?;
+        Some(mount.tree.cut(mount.to_index(directory.0)))
+    }
+
     fn find_mount(&self, inode: Inode) -> Option<&Mount> {
         self.mounts.iter().find(|it| (it.first..it.end()).contains(&inode))
     }
@@ -106,7 +234,7 @@ impl FileSystem {
             return None;
         }
         let mount = self.find_mount(directory.0)?;
-        match &mount.tree.nodes[(directory.0 - mount.first) as usize].body {
+        match &mount.find_node(directory.0).body {
             LowerBody::Directory(entries) => Some((mount, entries)),
             _ => None,
         }
@@ -129,12 +257,12 @@ impl FileSystem {
         listing.is_folded = false;
         for (position, (name, index)) in (FIRST_POSITION..).zip(entries) {
             listing.by_position.insert(position, name.clone());
-            listing.entries.insert(name, (mount.first + index, position));
+            listing.entries.insert(name, (mount.to_inode(index), position));
         }
     }
 
     fn add_lower(&mut self, mount: &Mount, index: u32, place: Option<Place>) {
-        let inode = mount.first + index;
+        let inode = mount.to_inode(index);
         // Another hard link has brought it in already.
         if self.nodes.contains_key(&inode) {
             return;
@@ -171,11 +299,11 @@ impl FileSystem {
     pub(crate) fn find_lower(&self, inode: Inode) -> Option<LowerFile> {
         let mount = self.find_mount(inode)?;
         let tree = &mount.tree;
-        let lower = &tree.nodes[(inode - mount.first) as usize];
+        let lower = mount.find_node(inode);
         match (&self.nodes.get(&inode)?.body, &lower.body) {
             (Body::Lower(len), LowerBody::File { path, .. }) => Some(LowerFile {
                 content: format!("{}{path}", tree.contents),
-                program: format!("{}{path}", tree.programs),
+                program: tree.programs.as_ref().map(|programs| format!("{programs}{path}")),
                 len: *len,
             }),
             _ => None,

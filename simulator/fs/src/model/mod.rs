@@ -12,7 +12,8 @@
 //! | `syncs`, `power` | what a sync covers, and what the end of a process or a power cut does |
 //! | `damage`, `fresh` | rot, unreadable sectors and misdirected writes, and which bytes are too young for them |
 //! | `spared` | the files that no fault reaches |
-//! | `lower` | the files of container images |
+//! | `lower` | the files of container images, and those that a volume begins with |
+//! | `shared` | the file system of the volumes that several machines use |
 
 mod content;
 mod copy;
@@ -25,6 +26,7 @@ mod journal;
 mod lower;
 mod power;
 mod ranges;
+mod shared;
 mod spared;
 mod syncs;
 mod times;
@@ -36,6 +38,7 @@ pub(crate) use tree::NewFile;
 
 pub use copy::VolumeCopy;
 pub use lower::{LowerBody, LowerFile, LowerNode, LowerTree};
+pub use shared::is_shared;
 
 use crate::{Directory, Inode};
 use content::Content;
@@ -62,7 +65,7 @@ const TORN_MAX: usize = 8;
 const FIRST_LOWER_INODE: Inode = 1 << 30;
 
 fn is_lower(inode: Inode) -> bool {
-    inode >= FIRST_LOWER_INODE
+    inode & FIRST_LOWER_INODE != 0
 }
 
 /// Orders all writes, changes and starts of syncs on a node.

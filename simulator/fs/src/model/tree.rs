@@ -177,7 +177,7 @@ impl FileSystem {
         self.directories_had.contains(&format!("{path}/"))
     }
 
-    fn place_of(&self, inode: Inode) -> Option<&Place> {
+    pub(crate) fn place_of(&self, inode: Inode) -> Option<&Place> {
         self.nodes.get(&inode)?.place.as_ref()
     }
 
@@ -196,11 +196,12 @@ impl FileSystem {
 
     /// Returns a directory's path from the root, with a slash after each name.
     pub(crate) fn name_directory(&self, directory: Directory) -> String {
-        let places: Vec<&Place> = self
-            .list_ancestors(directory)
-            .filter_map(|it| self.place_of(it.0))
-            .collect();
-        places.iter().rev().flat_map(|place| [&place.name, "/"]).collect()
+        let names = self.list_ancestors(directory).filter_map(|it| {
+            let own = self.place_of(it.0).map(|place| &*place.name);
+            own.or_else(|| self.find_mount_point(it))
+        });
+        let names: Vec<&str> = names.collect();
+        names.into_iter().rev().flat_map(|name| [name, "/"]).collect()
     }
 
     pub(super) fn name_place(&self, place: &Place) -> String {
@@ -210,6 +211,7 @@ impl FileSystem {
     /// Returns what a trace calls a file or directory.
     pub(super) fn name(&self, inode: Inode) -> String {
         match (self.to_directory(inode), self.place_of(inode)) {
+            (Ok(directory), None) if let Some(path) = self.find_mount_point(directory) => format!("{path}/"),
             (Ok(directory), None) if directory == Directory::ROOT || is_lower(inode) => "/".to_owned(),
             (Ok(directory), _) => self.name_directory(directory),
             (Err(_), Some(place)) => self.name_place(place),
@@ -351,6 +353,13 @@ impl FileSystem {
         let earlier = Vec::from_iter(self.journal.find_latest(place));
         self.commit(&earlier, drive);
         self.bind(place, Some(inode));
+        Directory(inode)
+    }
+
+    /// Creates a directory above a mount point. No crash needs to keep it, since each start of a job makes it again.
+    pub(crate) fn create_way_to_mount(&mut self, parent: Directory, name: &str) -> Directory {
+        let inode = self.add_node(Body::Directory(Listing::default()), DIRECTORY | 0o755);
+        self.bind(&Place::new(parent, name), Some(inode));
         Directory(inode)
     }
 

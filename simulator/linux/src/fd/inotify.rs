@@ -1,7 +1,7 @@
 //! An instance of inotify(7): what it watches, and the events that nobody has read yet.
 //!
-//! Only a node's own processes change its files, so each event comes from the handler of a call. A watch knows its file
-//! by the path, and follows it when it is renamed.
+//! Each event comes from the handler of a call, on this machine or on one that shares a volume with it. A watch knows
+//! its file by the path that all views have for it, and follows it when it is renamed.
 
 use super::{File, OpenFile};
 use crate::copy::Copier;
@@ -12,6 +12,7 @@ use libc::{
     IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR, IN_MOVE_SELF, IN_MOVED_FROM, IN_MOVED_TO,
 };
 use rustix::io::Errno;
+use squall_fs::MountTable;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
@@ -78,6 +79,36 @@ impl Inotify {
         Ok(bytes)
     }
 
+    fn take_change(&mut self, change: &Change, cookie: u32) {
+        match change {
+            Change::Use { path, event } => {
+                self.tell_parent(path, *event, 0);
+                self.tell(path, *event, 0, "");
+            }
+            Change::Creation { path, kind } => self.tell_parent(path, IN_CREATE | kind, 0),
+            Change::Removal { path, kind } => {
+                self.tell_of_end(path, *kind);
+                self.tell_parent(path, IN_DELETE | kind, 0);
+            }
+            Change::Renaming { from, to, kind } => {
+                self.tell_parent(from, IN_MOVED_FROM | kind, cookie);
+                self.tell_parent(to, IN_MOVED_TO | kind, cookie);
+                // A file that had the new name is gone. Its watch must end before the others move there.
+                self.tell_of_end(to, *kind);
+                self.tell(from, IN_MOVE_SELF, 0, "");
+                for watch in self.watches.values_mut() {
+                    if let Some(rest) = strip_folder(&watch.path, from) {
+                        watch.path = format!("{to}{rest}");
+                    }
+                }
+            }
+            Change::Overflow if self.watches.values().any(|it| MountTable::is_shared(&it.path)) => {
+                self.push(-1, libc::IN_Q_OVERFLOW, 0, "");
+            }
+            Change::Overflow => {}
+        }
+    }
+
     /// Tells the watch of `path`, if there is one, of an event.
     fn tell(&mut self, path: &str, event: u32, cookie: u32, name: &str) {
         let Some((&number, watch)) = self.watches.iter().find(|(_, watch)| watch.path == path) else {
@@ -137,18 +168,61 @@ fn encode(number: i32, event: u32, cookie: u32, name: &str) -> Vec<u8> {
     bytes
 }
 
-/// All instances of a node. In its methods, `kind` is `IN_ISDIR` for a directory, and otherwise 0.
+/// What has happened to a file, which has its [global path](MountTable::to_global). `kind` is `IN_ISDIR` for a
+/// directory, and otherwise 0.
+#[derive(Clone)]
+pub(crate) enum Change {
+    /// It was opened, read, changed or closed.
+    Use {
+        path: String,
+        event: u32,
+    },
+    Creation {
+        path: String,
+        kind: u32,
+    },
+    Removal {
+        path: String,
+        kind: u32,
+    },
+    Renaming {
+        from: String,
+        to: String,
+        kind: u32,
+    },
+    /// Another machine has made more changes than could be kept.
+    Overflow,
+}
+
+impl Change {
+    /// Returns whether a machine must learn of it, whose watches of shared files want these events.
+    pub(crate) fn concerns(&self, watched: u32) -> bool {
+        match self {
+            Self::Use { path, event } => event & watched & libc::IN_ALL_EVENTS != 0 && MountTable::is_shared(path),
+            Self::Creation { path, .. } | Self::Removal { path, .. } => watched != 0 && MountTable::is_shared(path),
+            // Open files and working directories follow it too.
+            Self::Renaming { from, .. } => MountTable::is_shared(from),
+            Self::Overflow => true,
+        }
+    }
+}
+
+/// All instances of a node.
 #[derive(Default)]
 pub(crate) struct Watchers {
     instances: Vec<Weak<OpenFile>>,
     /// It joins the two events of a renaming.
     last_cookie: u32,
+    /// The events that other machines want of shared files, and the changes of this event that concern them.
+    pub watched_elsewhere: u32,
+    for_others: Vec<Change>,
 }
 
 impl Watchers {
     pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
         Self {
             instances: copier.copy_files(&self.instances),
+            for_others: self.for_others.clone(),
             ..*self
         }
     }
@@ -158,58 +232,83 @@ impl Watchers {
         self.instances.push(Rc::downgrade(instance));
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.instances.is_empty()
+    pub(crate) fn seen_from<'a>(&'a mut self, mounts: &'a MountTable) -> Announcer<'a> {
+        Announcer { watchers: self, mounts }
     }
 
-    /// Announces that a file was opened, read, changed or closed.
-    pub(crate) fn announce(&self, path: &str, event: u32) {
-        self.tell_each(|inotify| {
-            inotify.tell_parent(path, event, 0);
-            inotify.tell(path, event, 0, "");
-        });
-    }
-
-    pub(crate) fn announce_creation(&self, path: &str, kind: u32) {
-        self.tell_each(|inotify| inotify.tell_parent(path, IN_CREATE | kind, 0));
-    }
-
-    pub(crate) fn announce_removal(&self, path: &str, kind: u32) {
-        self.tell_each(|inotify| {
-            inotify.tell_of_end(path, kind);
-            inotify.tell_parent(path, IN_DELETE | kind, 0);
-        });
-    }
-
-    pub(crate) fn announce_renaming(&mut self, from: &str, to: &str, kind: u32) {
-        // rename(2) does nothing if both names are the same.
-        if from == to {
-            return;
-        }
-        self.last_cookie += 1;
-        self.tell_each(|inotify| {
-            inotify.tell_parent(from, IN_MOVED_FROM | kind, self.last_cookie);
-            inotify.tell_parent(to, IN_MOVED_TO | kind, self.last_cookie);
-            // A file that had the new name is gone. Its watch must end before the others move there.
-            inotify.tell_of_end(to, kind);
-            inotify.tell(from, IN_MOVE_SELF, 0, "");
-            for watch in inotify.watches.values_mut() {
-                if let Some(rest) = strip_folder(&watch.path, from) {
-                    watch.path = format!("{to}{rest}");
-                }
+    /// Returns the events that any watch of a shared file wants.
+    pub(crate) fn find_shared_events(&self) -> u32 {
+        let mut events = 0;
+        for open in self.instances.iter().filter_map(Weak::upgrade) {
+            if let File::Inotify(inotify) = &*open.file.borrow() {
+                let shared = inotify.watches.values().filter(|it| MountTable::is_shared(&it.path));
+                events = shared.fold(events, |events, watch| events | watch.mask);
             }
-        });
+        }
+        events
     }
 
-    fn tell_each(&self, tell: impl Fn(&mut Inotify)) {
+    pub(crate) fn take_for_others(&mut self) -> Vec<Change> {
+        std::mem::take(&mut self.for_others)
+    }
+
+    /// Tells the watches of this machine.
+    pub(crate) fn deliver(&mut self, change: &Change) {
+        self.last_cookie += u32::from(matches!(change, Change::Renaming { .. }));
         for open in self.instances.iter().filter_map(Weak::upgrade) {
             if let File::Inotify(inotify) = &mut *open.file.borrow_mut() {
                 let before = inotify.events.len();
-                tell(inotify);
+                inotify.take_change(change, self.last_cookie);
                 if inotify.events.len() > before {
                     open.changes.note();
                 }
             }
+        }
+    }
+}
+
+/// Announces changes by the paths of one view.
+pub(crate) struct Announcer<'a> {
+    watchers: &'a mut Watchers,
+    mounts: &'a MountTable,
+}
+
+impl Announcer<'_> {
+    /// Returns whether anybody may care for a change.
+    pub(crate) fn has_audience(&self) -> bool {
+        !self.watchers.instances.is_empty() || self.mounts.has_volumes()
+    }
+
+    /// Announces that a file was opened, read, changed or closed.
+    pub(crate) fn announce(self, path: &str, event: u32) {
+        self.send(path, |path| Change::Use { path, event });
+    }
+
+    pub(crate) fn announce_creation(self, path: &str, kind: u32) {
+        self.send(path, |path| Change::Creation { path, kind });
+    }
+
+    pub(crate) fn announce_removal(self, path: &str, kind: u32) {
+        self.send(path, |path| Change::Removal { path, kind });
+    }
+
+    pub(crate) fn announce_renaming(self, from: &str, to: &str, kind: u32) {
+        // rename(2) does nothing if both names are the same.
+        if from != to {
+            let to = self.mounts.to_global(to);
+            self.send(from, |from| Change::Renaming { from, to, kind });
+        }
+    }
+
+    fn send(self, path: &str, make: impl FnOnce(String) -> Change) {
+        if !self.has_audience() {
+            return;
+        }
+        let change = make(self.mounts.to_global(path));
+        self.watchers.deliver(&change);
+        // One more than fits makes the others report an overflow.
+        if change.concerns(self.watchers.watched_elsewhere) && self.watchers.for_others.len() <= EVENTS_MAX {
+            self.watchers.for_others.push(change);
         }
     }
 }

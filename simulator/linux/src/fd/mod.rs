@@ -74,11 +74,21 @@ impl File {
         }
     }
 
+    /// Follows the renaming of this file, or of a directory above it.
+    pub(crate) fn follow_rename(&mut self, from: &str, to: &str) {
+        match self {
+            Self::Directory(directory) => directory.folder.follow_rename(from, to),
+            Self::Regular(regular) => regular.follow_rename(from, to),
+            _ => {}
+        }
+    }
+
     fn copy(&self, copier: &mut Copier<'_>) -> Self {
         match self {
             Self::Regular(regular) => Self::Regular(Regular {
                 content: regular.content.copy(copier),
                 path: regular.path.clone(),
+                mounts: regular.mounts.clone(),
                 ..*regular
             }),
             Self::Directory(directory) => Self::Directory(directory.clone()),

@@ -22,11 +22,13 @@ pub(super) fn is_cache(path: &str) -> bool {
     path.split('/').any(|name| CACHES.contains(&name)) && !is_installed_python(path)
 }
 
-/// Returns the time to show in place of the real one, if there is one.
-pub(super) fn find_fixed_time(path: &str) -> Option<u64> {
+/// Returns the time of a file's last change that a node sees, in seconds since 1970.
+pub(super) fn find_time(path: &str, metadata: &Metadata) -> u64 {
     // Python uses a cache only if that has the time of its source.
-    let has_cache = path.ends_with(".py") && is_installed_python(path);
-    (!has_cache).then_some(MODIFIED)
+    if path.ends_with(".py") && is_installed_python(path) {
+        return metadata.mtime().try_into().unwrap_or(0);
+    }
+    MODIFIED
 }
 
 pub(super) fn show_mode(metadata: &Metadata) -> u32 {

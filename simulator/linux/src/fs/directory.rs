@@ -2,7 +2,7 @@
 
 use super::status::show_inode;
 use super::{Folder, Vfs, proc};
-use squall_fs::Listed;
+use squall_fs::{Listed, MountTable};
 
 /// The entries that are not on the simulated disk are numbered from here on.
 const FIRST_OTHER: u64 = 1 << 62;
@@ -14,14 +14,17 @@ pub(crate) struct OpenDirectory {
     pub position: u64,
     /// The entries that are not on the simulated disk, as they were when the listing began.
     others: Vec<DirectoryEntry>,
+    /// The view in which it has its path.
+    pub mounts: MountTable,
 }
 
 impl OpenDirectory {
-    pub(crate) fn new(folder: Folder) -> Self {
+    pub(crate) fn new(folder: Folder, mounts: MountTable) -> Self {
         Self {
             folder,
             position: 0,
             others: Vec::new(),
+            mounts,
         }
     }
 }
@@ -72,6 +75,9 @@ impl Vfs<'_> {
     }
 
     fn list_beyond_disk(&mut self, folder: &str) -> Vec<DirectoryEntry> {
+        if self.mounts().is_in_volume(folder) {
+            return Vec::new();
+        }
         let made_up = proc::list(self.kernel, self.thread, folder)
             .into_iter()
             .map(|(name, kind)| (name, 1, kind));

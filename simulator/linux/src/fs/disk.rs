@@ -80,8 +80,10 @@ impl FileSystem {
 
 impl Kernel {
     /// Returns a view of the files for one operation.
-    pub(super) fn view_files(&self) -> Files {
-        Files::new(&self.files.volume).at(self.clock.local())
+    pub(crate) fn view_files(&self) -> Files {
+        Files::new(&self.files.volume)
+            .sharing(self.files.shared_volume())
+            .at(self.clock.local())
     }
 
     /// Carries out an operation that is no sync. If the disk is gone, as after a cut of the power, it fails.
@@ -142,9 +144,9 @@ impl Vfs<'_> {
     /// As [`Kernel::on_disk`], on behalf of the calling process.
     pub(super) fn on_disk<T>(&mut self, work: impl AsyncFnOnce(&Files) -> Result<T, FileError>) -> Outcome<T> {
         let is_spared = self.is_spared();
-        let root = self.root_directory();
+        let mounts = self.mounts().clone();
         self.kernel.on_disk(self.host, async |files| {
-            work(&files.clone().spared(is_spared).within(root)).await
+            work(&files.clone().spared(is_spared).with_mounts(mounts)).await
         })
     }
 
@@ -172,6 +174,9 @@ impl Vfs<'_> {
         self.begin_changing();
         // A sync covers the stores to shared mappings too, since those are in the same page cache.
         self.kernel.write_back_mappings(self.host);
+        if extent.is_shared() {
+            return Ok(result);
+        }
         let files = self.kernel.view_files().spared(self.is_spared());
         let mut sync = PendingSync {
             waiter: Waiter::Thread(self.thread),
@@ -208,5 +213,6 @@ fn to_errno(error: FileError) -> Errno {
         FileError::Invalid => Errno::INVAL,
         FileError::Loop => Errno::LOOP,
         FileError::NotPermitted => Errno::PERM,
+        FileError::CrossesMounts => Errno::XDEV,
     }
 }

@@ -11,7 +11,7 @@ use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
 use simulator::internal::volume::VOLUME_BYTES_MAX;
-use squall_fs::{Directory, Entry, Files, Handle, LowerFile, Opening};
+use squall_fs::{Entry, Files, Handle, LowerFile, MountTable, Opening};
 use std::fs::{self, Metadata};
 use std::rc::Rc;
 
@@ -22,8 +22,8 @@ pub const PROVIDED_FILES: [&str; 3] = ["hosts", "hostname", "resolv.conf"];
 pub(crate) struct ImageFile {
     /// The file on the simulated disk.
     pub handle: Handle,
-    /// The real path of its copy for `execve`, if it names a loader.
-    pub program: String,
+    /// The real path of its copy for `execve`, if it names a loader. A file of a real folder has none.
+    pub program: Option<String>,
 }
 
 impl Vfs<'_> {
@@ -39,13 +39,13 @@ impl Vfs<'_> {
             .as_ref()
     }
 
-    pub(super) fn root_directory(&self) -> Directory {
-        self.root().map_or(Directory::ROOT, |root| root.directory)
+    pub(super) fn mounts(&self) -> &MountTable {
+        &self.kernel.processes[self.kernel.threads[self.thread].pid].mounts
     }
 
     /// Returns the files as the calling process sees them, for an operation that takes a path.
     pub(super) fn view_files(&self) -> Files {
-        self.kernel.view_files().within(self.root_directory())
+        self.kernel.view_files().with_mounts(self.mounts().clone())
     }
 
     /// Returns whether the caller may see what the real machine has at a path.
@@ -113,6 +113,9 @@ impl Vfs<'_> {
             return Err(End::Exceeded(Limit::Memory, advice.to_owned()).into());
         }
         check_cached(&lower)?;
+        if lower.program.is_none() {
+            self.kernel.files.real.note_mounted(&lower.content, self.host);
+        }
         files.copy_up(file, &fs::read(&lower.content).map_err(limits::pass_on)?);
         Ok(())
     }
@@ -153,6 +156,10 @@ impl Vfs<'_> {
 fn check_cached(lower: &LowerFile) -> Result<Metadata, End> {
     match fs::metadata(&lower.content) {
         Ok(metadata) if metadata.len() == lower.len => Ok(metadata),
+        _ if lower.program.is_none() => Err(End::Unreadable(format!(
+            "{} is in `volumes`, and has changed since Squall has started. Leave it alone during a run, or mount less",
+            squall_base::plain::line(&lower.content)
+        ))),
         _ => Err(End::Unreadable(format!(
             "{} is missing or changed in the cache of images. Remove that cache, and Squall unpacks the image again",
             squall_base::plain::line(&lower.content)

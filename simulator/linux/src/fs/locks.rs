@@ -1,8 +1,8 @@
-//! Locks on files: see flock(2) and fcntl(2). They are advisory, and concern only the processes of one node.
+//! Locks on files: see flock(2) and fcntl(2). They are advisory, and concern the processes of one node. On a shared
+//! volume, `sharing` adds those of the other machines.
 
 use super::status::FileKey;
 use crate::pid::Pid;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -11,9 +11,11 @@ pub(crate) enum Owner {
     Process(Pid),
     /// Of the others: the ID of an open file.
     Description(u64),
+    /// On the machine with this number, with its process if the lock is a classic one.
+    Elsewhere(u16, Option<Pid>),
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Lock {
     pub file: FileKey,
     pub owner: Owner,
@@ -23,6 +25,23 @@ pub(crate) struct Lock {
 }
 
 impl Lock {
+    /// Returns those of a machine's locks that are on shared files, as the other machines know them.
+    pub(super) fn publish(locks: &[Self], machine: u16) -> Vec<Self> {
+        let shared = locks.iter().filter(|lock| lock.file.is_shared());
+        shared
+            .map(|lock| Self {
+                owner: Owner::Elsewhere(
+                    machine,
+                    match lock.owner {
+                        Owner::Process(pid) => Some(pid),
+                        _ => None,
+                    },
+                ),
+                ..lock.clone()
+            })
+            .collect()
+    }
+
     fn overlaps(&self, other: &Self) -> bool {
         self.file == other.file
             && match (&self.bytes, &other.bytes) {
@@ -67,6 +86,9 @@ impl Lock {
 #[derive(Clone, Default)]
 pub(crate) struct Locks {
     held: Vec<Lock>,
+    /// What the other machines hold, and what they wait for.
+    foreign: Vec<Lock>,
+    awaited_elsewhere: Vec<Lock>,
 }
 
 impl Locks {
@@ -74,27 +96,37 @@ impl Locks {
         self.held.is_empty()
     }
 
+    pub(super) fn list_own(&self) -> &[Lock] {
+        &self.held
+    }
+
+    /// Learns of the other machines' locks. Returns whether those that are held have changed.
+    pub(super) fn set_foreign(&mut self, held: Vec<Lock>, awaited: Vec<Lock>) -> bool {
+        self.awaited_elsewhere = awaited;
+        std::mem::replace(&mut self.foreign, held) != self.foreign
+    }
+
     /// Returns the first lock of another owner that is in the way of `wanted`.
     pub(crate) fn find_obstacle(&self, wanted: &Lock) -> Option<&Lock> {
         let others = self
             .held
             .iter()
+            .chain(&self.foreign)
             .filter(|it| it.owner != wanted.owner && it.overlaps(wanted));
         let obstacles = others.filter(|it| it.is_exclusive || wanted.is_exclusive);
         obstacles.min_by_key(|it| it.bytes.as_ref().map(|bytes| bytes.start))
     }
 
     /// Returns whether waiting for a classic lock would close a circle, given what other processes wait for.
-    pub(crate) fn would_deadlock(&self, wanted: &Lock, awaited: &BTreeMap<Pid, Lock>) -> bool {
-        let find_holder = |lock: &Lock| match self.find_obstacle(lock)?.owner {
-            Owner::Process(holder) => Some(holder),
-            Owner::Description(_) => None,
-        };
-        let holders = std::iter::successors(find_holder(wanted), |holder| find_holder(awaited.get(holder)?));
+    pub(crate) fn would_deadlock(&self, wanted: &Lock, awaited: &[Lock]) -> bool {
+        let is_classic = |owner: &Owner| matches!(owner, Owner::Process(_) | Owner::Elsewhere(_, Some(_)));
+        let find_holder = |lock: &Lock| Some(self.find_obstacle(lock)?.owner).filter(is_classic);
+        let awaited: Vec<&Lock> = awaited.iter().chain(&self.awaited_elsewhere).collect();
+        let holders = std::iter::successors(find_holder(wanted), |holder| {
+            find_holder(awaited.iter().rfind(|lock| lock.owner == *holder)?)
+        });
         // The chain may run into a circle of which the caller is no part.
-        holders
-            .take(awaited.len() + 1)
-            .any(|holder| Owner::Process(holder) == wanted.owner)
+        holders.take(awaited.len() + 1).any(|holder| holder == wanted.owner)
     }
 
     /// Gives up what the owner of `lock` has of its bytes, and returns whether that was anything.

@@ -9,12 +9,12 @@ use super::Vfs;
 use super::address_space::Mapping;
 use super::backing::Backing;
 use crate::copy::Copier;
-use crate::host::Host;
+use crate::host::{End, Host};
 use crate::kernel::Kernel;
-use crate::outcome::{Outcome, require};
+use crate::outcome::{Outcome, SyscallError, require};
 use rustix::io::Errno;
-use squall_fs::{Extent, Handle};
-use std::collections::BTreeMap;
+use squall_fs::{Extent, Files, Handle, is_shared};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -105,6 +105,30 @@ impl Slot {
         Ok(())
     }
 
+    /// Makes the copy what another machine has made of the file. Returns whether it has differed.
+    fn refresh(&mut self, files: &Files) -> Outcome<bool> {
+        let len = files.measure(&self.file);
+        let is_resized = len != self.len;
+        if is_resized {
+            self.resize(len)?;
+        }
+        let mut holes: BTreeSet<u64> = self.known.keys().copied().collect();
+        let mut changed = Vec::new();
+        files.visit_pages(&self.file, |offset, page| {
+            holes.remove(&offset);
+            if offset < len && page != self.known.get(&offset).map_or(&[0; PAGE_BYTES], |known| &**known) {
+                changed.push((offset, page.to_vec()));
+            }
+        });
+        for offset in &holes {
+            self.clear(*offset..*offset + PAGE_BYTES as u64);
+        }
+        for (offset, page) in &changed {
+            self.put(*offset, page)?;
+        }
+        Ok(is_resized || !changed.is_empty() || !holes.is_empty())
+    }
+
     /// Returns the pages below `len` that the process has changed since the last call, each with its offset.
     fn take_changes(&mut self, len: u64) -> Vec<(u64, Vec<u8>)> {
         let mut changes = Vec::new();
@@ -142,6 +166,38 @@ impl Kernel {
         for file in writable.map(|slot| slot.file.clone()).collect::<Vec<_>>() {
             self.write_back(&file, host);
         }
+    }
+
+    pub(super) fn list_shared_slots(&self) -> impl Iterator<Item = &Slot> {
+        let slots = self.files.mappings.slots.values();
+        slots.filter(|slot| is_shared(slot.file.inode()))
+    }
+
+    pub(super) fn write_back_shared_mappings(&mut self, host: &mut dyn Host) {
+        for file in self
+            .list_shared_slots()
+            .map(|slot| slot.file.clone())
+            .collect::<Vec<_>>()
+        {
+            self.write_back(&file, host);
+        }
+    }
+
+    /// Lets the mappings of shared files see what other machines have written. Returns whether that was anything.
+    pub(super) fn refresh_shared_mappings(&mut self) -> Result<bool, End> {
+        let files = self.view_files();
+        let mut has_changed = false;
+        let slots = self.files.mappings.slots.values_mut();
+        for slot in slots.filter(|slot| is_shared(slot.file.inode())) {
+            has_changed |= slot.refresh(&files).map_err(|error| match error {
+                SyscallError::End(end) => end,
+                _ => End::Refused(
+                    "mmap",
+                    "another machine has made a mapped file too long. Map less".to_owned(),
+                ),
+            })?;
+        }
+        Ok(has_changed)
     }
 
     /// Puts the stores to the mappings of a file into its page cache, where a `read` sees them.

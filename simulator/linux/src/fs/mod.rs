@@ -9,6 +9,7 @@
 //! | `real`, `proc`, `device`, `memory` | the other places at which a file may be |
 //! | `mounts`, `checkout`, `observation` | fixed paths, what is hidden of real files, and what a node has seen |
 //! | `image` | what a process in a container sees, and copying its files up |
+//! | `real_tree`, `sharing` | a real folder as a volume, and the volumes that several machines use |
 //! | `regular`, `directory`, `status` | the content of a file, a listing, and the facts of `stat`, wherever they are |
 //! | `printed` | the limits on what jobs print |
 //! | `sdk_file` | keeping assertions out of a program's buffers |
@@ -40,19 +41,22 @@ pub(crate) mod path;
 mod printed;
 mod proc;
 pub(crate) mod real;
+pub(crate) mod real_tree;
 pub(crate) mod regular;
 mod sdk_file;
+pub(crate) mod sharing;
 pub(crate) mod status;
 
 pub(crate) use squall_fs::spelling;
 
 use crate::copy::Copier;
-use crate::fd::inotify::Watchers;
+use crate::fd::inotify::{Announcer, Watchers};
 use crate::fd::pipe::Pipe;
 use crate::fd::{File, OpenFile};
 use crate::host::Host;
 use crate::kernel::Kernel;
 use crate::outcome::{Effect, Outcome, fail};
+use crate::pid::Pid;
 use crate::thread::ThreadId;
 use backing::{Backing, Backings};
 use device::Device;
@@ -64,6 +68,7 @@ use printed::Printed;
 use real::RealFiles;
 use regular::Content;
 use rustix::io::Errno;
+use sharing::{Share, SharedDisk};
 use squall_fs::{Controller, Directory, Entry, LowerTree, Volume};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -97,10 +102,22 @@ impl<'a> Vfs<'a> {
             has_flushed,
         }
     }
+
+    /// Returns what tells inotify of the calling process's changes.
+    pub(crate) fn watchers(&mut self) -> Announcer<'_> {
+        self.kernel.announce_for(self.kernel.threads[self.thread].pid)
+    }
+}
+
+impl Kernel {
+    pub(crate) fn announce_for(&mut self, pid: Pid) -> Announcer<'_> {
+        self.files.watchers.seen_from(&self.processes[pid].mounts)
+    }
 }
 
 pub(crate) struct FileSystem {
     volume: Volume,
+    share: Option<Share>,
     controller: Controller,
     syncs: Vec<PendingSync>,
     has_sync_ended: bool,
@@ -118,12 +135,13 @@ pub(crate) struct FileSystem {
 
 impl FileSystem {
     /// No sync may be under way.
-    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>, shared: Option<&SharedDisk>) -> Self {
         let fifos = self.fifos.iter();
         let fifos = fifos.map(|(inode, pipe)| (*inode, copier.follow(pipe, Pipe::copy)));
         Self {
             fifos: fifos.collect(),
             volume: copier.volume.volume(),
+            share: self.share.as_ref().zip(shared).map(|(share, disk)| share.copy(disk)),
             controller: self.controller.clone(),
             syncs: Vec::new(),
             mappings: self.mappings.copy(copier),
@@ -140,6 +158,10 @@ impl FileSystem {
     /// Returns the root directory that the disk has for an image.
     pub(crate) fn mount_image(&self, tree: &Arc<LowerTree>) -> Directory {
         self.volume.mount(tree)
+    }
+
+    pub(crate) fn shared_volume(&self) -> Option<&Volume> {
+        self.share.as_ref().map(Share::volume)
     }
 
     pub(crate) fn is_syncing(&self) -> bool {
@@ -159,6 +181,7 @@ impl FileSystem {
     pub(crate) fn new(volume: Volume, backings: Backings) -> Self {
         Self {
             volume,
+            share: None,
             controller: Controller::default(),
             syncs: Vec::new(),
             has_sync_ended: false,

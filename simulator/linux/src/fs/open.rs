@@ -4,11 +4,11 @@ use super::memory::{FOLDER, MemoryFiles};
 use super::path::{Place, strip_folder};
 use super::real::Visibility;
 use super::regular::Content;
-use super::{Found, Node, Vfs};
+use super::{Folder, Found, Node, Vfs};
 use crate::outcome::{Effect, Outcome, SyscallError, fail, require, unsupported};
 use libc::{O_CREAT, O_EXCL, O_TRUNC};
 use rustix::io::Errno;
-use squall_fs::{Entry, Files, Handle, Opening};
+use squall_fs::{Directory, Entry, Files, Handle, Opening};
 use std::rc::Rc;
 
 pub(crate) const READ_ONLY: &str = "a real file can only be read. Have the program write a copy on the node's own disk";
@@ -78,7 +78,7 @@ impl Vfs<'_> {
         };
         let file = self.create_memory_file(mode, 0)?;
         self.kernel.files.memory.named.insert(name.to_owned(), Rc::clone(&file));
-        self.kernel.files.watchers.announce_creation(&place.absolute, 0);
+        self.watchers().announce_creation(&place.absolute, 0);
         let found = Found {
             node: Node::File(Content::Memory(file)),
             path: place.absolute.clone(),
@@ -91,14 +91,15 @@ impl Vfs<'_> {
         self.kernel.files.memory.has_files_on_disk |=
             strip_folder(place.parent(), FOLDER).is_some_and(|it| !it.is_empty());
         if is_new {
-            self.kernel.files.watchers.announce_creation(&place.absolute, 0);
+            self.watchers().announce_creation(&place.absolute, 0);
         }
         (Found::on_disk(entry, place), is_new)
     }
 
     /// Creates a file for `O_TMPFILE`. No crash can show a file without a name, so pending packets may stay.
-    pub(crate) fn create_nameless(&mut self, mode: u32) -> Outcome<Handle> {
-        self.on_disk(async |files| files.create_nameless(mode).await)
+    pub(crate) fn create_nameless(&mut self, folder: &Folder, mode: u32) -> Outcome<Handle> {
+        let directory = folder.on_disk.unwrap_or(Directory::ROOT);
+        self.on_disk(async |files| files.create_nameless(directory, mode).await)
     }
 
     /// Returns another handle of a file, which is told of failed syncs by itself.

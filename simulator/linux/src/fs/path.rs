@@ -7,6 +7,8 @@ use crate::outcome::{Effect, Outcome, SyscallError, fail, require};
 use rustix::io::Errno;
 use squall_fs::{Directory, Entry, FileError, Files, normalize};
 
+pub(crate) use squall_fs::strip_folder;
+
 /// A path, in the forms that each place of files needs.
 #[derive(Clone)]
 pub(crate) struct Place {
@@ -52,12 +54,6 @@ impl Place {
             Some((parent, _)) => parent,
         }
     }
-}
-
-/// Returns the rest of a path that is `folder` or lies in it. That is empty, or begins with a slash.
-pub(crate) fn strip_folder<'a>(path: &'a str, folder: &str) -> Option<&'a str> {
-    let rest = path.strip_prefix(folder.trim_end_matches('/'))?;
-    (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
 /// Returns whether a path ends like that of a list of a process's mappings.
@@ -136,6 +132,8 @@ impl Vfs<'_> {
     /// The same, for a place at which the simulated disk has nothing.
     pub(crate) fn look_beyond_disk(&mut self, place: &Place, follows: bool) -> Outcome<Found> {
         require(!self.leaves_to_image(place), Errno::NOENT)?;
+        // A volume hides the real files too.
+        require(!self.mounts().is_in_volume(&place.absolute), Errno::NOENT)?;
         if let Some(found) = proc::find(self.kernel, self.thread, &place.absolute, follows) {
             // The C library finds the main thread's stack there. How many mappings there are depends on the machine.
             if found.is_ok() && proc::is_kernels(&place.absolute) && shows_mappings(&place.absolute) {

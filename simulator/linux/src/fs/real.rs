@@ -169,8 +169,10 @@ impl RealFiles {
 
     /// Returns the time of a file's last change that the node sees, in seconds since 1970.
     pub(super) fn show_time(&self, path: &str, metadata: &Metadata) -> u64 {
-        let fixed = checkout::find_fixed_time(path).filter(|_| self.is_of_checkout(path));
-        fixed.unwrap_or(metadata.mtime().try_into().unwrap_or(0))
+        if self.is_of_checkout(path) {
+            return checkout::find_time(path, metadata);
+        }
+        metadata.mtime().try_into().unwrap_or(0)
     }
 
     /// Returns the path by which the node knows a real one, such as that of a mapping.
@@ -314,7 +316,10 @@ impl RealFiles {
         }
         let file = File::open(&real.real_path).map_err(limits::pass_on)?;
         limits::require_spare_descriptors(&file)?;
-        if real.image.is_some() {
+        if let Some(image) = &real.image {
+            if image.program.is_none() {
+                self.note_mounted(&real.real_path, host);
+            }
             self.name_file_of_image(&real.real_path, &real.path);
         }
         self.note(&real.path, &real.real_path, real.is_declared, host);
@@ -325,6 +330,15 @@ impl RealFiles {
     /// since the image's digest covers it.
     pub(crate) fn name_file_of_image(&mut self, real: &str, path: &str) {
         self.noted.entry(real.to_owned()).or_insert_with(|| path.to_owned());
+    }
+
+    /// Tells the host that a file of a real folder has been read through a volume.
+    pub(super) fn note_mounted(&mut self, real: &str, host: &mut dyn Host) {
+        if !self.noted.contains_key(real) {
+            host.note_real_file(real, true);
+            let seen = self.mounts.to_seen(real).unwrap_or_else(|| real.to_owned());
+            self.observe(&seen, Fact::Read, host);
+        }
     }
 
     pub(super) fn note(&mut self, path: &str, real: &str, is_declared: bool, host: &mut dyn Host) {

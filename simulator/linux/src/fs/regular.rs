@@ -8,7 +8,7 @@ use crate::abi::Siginfo;
 use crate::copy::Copier;
 use crate::outcome::{Effect, Outcome, fail, require, unsupported};
 use rustix::io::Errno;
-use squall_fs::Handle;
+use squall_fs::{Handle, MountTable};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
@@ -27,6 +27,8 @@ pub(crate) struct Regular {
     pub content: Content,
     /// From the root.
     pub path: String,
+    /// The view in which it has that path.
+    pub mounts: MountTable,
     pub position: u64,
 }
 
@@ -132,7 +134,7 @@ impl Vfs<'_> {
         if len > self.measure(content) {
             self.check_size_limit(len)?;
         }
-        self.kernel.files.watchers.announce(path, libc::IN_MODIFY);
+        self.watchers().announce(path, libc::IN_MODIFY);
         self.resize(content, len)
     }
 
@@ -180,7 +182,7 @@ impl Vfs<'_> {
             self.change_disk(async |files| files.allocate(file, range, keeps_length).await)?;
             self.kernel.extend_mapping(file)?;
         }
-        self.kernel.files.watchers.announce(path, libc::IN_MODIFY);
+        self.watchers().announce(path, libc::IN_MODIFY);
         Ok(())
     }
 

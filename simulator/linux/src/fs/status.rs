@@ -25,6 +25,13 @@ pub(crate) struct FileKey {
     pub inode: u64,
 }
 
+impl FileKey {
+    /// Returns whether the file is on the shared disk.
+    pub(crate) fn is_shared(self) -> bool {
+        self.device == DISK && squall_fs::is_shared((self.inode - show_inode(0)) as u32)
+    }
+}
+
 pub(crate) struct Status {
     pub key: FileKey,
     /// With the kind of file.

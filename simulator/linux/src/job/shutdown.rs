@@ -65,8 +65,10 @@ impl Kernel {
         self.signal_from_init(pid, signal);
     }
 
-    fn signal_from_init(&mut self, pid: Pid, signal: i32) {
-        let mut info = Siginfo::new(signal, libc::SI_USER, pid.namespace.show(Pid::INIT));
+    pub(crate) fn signal_from_init(&mut self, pid: Pid, signal: i32) {
+        let has_init = self.find_child_of_init(pid.namespace) == Some(pid);
+        let sender = if has_init { pid.namespace.init() } else { Pid::INIT };
+        let mut info = Siginfo::new(signal, libc::SI_USER, pid.namespace.show(sender));
         if pid.is_in_container() {
             info.user = 0;
         }
@@ -102,7 +104,7 @@ impl Kernel {
             let of_first = shutdown.end.take().filter(|end| *end != End::Killed(signal));
             let end = of_first.unwrap_or(end);
             host.end_job(id, self.describe_process(pid), end);
-            return self.kill_job(id, host);
+            return self.remove_job(id, host);
         }
         // A process that a double fork has left to init would otherwise never hear of the shutdown.
         let is_orphaned = |parent: Pid| leaves_children && parent == pid || is_first && parent == Pid::INIT;
@@ -162,7 +164,7 @@ impl Kernel {
         while let Some((&id, _)) = self.jobs.running.iter().find(|(_, job)| is_doomed(job)) {
             let any = self.list_processes_of(id)[0];
             host.end_job(id, self.describe_process(any), End::Killed(libc::SIGKILL));
-            self.kill_job(id, host);
+            self.remove_job(id, host);
         }
     }
 }

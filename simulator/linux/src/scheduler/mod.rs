@@ -22,6 +22,7 @@ pub(crate) use turn::Next;
 use crate::clock::KernelTime;
 use crate::copy::Copier;
 use crate::fd::OpenFile;
+use crate::fs::locks::Lock;
 use crate::host::{Host, disturb};
 use crate::pid::{Namespace, Pid};
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
@@ -208,8 +209,10 @@ impl Threads {
     }
 
     /// Returns a namespace that no thread has had. A thread must be added to it next.
-    pub(crate) fn make_namespace(&self) -> Namespace {
-        Namespace(self.started + 1)
+    pub(crate) fn make_namespace(&mut self, has_init: bool) -> Namespace {
+        let namespace = Namespace(self.started + 1);
+        self.last_numbers.insert(namespace, has_init.into());
+        namespace
     }
 
     pub(crate) fn forget_namespace(&mut self, namespace: Namespace) {
@@ -259,6 +262,14 @@ impl Threads {
     pub(crate) fn list_tracees(&mut self, pid: Pid) -> impl Iterator<Item = (ThreadId, &mut Tracee)> {
         let of_process = self.all.iter_mut().filter(move |(_, thread)| thread.pid == pid);
         of_process.map(|(id, thread)| (*id, &mut thread.tracee))
+    }
+
+    /// Returns the locks on files for which threads wait.
+    pub(crate) fn list_awaited_locks(&self) -> impl Iterator<Item = &Lock> {
+        self.all.values().filter_map(|thread| match &thread.schedule.state {
+            State::Waiting(Wait::Lock(lock)) => Some(lock),
+            _ => None,
+        })
     }
 
     pub(crate) fn count(&self) -> usize {

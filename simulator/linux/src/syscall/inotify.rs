@@ -5,7 +5,7 @@ use super::caller::Caller;
 use crate::fd::File;
 use crate::fd::inotify::Inotify;
 use crate::fd::table::Fd;
-use crate::fs::Node;
+use crate::fs::{Found, Node};
 use crate::outcome::{Outcome, fail, require};
 use libc::{IN_DONT_FOLLOW, IN_MASK_ADD, IN_MASK_CREATE, IN_ONLYDIR, O_CLOEXEC, O_NONBLOCK};
 use rustix::io::Errno;
@@ -34,13 +34,16 @@ pub(super) fn inotify_add_watch(caller: &mut Caller<'_>, fd: Fd, path: Text, mas
     let open = caller.file(fd)?;
     require(matches!(*open.file.borrow(), File::Inotify(_)), Errno::INVAL)?;
     let place = caller.place(Fd::CWD, path)?;
-    let node = caller.look_up(&place, mask & IN_DONT_FOLLOW == 0)?.node;
+    let Found { node, path } = caller.look_up(&place, mask & IN_DONT_FOLLOW == 0)?;
+    // Changes are announced by their paths without links.
+    let path = if node.entry().is_some() { path } else { place.absolute };
+    let path = caller.process().mounts.to_global(&path);
     require(
         mask & IN_ONLYDIR == 0 || matches!(node, Node::Directory(_)),
         Errno::NOTDIR,
     )?;
     match &mut *open.file.borrow_mut() {
-        File::Inotify(inotify) => inotify.add_watch(place.absolute, mask).map(i64::from),
+        File::Inotify(inotify) => inotify.add_watch(path, mask).map(i64::from),
         _ => unreachable!("that was checked"),
     }
 }

@@ -157,7 +157,7 @@ pub(super) fn read_into(caller: &mut Caller<'_>, request: &Request) -> Outcome {
             let bytes = caller.vfs().read_content(&regular.content, start, room)?;
             let len = caller.scatter(iovecs, &bytes)?;
             if len > 0 {
-                caller.files().watchers.announce(&regular.path, libc::IN_ACCESS);
+                caller.watchers().announce(&regular.path, libc::IN_ACCESS);
             }
             // pread(2): a call with an offset leaves the file's position alone.
             if offset.is_none() {
@@ -314,7 +314,7 @@ pub(super) fn write_regular(
     let len = caller.vfs().write_content(&regular.content, start, bytes)?;
     caller.vfs().check_growth(regular)?;
     if len > 0 {
-        caller.files().watchers.announce(&regular.path, libc::IN_MODIFY);
+        caller.watchers().announce(&regular.path, libc::IN_MODIFY);
     }
     if offset.is_none() {
         regular.position = start + len;

@@ -11,7 +11,6 @@ use crate::fs::{Node, spelling};
 use crate::host::End;
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, fail, unsupported};
-use crate::pid::Pid;
 use rustix::io::Errno;
 use squall_base::{names, plain};
 use squall_places::loader::{DESCRIPTOR, Loader};
@@ -47,10 +46,9 @@ pub(super) fn locate(caller: &mut Caller<'_>, content: &Content, name: &str) -> 
         Err(error) => return Err(error),
     };
     if let Content::Real(real) = content
-        && let Some(image) = &real.image
+        && let Some(path) = real.image.as_ref().and_then(|image| image.program.clone())
     {
-        caller.files().real.name_file_of_image(&image.program, &real.path);
-        let path = image.program.clone();
+        caller.files().real.name_file_of_image(&path, &real.path);
         return Ok((RealCopy { path, memory: None }, Some(of_loader)));
     }
     let copy = copy_to_memory(caller, content)?;
@@ -67,7 +65,11 @@ fn make_real(caller: &mut Caller<'_>, content: &Content) -> Outcome<RealCopy> {
     let Content::Real(real) = content else {
         return copy_to_memory(caller, content);
     };
-    if real.image.is_some() {
+    if let Some(image) = &real.image {
+        // A program may have made a file of a mounted folder executable, which the real one is not.
+        if image.program.is_none() {
+            return copy_to_memory(caller, content);
+        }
         caller.files().real.name_file_of_image(&real.real_path, &real.path);
     }
     let path = real.real_path.clone();
@@ -133,8 +135,7 @@ fn report_missing<T>(caller: &mut Caller<'_>, name: &str, loader: &str) -> Outco
 
 /// Ends the run if the caller is starting the command of its job, which would otherwise only say "no such file".
 pub(super) fn refuse_command(caller: &mut Caller<'_>, name: &str, why: &str) -> Outcome<()> {
-    let process = caller.process();
-    if process.job.is_some() && process.family.parent == Pid::INIT && !process.has_executed {
+    if caller.leads_job() && !caller.process().has_executed {
         return Err(End::Refused("exec", format!("cannot start {name}: {why}")).into());
     }
     Ok(())

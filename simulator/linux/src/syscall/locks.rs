@@ -9,10 +9,9 @@ use crate::fs::Found;
 use crate::fs::locks::{Lock, Owner};
 use crate::outcome::{Outcome, Restart, fail, require};
 use crate::pid::Namespace;
-use crate::thread::{State, Wait};
+use crate::thread::Wait;
 use libc::{LOCK_EX, LOCK_NB, LOCK_SH, LOCK_UN};
 use rustix::io::Errno;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(super) fn flock(
@@ -126,7 +125,8 @@ fn describe(lock: &Lock, namespace: Namespace) -> Flock {
         // fcntl(2): a lock of an open file description belongs to no process, and shows -1.
         pid: match lock.owner {
             Owner::Process(pid) => namespace.show(pid),
-            Owner::Description(_) => -1,
+            Owner::Elsewhere(_, Some(_)) => 0,
+            Owner::Description(_) | Owner::Elsewhere(_, None) => -1,
         },
         ..bytemuck::Zeroable::zeroed()
     }
@@ -141,14 +141,7 @@ fn take(caller: &mut Caller<'_>, lock: Lock, waits: bool) -> Outcome {
         return Ok(0);
     }
     require(waits, Errno::AGAIN)?;
-    let mut awaited = BTreeMap::new();
-    for (_, thread) in caller.threads().list() {
-        if let State::Waiting(Wait::Lock(lock)) = thread.schedule.state()
-            && let Owner::Process(pid) = lock.owner
-        {
-            awaited.insert(pid, lock.clone());
-        }
-    }
+    let awaited: Vec<Lock> = caller.threads().list_awaited_locks().cloned().collect();
     // fcntl(2): Linux detects deadlocks only among classic locks.
     require(!caller.files().locks.would_deadlock(&lock, &awaited), Errno::DEADLK)?;
     caller.block(Wait::Lock(lock), Restart::IfAsked)

@@ -11,7 +11,6 @@ use crate::fs::real::Visibility;
 use crate::fs::{Folder, Found, Node, spelling};
 use crate::intercept::FileOperation;
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
-use crate::process::Process;
 use rustix::io::Errno;
 use squall_fs::{FileError, Files, Renaming};
 use std::path::Path;
@@ -33,10 +32,7 @@ pub(super) fn mkdirat(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32) 
     caller.vfs().create_on_disk(&place, async |files| {
         files.create_directory(place.base, &place.path, mode).await
     })?;
-    caller
-        .files()
-        .watchers
-        .announce_creation(&place.absolute, libc::IN_ISDIR);
+    caller.watchers().announce_creation(&place.absolute, libc::IN_ISDIR);
     Ok(0)
 }
 
@@ -74,7 +70,7 @@ pub(super) fn unlinkat(caller: &mut Caller<'_>, base: Fd, path: Text, flags: Fla
     } else {
         0
     };
-    caller.files().watchers.announce_removal(&place.absolute, kind);
+    caller.watchers().announce_removal(&place.absolute, kind);
     note_if_uncovered(caller, &place);
     Ok(0)
 }
@@ -154,9 +150,10 @@ pub(super) fn renameat2(
     }
     if how == Renaming::Exchanges {
         // No real path has a zero byte.
-        change_paths(caller, &to.absolute, "/\0");
+        let aside = format!("{}\0", to.absolute);
+        caller.change_paths(&to.absolute, &aside);
         follow_rename(caller, &from, &to);
-        change_paths(caller, "/\0", &from.absolute);
+        caller.change_paths(&aside, &from.absolute);
     } else {
         follow_rename(caller, &from, &to);
         note_if_uncovered(caller, &from);
@@ -166,33 +163,10 @@ pub(super) fn renameat2(
 
 /// Tells all who know a file by its path of the new one.
 fn follow_rename(caller: &mut Caller<'_>, from: &Place, to: &Place) {
-    change_paths(caller, &from.absolute, &to.absolute);
-    if !caller.files().watchers.is_empty() {
+    caller.change_paths(&from.absolute, &to.absolute);
+    if caller.watchers().has_audience() {
         let kind = caller.look_up(to, false).map_or(0, |found| found.kind_for_watchers());
-        caller
-            .files()
-            .watchers
-            .announce_renaming(&from.absolute, &to.absolute, kind);
-    }
-}
-
-fn change_paths(caller: &mut Caller<'_>, from: &str, to: &str) {
-    let root_of = |process: &Process| process.root.as_ref().map(|root| root.directory);
-    let root = root_of(caller.process());
-    // Under another root, the same path means another file.
-    for process in caller
-        .processes_mut()
-        .list_mut()
-        .filter(|process| root_of(process) == root)
-    {
-        process.working_directory.follow_rename(from, to);
-        for (_, open) in process.descriptors.list() {
-            match &mut *open.file.borrow_mut() {
-                File::Directory(directory) => directory.folder.follow_rename(from, to),
-                File::Regular(regular) => regular.follow_rename(from, to),
-                _ => {}
-            }
-        }
+        caller.watchers().announce_renaming(&from.absolute, &to.absolute, kind);
     }
 }
 
@@ -213,7 +187,7 @@ fn rename_in_memory(caller: &mut Caller<'_>, from: &Place, to: &Place, must_be_n
     }
     named.insert(new.to_owned(), file);
     if keeps {
-        caller.files().watchers.announce_creation(&to.absolute, 0);
+        caller.watchers().announce_creation(&to.absolute, 0);
     } else {
         follow_rename(caller, from, to);
     }
@@ -244,7 +218,7 @@ pub(super) fn linkat(
     match found.node.entry() {
         Some(entry) if !is_to_memory => {
             create_name(caller, &to, async |files| files.link(&entry, to.base, &to.path).await)?;
-            caller.files().watchers.announce(&found.path, libc::IN_ATTRIB);
+            caller.watchers().announce(&found.path, libc::IN_ATTRIB);
             Ok(0)
         }
         // link(2): a directory cannot have a second name.
@@ -280,7 +254,7 @@ fn create_name(caller: &mut Caller<'_>, place: &Place, work: impl AsyncFn(&Files
     require(caller.look_up(place, false).is_err(), Errno::EXIST)?;
     caller.intercept_new_name(FileOperation::Link, place)?;
     caller.vfs().create_on_disk(place, work)?;
-    caller.files().watchers.announce_creation(&place.absolute, 0);
+    caller.watchers().announce_creation(&place.absolute, 0);
     Ok(0)
 }
 
@@ -325,7 +299,7 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
         directory.position = entry.number + 1;
     }
     let event = libc::IN_ACCESS | libc::IN_ISDIR;
-    caller.files().watchers.announce(&directory.folder.path, event);
+    caller.watchers().announce(&directory.folder.path, event);
     caller.store_bytes(buffer, &bytes)
 }
 

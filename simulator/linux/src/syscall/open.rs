@@ -61,9 +61,11 @@ fn open_nameless(caller: &mut Caller<'_>, folder: &Place, flags: i32, mode: u32)
     // open(2): `O_TMPFILE` needs write access.
     require(flags & O_ACCMODE != O_RDONLY && flags & O_CREAT == 0, Errno::INVAL)?;
     let found = caller.look_up(folder, true)?;
-    require(matches!(found.node, Node::Directory(_)), Errno::NOTDIR)?;
+    let Node::Directory(folder) = &found.node else {
+        return fail(Errno::NOTDIR);
+    };
     let mode = libc::S_IFREG | caller.apply_umask(mode);
-    let file = caller.vfs().create_nameless(mode)?;
+    let file = caller.vfs().create_nameless(folder, mode)?;
     let found = Found {
         path: format!("{}/#{} (deleted)", found.path.trim_end_matches('/'), file.inode()),
         node: Node::File(Content::Disk(file)),
@@ -82,8 +84,9 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
     let content = match node {
         Node::Directory(_) if writes || flags & O_CREAT != 0 => return fail(Errno::ISDIR),
         Node::Directory(folder) => {
-            caller.files().watchers.announce(&path, libc::IN_OPEN | libc::IN_ISDIR);
-            return caller.install(File::Directory(OpenDirectory::new(folder)), flags);
+            caller.watchers().announce(&path, libc::IN_OPEN | libc::IN_ISDIR);
+            let mounts = caller.process().mounts.clone();
+            return caller.install(File::Directory(OpenDirectory::new(folder, mounts)), flags);
         }
         _ if flags & libc::O_DIRECTORY != 0 => return fail(Errno::NOTDIR),
         // Through `/proc`, this may be what another descriptor has open. Each is told of errors by itself.
@@ -116,11 +119,12 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         // open(2): a Unix socket cannot be opened by its path.
         require(!status.is(libc::S_IFSOCK), Errno::NXIO)?;
         if status.is(libc::S_IFIFO) {
+            caller.vfs().claim_endpoint(status.key, "FIFO")?;
             return open_fifo(caller, status.key.inode, flags);
         }
         caller.vfs().open_content(&content, flags)?;
     }
-    caller.files().watchers.announce(&path, libc::IN_OPEN);
+    caller.watchers().announce(&path, libc::IN_OPEN);
 
     if flags & O_TRUNC != 0 {
         caller.vfs().truncate_opened(&content, &path, is_new)?;
@@ -128,6 +132,7 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
     let regular = Regular {
         content,
         path,
+        mounts: caller.process().mounts.clone(),
         position: 0,
     };
     caller.install(File::Regular(regular), flags)
@@ -201,6 +206,7 @@ pub(super) fn memfd_create(
     let regular = Regular {
         path: format!("/memfd:{} (deleted)", caller.load_text(name)?),
         content: Content::Memory(file),
+        mounts: caller.process().mounts.clone(),
         position: 0,
     };
     let closing = if flags.has(MFD_CLOEXEC) { libc::O_CLOEXEC } else { 0 };

@@ -133,6 +133,9 @@ pub(super) fn rt_sigtimedwait(
 }
 
 pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal) -> Outcome {
+    if target.leads_container() && caller.signal_init(signal) {
+        return Ok(0);
+    }
     let own = caller.pid;
     let own_group = caller.process().family.group;
     // The ID of a thread stands for its process.

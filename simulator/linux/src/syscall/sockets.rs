@@ -11,7 +11,7 @@ use crate::fd::socket::unix::{Key, Unix};
 use crate::fd::socket::{Protocol, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
-use crate::fs::spelling;
+use crate::fs::{Node, spelling};
 use crate::host::Contact;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::Wait;
@@ -191,11 +191,19 @@ fn bind_unix(caller: &mut Caller<'_>, unix: &Unix, mut name: Vec<u8>, id: u64) -
         match create_node(caller, &place, mode) {
             // unix(7): any file at the path is in the way, also that of a socket which was closed long ago.
             Err(SyscallError::Failed(Errno::EXIST)) => return fail(Errno::ADDRINUSE),
-            created => Key::Inode(caller.vfs().identify(&created?.node).inode),
+            created => make_key(caller, &created?.node)?,
         }
     };
     unix.bind(name, key, &mut caller.network().unix_names)?;
     Ok(0)
+}
+
+fn make_key(caller: &mut Caller<'_>, node: &Node) -> Outcome<Key> {
+    let status = caller.vfs().find_status(node);
+    if status.is(libc::S_IFSOCK) {
+        caller.vfs().claim_endpoint(status.key, "Unix socket")?;
+    }
+    Ok(Key::Inode(status.key.inode))
 }
 
 /// Returns the socket that has a name.
@@ -208,7 +216,7 @@ pub(super) fn find_unix(caller: &mut Caller<'_>, name: &[u8]) -> Outcome<Unix> {
             let node = caller.look_up(&place, true)?.node;
             // unix(7): a path that is no listening socket gives `ECONNREFUSED`.
             require(node.entry().is_some(), Errno::CONNREFUSED)?;
-            Key::Inode(caller.vfs().identify(&node).inode)
+            make_key(caller, &node)?
         }
     };
     caller

@@ -201,7 +201,7 @@ pub(super) fn fchmodat2(caller: &mut Caller<'_>, base: Fd, path: Text, mode: u32
 
 fn announce_attributes(caller: &mut Caller<'_>, found: &Found) {
     let event = libc::IN_ATTRIB | found.kind_for_watchers();
-    caller.files().watchers.announce(&found.path, event);
+    caller.watchers().announce(&found.path, event);
 }
 
 pub(super) fn chown(caller: &mut Caller<'_>, path: Text, user: u32, group: u32) -> Outcome {

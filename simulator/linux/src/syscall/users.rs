@@ -147,7 +147,8 @@ pub(super) fn setgroups(caller: &mut Caller<'_>, count: usize, list: Ptr<u32>) -
 
 /// Entry scripts call `chroot --userspec USER /` only to change their user.
 pub(super) fn chroot(caller: &mut Caller<'_>, path: Text) -> Outcome {
-    if let Some(root) = caller.process().root.as_ref().map(|root| root.directory)
+    let root = caller.process().mounts.root();
+    if caller.process().root.is_some()
         && let Node::Directory(folder) = caller.find(Fd::CWD, path, 0)?.node
         && folder.on_disk == Some(root)
     {

@@ -225,10 +225,10 @@ impl Node {
                     let volume = &self.shared.volumes[ctx.id().index()];
                     // The simulator has the volume, so that is copied in place. The original could not go on then.
                     let mut trial = VolumeCopy::new(volume, &Volume::default());
-                    if self.kernel.copy(&mut trial, &mut LinkCopies::default()).is_ok() {
-                        let copy = self
-                            .kernel
-                            .copy(&mut VolumeCopy::new(volume, volume), &mut LinkCopies::default());
+                    if self.kernel.copy(&mut trial, None, &mut LinkCopies::default()).is_ok() {
+                        let copy =
+                            self.kernel
+                                .copy(&mut VolumeCopy::new(volume, volume), None, &mut LinkCopies::default());
                         self.kernel = copy.unwrap();
                         record.copies += 1;
                     }

@@ -41,6 +41,7 @@ impl From<FileError> for Failed {
             FileError::Invalid => 28,
             FileError::Loop => 32,
             FileError::NotPermitted => 63,
+            FileError::CrossesMounts => 75,
         })
     }
 }

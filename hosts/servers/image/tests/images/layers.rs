@@ -134,7 +134,7 @@ fn a_user_is_resolved_with_the_files_of_the_image() {
         config["config"]["User"] = user.into();
         let lab = Lab::new();
         lab.index(&[lab.manifest(&config, &layers, gzip)]);
-        match lab.open("layout").unwrap().find_user() {
+        match lab.open("layout").unwrap().find_user(None) {
             Ok(it) => format!("{}:{} {:?} {}", it.id, it.group, it.groups, it.home),
             Err(error) => error.to_string(),
         }

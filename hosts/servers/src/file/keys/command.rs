@@ -52,7 +52,7 @@ pub(super) const VOLUMES: Key = optional(
         "PATH",
         Form::Text,
         r#""data""#,
-        "the name of a volume, or a folder or a file in {here}",
+        "the name of a volume, in which {node} is replaced; a folder or a file that begins with {here}; or tmpfs",
     )),
     r#"{ "/var/lib/data" = "data" }"#,
     "what is mounted over the image's own files; commands that name the same volume share it",
@@ -68,4 +68,10 @@ pub(super) const USER: Key = optional(
     Form::Variable,
     r#""postgres""#,
     "the user in its image, as NAME, ID or either with :GROUP; default that of the image",
+);
+pub(super) const INIT: Key = optional(
+    "init",
+    Form::Flag,
+    "true",
+    "whether process 1 in its image is an init, which passes signals on to the command and reaps orphans",
 );

@@ -40,6 +40,7 @@ impl Failure {
             Self::Files(FileError::Busy) => ErrorKind::ResourceBusy.into(),
             Self::Files(FileError::Invalid) => ErrorKind::InvalidInput.into(),
             Self::Files(FileError::NotPermitted) => ErrorKind::PermissionDenied.into(),
+            Self::Files(FileError::CrossesMounts) => ErrorKind::CrossesDevices.into(),
             Self::Files(FileError::Loop) => Error::other("too many levels of symbolic links"),
         }
     }
@@ -57,6 +58,7 @@ impl Failure {
             Self::BadOffset | Self::Files(FileError::Invalid) => Some(22),
             Self::Files(FileError::NoSpace) => Some(28),
             Self::Files(FileError::NotPermitted) => Some(1),
+            Self::Files(FileError::CrossesMounts) => Some(18),
             Self::Files(FileError::TooLarge) => Some(27),
             // Its kind has no stable name, so only the number gives it.
             Self::Files(FileError::Loop) => cfg!(target_os = "linux").then_some(40),

@@ -27,7 +27,7 @@ fn has(names: &str, name: &str) -> bool {
 pub(super) fn is_on_linux(kernel: &Kernel, path: &str) -> bool {
     match normalize(path)[..] {
         ["dev", name, ..] => has(IN_DEV, name),
-        // The node's init does not run, and so has no folder. That of a container is found earlier.
+        // An init does not run here, and so lacks its files. A command that is process 1 has been found earlier.
         ["proc", "1", ..] => true,
         ["proc", "self", name, ..] => has(IN_PROCESS, name),
         ["proc", "net", name, ..] => has(IN_NET, name),

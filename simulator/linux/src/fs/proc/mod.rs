@@ -89,6 +89,9 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
         ["proc", pid, ref rest @ ..] if let Some(pid) = find_process(kernel, own, pid) => {
             return process::find(kernel, thread, pid, rest, follows);
         }
+        ["proc", "1", ref rest @ ..] if let Some(command) = kernel.find_child_of_init(own.namespace) => {
+            return process::find_of_init(kernel, thread, command, rest, follows);
+        }
         // Without these, the time zone is UTC and the resolver has its defaults.
         ["etc", "localtime" | "timezone" | "host.conf" | "gai.conf"] => return Some(fail(Errno::NOENT)),
         ["etc", name] => make_text(etc::describe(kernel, own, name)?),

@@ -7,9 +7,11 @@ use crate::container::Ids;
 use crate::fd::File;
 use crate::fd::table::Fd;
 use crate::fs::address_space::list_mappings;
+use crate::fs::device::Device;
 use crate::fs::real::{RealFile, RealFiles};
 use crate::fs::regular::Content;
 use crate::fs::{Folder, Found, Node};
+use crate::job::Channel;
 use crate::kernel::Kernel;
 use crate::outcome::Outcome;
 use crate::pid::Pid;
@@ -94,6 +96,45 @@ pub(super) fn find(
                 &format!("/proc/self/{}", names.join("/")),
             ));
         }
+    };
+    Some(Ok(Found { node, path }))
+}
+
+/// The same for an [init](crate::Container::has_init), which has started `command`. It is no real process.
+pub(super) fn find_of_init(
+    kernel: &mut Kernel,
+    caller: ThreadId,
+    command: Pid,
+    names: &[&str],
+    follows: bool,
+) -> Option<Outcome<Found>> {
+    let path = [&["/proc/1"], names].concat().join("/");
+    let job = kernel.processes[command].job?;
+    let node = match names {
+        [] | ["fd"] => make_folder(&path),
+        ["comm"] => make_text("docker-init\n"),
+        ["cmdline"] => make_text("/sbin/docker-init\0"),
+        // The command may have redirected its own output.
+        ["fd", number @ ("1" | "2")] => {
+            let channel = if *number == "1" {
+                Channel::Output
+            } else {
+                Channel::Errors
+            };
+            let device = Device::OfJob(job, channel);
+            if follows {
+                Node::Device(device)
+            } else {
+                Node::Link(device.path().to_owned())
+            }
+        }
+        [
+            "cgroup" | "cpuset" | "environ" | "limits" | "mountinfo" | "mounts" | "net" | "root",
+            ..,
+        ] => {
+            return find(kernel, caller, command, names, follows);
+        }
+        _ => return Some(super::report_missing(kernel, &path)),
     };
     Some(Ok(Found { node, path }))
 }

@@ -1,6 +1,7 @@
 //! The caller's descriptors and paths, and the files and sockets of its node.
 
 use super::Caller;
+use crate::fd::inotify::Announcer;
 use crate::fd::socket::Network;
 use crate::fd::socket::listing::Listing;
 use crate::fd::table::Fd;
@@ -22,6 +23,16 @@ impl Caller<'_> {
     /// Returns the locks, the watches and the files that are not on the simulated disk.
     pub(crate) fn files(&mut self) -> &mut FileSystem {
         &mut self.kernel.files
+    }
+
+    pub(crate) fn watchers(&mut self) -> Announcer<'_> {
+        self.kernel.announce_for(self.pid)
+    }
+
+    /// Has all processes of the node know a file by its new path. Both paths are the caller's.
+    pub(crate) fn change_paths(&mut self, from: &str, to: &str) {
+        let [from, to] = [from, to].map(|path| self.kernel.processes[self.pid].mounts.to_global(path));
+        self.kernel.follow_rename(&from, &to);
     }
 
     pub(crate) fn network(&mut self) -> &mut Network {

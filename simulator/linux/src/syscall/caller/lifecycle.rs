@@ -13,6 +13,12 @@ impl Caller<'_> {
         self.thread().tracee.fix_processor();
     }
 
+    /// Returns whether the caller's process is the first of a job.
+    pub(crate) fn leads_job(&self) -> bool {
+        let process = self.kernel.describe_process(self.pid);
+        process.job().is_some() && process.is_first()
+    }
+
     /// Adds a ready thread with the caller's name: one of the caller's process, or else the first of a new process.
     pub(crate) fn add_thread(&mut self, tracee: Tracee, is_sibling: bool) -> ThreadId {
         let name = self.thread().name.clone();

@@ -30,6 +30,18 @@ impl Caller<'_> {
         SignalSet::UNBLOCKABLE.has(info.signal)
     }
 
+    /// Sends a signal to process 1, if that is an [init](crate::Container::has_init). Returns whether it is.
+    pub(crate) fn signal_init(&mut self, signal: i32) -> bool {
+        let Some(command) = self.kernel.find_child_of_init(self.pid.namespace) else {
+            return false;
+        };
+        // An init passes on each signal that it can catch, but that of its own children.
+        if signal != 0 && signal != libc::SIGCHLD && !SignalSet::UNBLOCKABLE.has(signal) {
+            self.kernel.signal_from_init(command, signal);
+        }
+        true
+    }
+
     /// Returns what the receiver learns of a signal that the caller sends.
     pub(crate) fn describe_signal(&self, signal: i32, code: i32) -> Siginfo {
         Siginfo {
