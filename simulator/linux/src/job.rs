@@ -70,8 +70,8 @@ pub struct Command {
     pub mounts: Vec<Mount>,
     /// Its mounts in memory.
     pub tmpfs: Vec<Tmpfs>,
-    /// A running job whose container, mounts and host name it has in place of its own, as with `docker exec`. If that job
-    /// has a container, this one shares its process IDs, and is killed when it ends. The host is told of that kill.
+    /// A running job whose container, mounts and host name it has in place of its own, as with `docker exec`. If that
+    /// job has a container, this one shares its process IDs, and is killed when it ends. The host is told of that kill.
     pub joins: Option<JobId>,
 }
 
@@ -285,7 +285,7 @@ impl Kernel {
             self.threads.forget_namespace(leader.namespace);
         }
         if leader.is_in_container() {
-            // Process 1 must not adopt and mourn what only the end of a job kills. PostgreSQL would take it for a crash.
+            // Process 1 must not adopt what only the end of a job kills. PostgreSQL would take that for a crash.
             self.processes.zombies.retain(|it| !pids.contains(&it.family.parent));
             for pid in &pids {
                 self.processes.get(*pid).family.parent = Pid::INIT;

@@ -113,7 +113,7 @@ pub enum LowerBody {
 pub struct LowerFile {
     /// The real path of its content.
     pub content: String,
-    /// The real path of the copy that Linux can start, if it is a program with a loader. A file of a real folder has none.
+    /// The real path of the copy that Linux can start, if it has a loader. A file of a real folder has none.
     pub program: Option<String>,
     pub len: u64,
 }

@@ -50,11 +50,12 @@ impl Vfs<'_> {
 
     /// Returns whether the caller may see what the real machine has at a path.
     pub(crate) fn sees_real(&self, path: &str) -> bool {
-        self.root().is_none_or(|root| {
-            root.shared_folder
-                .as_ref()
-                .is_some_and(|it| strip_folder(path, it).is_some())
-        })
+        !self.mounts().is_in_volume(path)
+            && self.root().is_none_or(|root| {
+                root.shared_folder
+                    .as_ref()
+                    .is_some_and(|it| strip_folder(path, it).is_some())
+            })
     }
 
     /// Returns whether a path is one that the kernel makes up for other processes, but not in a container.

@@ -235,7 +235,7 @@ impl Vfs<'_> {
             return Ok(());
         }
         refuse(format!(
-            "a {what} on a shared volume cannot connect two machines. Put both processes on one node, or have them use TCP"
+            "a {what} on a shared volume cannot connect two machines. Put both processes on one node, or use TCP"
         ))
     }
 }

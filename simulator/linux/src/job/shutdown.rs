@@ -1,8 +1,8 @@
 //! How a host ends a job, or one child of it, while the kernel goes on.
 //!
-//! The stop signal goes to the first process alone, as Docker sends it. Many commands are a shell or a package manager that
-//! dies of it without telling the server below. So the children of such a process get the signal in their turn, and the
-//! job lasts until its last process has ended. A container has none of that help: it ends with its process 1.
+//! The stop signal goes to the first process alone, as Docker sends it. Many commands are a shell or a package manager
+//! that dies of it without telling the server below. So the children of such a process get the signal in their turn,
+//! and the job lasts until its last process has ended. A container has none of that help: it ends with its process 1.
 
 use super::JobId;
 use crate::abi::Siginfo;

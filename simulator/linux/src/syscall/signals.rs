@@ -142,7 +142,7 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     let one = find_process(caller, target).unwrap_or(target);
     let processes = caller.processes().list_families();
     let processes = processes.filter(|(pid, _)| pid.namespace == own.namespace);
-    // kill(2): 0 is the caller's group, -1 is all processes but the caller and process 1, and a lower number is that group.
+    // kill(2): 0 is the caller's group, -1 is all but the caller and process 1, and a lower number is that group.
     let meant = processes.filter(|(pid, family)| match target.number {
         0 => family.group == own_group,
         -1 => *pid != own && !pid.leads_container(),
