@@ -143,6 +143,23 @@ impl Vfs<'_> {
         })
     }
 
+    /// Returns the content that a new mapping must show. That of a real file never changes, so a volume's file is
+    /// copied up first for a mapping that `sees_changes`, which another job may make at any time.
+    pub(crate) fn find_mapped_content(&mut self, content: Content, sees_changes: bool) -> Outcome<Content> {
+        if let Content::Real(real) = &content
+            && let Some(image) = &real.image
+            && sees_changes
+            && self.mounts().is_in_volume(&real.path)
+        {
+            self.copy_up(&image.handle)?;
+        }
+        Ok(match self.find_copy(&content) {
+            // A reader of a lower file does not keep it alive, but a mapping must.
+            Some(Content::Disk(handle)) => Content::Disk(self.reopen(&handle)),
+            _ => content,
+        })
+    }
+
     /// Returns the file on the simulated disk, if `content` is that of an image, and has been copied up since it was
     /// opened. A reader must see the changes.
     pub(super) fn find_copy(&self, content: &Content) -> Option<Content> {

@@ -69,6 +69,8 @@ pub(super) fn mmap(
         Node::Device(Device::Zero) => return mapping.map(caller, MAP_ANONYMOUS, -1),
         _ => return fail(Errno::NODEV),
     };
+    let sees_changes = is_shared && access & libc::PROT_EXEC == 0;
+    let content = caller.vfs().find_mapped_content(content, sees_changes)?;
     let backing = match &content {
         Content::Real(real) => {
             let start = mapping.map_path(caller, &real.real_path, libc::O_RDONLY)?;

@@ -191,6 +191,14 @@ static void mounts(void) {
     SAME(read_file("/etc/one"), "one!");
 }
 
+// A reader has the file of a mounted folder from before its first change.
+static void readers(void) {
+    int reader = open("/etc/one", O_RDONLY);
+    volatile char *shared = mmap(NULL, 3, PROT_READ, MAP_SHARED, reader, 0);
+    CHECK(pwrite(open("/etc/one", O_WRONLY), "x", 1, 1) == 1 && shared[1] == 'x');
+    CHECK(((char *)mmap(NULL, 3, PROT_READ, MAP_PRIVATE, reader, 0))[1] == 'x');
+}
+
 static volatile int *map_words(void) {
     int fd = open("words", O_RDWR | O_CREAT, 0600);
     CHECK(ftruncate(fd, 4096) == 0);
@@ -281,6 +289,7 @@ int main(int count, char **words) {
     else if (is("abort", words)) abort();
     else if (is("fault", words)) *(volatile int *)8 = 0;
     else if (is("mounts", words)) mounts();
+    else if (is("readers", words)) readers();
     else if (is("first", words)) first();
     else if (is("second", words)) second();
     else if (is("listen", words) || is("connect", words)) use_socket(is("listen", words));

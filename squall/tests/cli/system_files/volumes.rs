@@ -41,6 +41,13 @@ fn a_mount_hides_the_image_and_is_a_file_system_of_its_own() {
 }
 
 #[test]
+fn a_mapping_of_a_real_file_shows_what_a_program_writes_to_it() {
+    let (lab, _) = open_lab(&format!("{SERVER}{}", run_case("readers", MOUNTS)));
+    write_sources(&lab);
+    lab.run_calm().assert_ends(0, &["readers 1 of 1"]);
+}
+
+#[test]
 #[ignore = "needs a machine that allows user namespaces"]
 fn real_mounts_have_the_same_rules() {
     let (lab, _) = open_lab("");
@@ -48,11 +55,11 @@ fn real_mounts_have_the_same_rules() {
     let script = "mkdir -p outer/in/side inner ../root/v ../root/tmp ../root/proc; : >../root/etc/one
         mount --bind outer ../root/v; mount --bind inner ../root/v/in/side; mount --bind conf ../root/etc/app
         mount --bind ../one ../root/etc/one; mount --rbind /proc ../root/proc
-        exec unshare --root ../root /bin/contained mounts";
+        for case in mounts readers; do unshare --root ../root /bin/contained $case; done";
     let mut unshare = Command::new("unshare");
     unshare.args(["--map-root-user", "--mount", "sh", "-ec", script]);
     let output = unshare.current_dir(&lab.0).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "done\n", "{output:?}");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "done\ndone\n", "{output:?}");
 }
 
 #[test]
