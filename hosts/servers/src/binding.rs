@@ -1,13 +1,13 @@
 //! Checks a scenario against a system file before its first run, and records the file's hash in it.
 
-use crate::file::{Command, File};
-use crate::loops;
+use crate::file::{Client, Command, File};
 use crate::settings::{FILE, IMAGES};
+use crate::{loops, secrets};
 use squall_base::counts::counted;
 use squall_base::names::intern;
 use squall_base::plain;
 use squall_engine::internal::capsule::system_text;
-use squall_hosting::workload;
+use squall_hosting::workload::{self, Settings, SettingsError};
 use squall_run::binding::Origin;
 use squall_run::prelude::SettingValue;
 use squall_scenario::scenario::{Fault, FaultKind, Scenario};
@@ -16,7 +16,7 @@ use squall_scenario::scenario::{Fault, FaultKind, Scenario};
 const MACHINES_MAX: u32 = 126;
 
 /// Returns a warning if the scenario was recorded with another text of the file.
-pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+pub(crate) fn bind(file: &'static File, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
     workload::settings::bind(scenario, origin);
     file.check_workload()?;
     check_fit(file, scenario, origin)?;
@@ -60,10 +60,13 @@ pub(crate) fn bind(file: &File, scenario: &mut Scenario, origin: Origin) -> Resu
 /// Records the digests of the images as `NAME=DIGEST`, and describes the first that the scenario had otherwise.
 fn bind_images(file: &File, scenario: &mut Scenario) -> Option<String> {
     let processes = file.processes.iter().map(|it| (it.name.clone(), &it.command));
-    let client = file.client.iter().map(|command| ("[client]".to_owned(), command));
+    let client = file.client.iter().filter_map(Client::find_command);
+    let client = client.map(|command| ("[client]".to_owned(), command));
+    let observers = file.effects.iter().zip(&file.observers);
+    let observers = observers.filter_map(|(effect, it)| Some((format!("effect:{}", effect.name), it.find_command()?)));
     let tests = file.tests.iter().map(|it| (format!("test:{}", it.name), &it.command));
     let mut own: Vec<(String, &str)> = Vec::new();
-    for (name, command) in processes.chain(client).chain(tests) {
+    for (name, command) in processes.chain(client).chain(tests).chain(observers) {
         // One name for each image keeps the text short.
         let is_new = |digest: &&str| own.iter().all(|(_, known)| known != digest);
         own.extend(command.find_digest().filter(is_new).map(|digest| (name, digest)));
@@ -85,7 +88,7 @@ fn bind_images(file: &File, scenario: &mut Scenario) -> Option<String> {
     Some(plain::line(&format!("the image of {name} is {new}, but was {old}")).into_owned())
 }
 
-fn check_fit(file: &File, scenario: &Scenario, origin: Origin) -> Result<(), String> {
+fn check_fit(file: &'static File, scenario: &Scenario, origin: Origin) -> Result<(), String> {
     let cluster = &scenario.cluster;
     let name = &scenario.name;
     let has_own_size = cluster
@@ -121,16 +124,22 @@ fn check_fit(file: &File, scenario: &Scenario, origin: Origin) -> Result<(), Str
             "a run has at most {MACHINES_MAX} nodes and clients: lower `workload.clients`"
         ));
     }
-    if file.client.is_some()
-        && let Err(error) = workload::Settings::read(scenario)
-    {
-        return Err(file.locate(
-            error.key(),
-            error.to_string(),
-            "`squall list settings --system FILE` describes it",
-        ));
+    if file.client.is_none() {
+        return Ok(());
     }
-    Ok(())
+    let settings = read_workload(file, scenario).map_err(|error| {
+        let remedy = "`squall list settings --system FILE` describes it";
+        file.locate(error.key(), error.to_string(), remedy)
+    })?;
+    let has_cas = scenario.setting(&workload::settings::CAS) == SettingValue::Flag(true);
+    // The error quotes a line of the file, which may have a password.
+    let checked = file.check_requests(settings.service.name(), has_cas);
+    checked.map_err(|error| secrets::mask(&error).into_owned())
+}
+
+/// Reads the workload of a scenario, with the effects of the file.
+pub(crate) fn read_workload(file: &'static File, scenario: &Scenario) -> Result<Settings, SettingsError> {
+    Settings::read_with_effects(scenario, &file.effects)
 }
 
 /// Returns a warning if the scenario has an upgrade, and the file nothing to upgrade to.
@@ -147,7 +156,10 @@ fn find_idle_upgrade(file: &File, scenario: &Scenario) -> Option<String> {
 }
 
 fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {
-    let texts: Vec<&str> = file.list_commands().flat_map(Command::list_texts).collect();
+    let mut texts: Vec<&str> = file.list_commands().flat_map(Command::list_texts).collect();
+    for request in file.list_requests() {
+        texts.extend(request.list_texts().chain([request.url.as_str()]));
+    }
     match scenario.named_choices().find_unused(&texts) {
         None => Ok(()),
         Some(name) => {

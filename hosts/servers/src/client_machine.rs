@@ -1,9 +1,10 @@
-//! The machine of a client, with its driven process. That of the first client also runs the tests.
+//! The machine of a client, with what carries out its requests. That of the first client also runs the tests.
 
 use crate::basis::has_fault_struck;
 use crate::driven::{self, Driven};
 use crate::file::Command;
 use crate::machine::{Machine, Notice, Start};
+use crate::observer;
 use crate::setup::Setup;
 use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Duration, Endpoint, LocalTime, Time};
@@ -69,7 +70,7 @@ impl ClientMachine {
     pub(crate) fn copy(&mut self, setup: &Rc<Setup>, links: &mut LinkCopies) -> io::Result<Self> {
         Ok(Self {
             machine: self.machine.copy(setup, &Volume::default(), links)?,
-            driven: self.driven.clone(),
+            driven: self.driven.as_ref().map(Driven::copy),
             tests: self.tests.clone(),
             lingers_until: None,
         })
@@ -91,6 +92,13 @@ impl ClientMachine {
         stage: Stage,
         context: &mut dyn MachineContext,
     ) {
+        if let Some(driven) = &mut self.driven {
+            let own = packet.take_if(|(_, packet)| driven.owns(packet));
+            if own.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
+                self.machine.setup.record().coverage.is_client_in_contact |= driven.is_calling();
+            }
+            driven.advance(own, &self.machine, context);
+        }
         if packet.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
             self.note_contact();
         }
@@ -112,12 +120,17 @@ impl ClientMachine {
                 match (notice, &mut self.driven) {
                     (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, context),
                     (Notice::Crashed(driven::JOB, crash), Some(driven)) => driven.take_crash(&self.machine, &crash),
+                    (Notice::Captured(line), Some(driven)) => driven.take_observed(&line),
+                    (Notice::Crashed(observer::JOB, crash), Some(driven)) => driven.take_crash_of_observer(&crash),
+                    (Notice::Ended(observer::JOB, ended), Some(driven)) => {
+                        driven.take_end_of_observer(&self.machine, &ended)
+                    }
                     (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash, context),
                     (Notice::Ended(driven::JOB, ended), Some(driven)) => {
                         driven.take_end(&self.machine, &ended, context);
                     }
                     (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, context),
-                    (Notice::Reply(_), None) => unreachable!("only a driven client replies"),
+                    (Notice::Reply(_) | Notice::Captured(_), None) => unreachable!("only a driven client replies"),
                 }
             }
             if self.machine.setup.record().halt.is_some() || !self.start_due(stage, context) {

@@ -12,6 +12,7 @@
 use super::compile;
 use super::credentials::{KEY, PASSWORD, PASSWORD_OF_URL};
 use super::known::{KnownSecrets, PART_BYTES};
+use percent_encoding::percent_decode_str;
 use regex_lite::Regex;
 use squall_base::shell;
 use std::sync::LazyLock;
@@ -85,6 +86,9 @@ static WITHIN_LINE: LazyLock<[Regex; 7]> = LazyLock::new(|| {
     .map(|pattern| compile(&pattern))
 });
 
+/// Finds the password in a `url`, even if a mistake has left `@` or `/` in it.
+static PASSWORD_IN_URL: LazyLock<Regex> = LazyLock::new(|| compile(r"://[^/:@]*:(.+)@"));
+
 /// Matches a word that is as long as a key in hexadecimal or Base64.
 static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile(r"[A-Za-z\d+/_-]{20,}=*"));
 
@@ -116,6 +120,13 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
                     }
                 }
             }
+        }
+    }
+    for url in sections.iter().filter_map(|section| section.get("url")?.as_str()) {
+        for password in PASSWORD_IN_URL.captures_iter(url).filter_map(|groups| groups.get(1)) {
+            let decoded = percent_decode_str(password.as_str()).decode_utf8_lossy();
+            add(password.as_str(), "<url.password>", &names, known);
+            add(&decoded, "<url.password>", &names, known);
         }
     }
     // These come last, because a secret keeps its first mask, and the name of a variable says more.

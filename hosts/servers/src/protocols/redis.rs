@@ -1,0 +1,163 @@
+//! A command of Redis, in version 2 of its protocol.
+
+use super::answer::{Answer, Content, Meaning, Redirect};
+use super::exchange::{Exchange, Input, Session, Step};
+use super::request::{Filling, Request, spell};
+use super::url::{Flaw, Url};
+use bytes::Buf as _;
+use redis_protocol::resp2::types::{OwnedFrame, Resp2Frame as _};
+use redis_protocol::resp2::{decode, encode};
+use serde_json::Value;
+use std::collections::VecDeque;
+
+/// The errors that Redis gives in place of running a command.
+const BEFORE_ANY_COMMAND: [&str; 7] = [
+    "ASK",
+    "BUSY",
+    "CLUSTERDOWN",
+    "LOADING",
+    "MASTERDOWN",
+    "MOVED",
+    "TRYAGAIN",
+];
+/// Those that it gives in place of running a write. A script gets them too, and may have written before.
+const BEFORE_A_WRITE: [&str; 4] = ["MISCONF", "NOREPLICAS", "OOM", "READONLY"];
+/// The errors that a wrong request gets.
+const OF_MISTAKES: [&str; 5] = ["CROSSSLOT", "ERR", "NOPERM", "NOSCRIPT", "WRONGTYPE"];
+/// The decoder is recursive, and no result is more than one list.
+const LISTS_MAX: usize = 64;
+
+const LOG_IN: &str = "check the user, the password and the database in the `url`, as in redis://:PASSWORD@{node}/0";
+
+pub(super) struct Redis {
+    /// The commands of the login, and then the user's. The first is the one that is sent or awaited.
+    commands: VecDeque<Vec<String>>,
+    is_sent: bool,
+}
+
+impl Redis {
+    pub(super) fn new(request: &Request, filling: &Filling<'_>, url: &Url, session: Session) -> Result<Self, Flaw> {
+        // The words are split before the values are put in, so a value stays within its argument.
+        let Some(words) = shlex::split(&request.send).filter(|words| !words.is_empty()) else {
+            let remedy = "write one command, as in \"SADD set {element}\", and close each quotation mark";
+            return Err(Flaw::new("this is no command of Redis", remedy));
+        };
+        let is_separated = request
+            .send
+            .split_whitespace()
+            .any(|word| word.ends_with(';') && words.iter().any(|it| it == word));
+        if is_separated || words[0].eq_ignore_ascii_case("MULTI") {
+            let remedy = "join them in a script, as in \"EVAL 'return redis.call(…)' 0\", or use a client program";
+            return Err(Flaw::new("a request is one command of Redis, and not several", remedy));
+        }
+        let mut commands = VecDeque::new();
+        if let Session::New { .. } = session {
+            if let Some(password) = &url.password {
+                let user = Some(&*url.user).filter(|user| !user.is_empty());
+                let words = ["AUTH"].into_iter().chain(user).chain([password.as_str()]);
+                commands.push_back(words.map(str::to_owned).collect());
+            }
+            if !matches!(&*url.database(), "" | "0") {
+                commands.push_back(vec!["SELECT".to_owned(), url.database()]);
+            }
+        }
+        let fill = |word: &String| request.fill(word, filling, |_, value| spell(value));
+        commands.push_back(words.iter().map(fill).collect());
+        Ok(Self {
+            commands,
+            is_sent: false,
+        })
+    }
+}
+
+impl Exchange for Redis {
+    fn advance(&mut self, input: &mut Input) -> Step {
+        if !std::mem::replace(&mut self.is_sent, true) {
+            return Step::Send(encode_command(&self.commands[0]));
+        }
+        if memchr::memmem::find_iter(&input.bytes, b"\n*").count() > LISTS_MAX {
+            let absent = Content::Absent("it must be one value or one list, and not lists within lists");
+            let answer = Answer::new("(nested lists)".to_owned(), Meaning::Done(absent));
+            return Answer {
+                keeps_connection: false,
+                ..answer
+            }
+            .into();
+        }
+        let frame = match decode::decode(&input.bytes) {
+            Ok(Some((frame, length))) => {
+                input.bytes.advance(length);
+                frame
+            }
+            Ok(None) => return Step::Wait,
+            Err(_) => return Answer::garbled(&input.bytes).into(),
+        };
+        let command = self.commands.pop_front().expect("a command was sent");
+        match (frame, self.commands.is_empty()) {
+            (OwnedFrame::Error(error), true) => read_error(error, &command[0]).into(),
+            (OwnedFrame::Error(error), false) => Answer::new(error, Meaning::Unsent).advise(LOG_IN).into(),
+            (frame, true) => {
+                let value = to_value(&frame);
+                Answer::new(show(&value), Meaning::Done(Content::Value(value))).into()
+            }
+            (_, false) => Step::Send(encode_command(&self.commands[0])),
+        }
+    }
+}
+
+fn encode_command(words: &[String]) -> Vec<u8> {
+    let arguments = words.iter().map(|word| OwnedFrame::BulkString(word.clone().into()));
+    let frame = OwnedFrame::Array(arguments.collect());
+    let mut bytes = vec![0; frame.encode_len(false)];
+    encode::encode(&mut bytes, &frame, false).expect("the buffer has the frame's length");
+    bytes
+}
+
+fn read_error(error: String, command: &str) -> Answer {
+    let command = command.to_ascii_uppercase();
+    let is_script = command.starts_with("EVAL") || command.starts_with("FCALL");
+    let code = error.split(' ').next().unwrap_or_default();
+    let is_refusal = BEFORE_ANY_COMMAND.contains(&code) || BEFORE_A_WRITE.contains(&code) && !is_script;
+    let meaning = if is_refusal { Meaning::Refused } else { Meaning::Failed };
+    let answer = Answer {
+        redirect: read_redirect(&error),
+        ..Answer::new(error.clone(), meaning)
+    };
+    match code {
+        "NOAUTH" => answer.advise(LOG_IN),
+        "DENIED" => answer.advise("start Redis with --protected-mode no, or with a password"),
+        _ if OF_MISTAKES.contains(&code) => answer.suspect(),
+        _ => answer,
+    }
+}
+
+/// Reads `MOVED SLOT HOST:PORT`.
+fn read_redirect(error: &str) -> Option<Redirect> {
+    let (_, server) = error.strip_prefix("MOVED ")?.split_once(' ')?;
+    let (host, port) = server.rsplit_once(':')?;
+    Some(Redirect {
+        server: Some((host.to_owned(), port.parse().ok()?)),
+        path: String::new(),
+    })
+}
+
+fn to_value(frame: &OwnedFrame) -> Value {
+    match frame {
+        OwnedFrame::SimpleString(bytes) | OwnedFrame::BulkString(bytes) => String::from_utf8_lossy(bytes).into(),
+        // An error within a list is no value, and an object is never taken for one.
+        OwnedFrame::Error(error) => serde_json::json!({ "error": error }),
+        OwnedFrame::Integer(number) => (*number).into(),
+        OwnedFrame::Array(items) => items.iter().map(to_value).collect(),
+        OwnedFrame::Null => Value::Null,
+    }
+}
+
+/// Spells a value as traces do.
+fn show(value: &Value) -> String {
+    match value {
+        Value::Null => "(nil)".to_owned(),
+        Value::Array(items) if items.is_empty() => "(empty)".to_owned(),
+        Value::Array(items) => items.iter().map(show).collect::<Vec<_>>().join(" "),
+        _ => spell(value),
+    }
+}
