@@ -63,21 +63,18 @@ impl Observation {
 
     /// Returns the body of the reply.
     pub(crate) fn end(self, ended: &JobEnd, machine: &Machine) -> Value {
-        let last_line = show(ended.output_tail.lines().last().unwrap_or_default());
+        let last_line = ended.output_tail.lines().last();
+        let output = last_line.map_or(String::new(), |line| format!(" after printing `{}`", show(line)));
         let remedy = "correct the command, which runs on the machine of a client. SQUALL_PRINT=all shows its errors";
         if ended.end != End::Exited(0) {
-            let what = format!("has {}, and has last printed `{last_line}`", describe_exit(&ended.end));
+            let what = format!("has {}{output}", describe_exit(&ended.end));
             return self.fail(&what, remedy, machine);
         }
         if let Some(line) = ended.output.lines().find(|line| is_missing_program(line)) {
             return self.fail(&format!("has not found a program: `{}`", show(line)), remedy, machine);
         }
         if self.has_crashed {
-            return self.fail(
-                &format!("has had a crash, and has last printed `{last_line}`"),
-                remedy,
-                machine,
-            );
+            return self.fail(&format!("has had a crash{output}"), remedy, machine);
         }
         if self.bytes > OUTPUT_BYTES_MAX {
             return self.fail("has printed more than 8 MiB", "have it print less", machine);

@@ -227,7 +227,7 @@ fn hold(page: &str) {
     // Without this, an update would put an error message into the page.
     if text.contains("$ squall sweep --system redis.toml") {
         let mut terminal = Terminal::new(page);
-        let said = terminal.run("redis-server --version && /usr/bin/python3 -c 'import redis'");
+        let said = terminal.run("redis-server --version");
         assert_eq!(terminal.code, 0, "{page} needs Redis: {said}");
     }
     for program in ["python3", "jq"] {
@@ -259,13 +259,13 @@ macro_rules! pages {
 }
 
 pages! {
-    #[ignore = "needs redis-server and python3-redis: `make test-guide` runs it"]
+    #[ignore = "needs redis-server: `make test-guide` runs it"]
     readme "README.md";
     first_failure "docs/guide/first-failure.md";
     scenarios_and_faults "docs/guide/scenarios.md";
     #[ignore = "needs the program of another package, which `make test-guide` builds"]
     your_own_system "docs/guide/your-own-system.md";
-    #[ignore = "needs redis-server and python3-redis: `make test-guide` runs it"]
+    #[ignore = "needs redis-server: `make test-guide` runs it"]
     servers "docs/guide/servers.md";
     your_own_commands "docs/guide/your-own-commands.md";
     your_own_machine "docs/guide/your-own-machine.md";

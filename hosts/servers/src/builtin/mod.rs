@@ -29,6 +29,7 @@ const REDIRECTS_MAX: u8 = 5;
 /// A request that gets this many doubtful answers before any fault, and no other, will never work.
 const DOUBTS_MAX: u32 = 3;
 const SHOWN_BYTES_MAX: usize = 300;
+const CHECK_OBSERVER: &str = "check the request, and the output of its server with SQUALL_PRINT=all";
 
 /// Its state is not copied with a boot, since requests begin after that.
 #[derive(Default)]
@@ -152,6 +153,7 @@ impl Task {
             return blame(&self.request.url_key, Flaw { what, remedy });
         };
         let destination = (SocketAddr::new(to_ip(node.into()), url.port), url);
+        self.doubt_server(node, destination.0.port(), machine);
         let idle = connections.take_idle(&destination);
         let session = match idle {
             Some(_) => Session::Open,
@@ -205,7 +207,6 @@ impl Task {
             Ok(answer) => answer,
             Err(trouble) => return self.take_trouble(trouble, address, machine),
         };
-        machine.setup.record().doubts.note_result(&self.name_server(address));
         let (mut body, advice, redirect) = match answer.judge(self.request, self.operation) {
             Judgement::Reply { body, advice, redirect } => (body, advice, redirect),
             Judgement::Unreadable(remedy) => {
@@ -229,6 +230,7 @@ impl Task {
             return Progress::Reply(body);
         }
         let shown = show(&answer);
+        let advice = advice.or(self.is_observation().then_some(CHECK_OBSERVER));
         if let Some(mistake) = advice.and_then(|advice| self.doubt(&shown, advice, caller)) {
             return Progress::Mistake(mistake);
         }
@@ -264,17 +266,7 @@ impl Task {
             .expect("servers are on nodes");
         let port = server.port();
         Progress::Reply(match trouble {
-            Trouble::Refused => {
-                let mut record = machine.setup.record();
-                if record.contacts.find_listener(machine.setup.file, node, port).is_none() {
-                    let what = format!("no process has ever listened on port {port} of {node}");
-                    let remedy = "correct the port. If the server runs on only some nodes, write its name in place \
-                                  of {node}";
-                    let mistake = describe(machine, &self.request.url_key, &what, remedy);
-                    record.doubts.note_doubt(&self.name_server(server), mistake);
-                }
-                protocols::describe_unsent(&format!("{node} refuses the connection to port {port}"))
-            }
+            Trouble::Refused => protocols::describe_unsent(&format!("{node} refuses the connection to port {port}")),
             Trouble::Broken(error) => {
                 protocols::describe_unknown(&format!("the connection to {node} has failed: {error}"))
             }
@@ -285,9 +277,17 @@ impl Task {
         })
     }
 
-    /// Returns the key under which a server is doubted.
-    fn name_server(&self, server: SocketAddr) -> String {
-        format!("{} {server}", self.request.url_key)
+    /// Notes whether a process has ever listened where the request goes.
+    fn doubt_server(&self, node: NodeId, port: u16, machine: &Machine) {
+        let key = format!("{} {node}:{port}", self.request.url_key);
+        let mut record = machine.setup.record();
+        if record.contacts.find_listener(machine.setup.file, node, port).is_some() {
+            return record.doubts.note_result(&key);
+        }
+        let what = format!("no process has ever listened on port {port} of {node}");
+        let remedy = "correct the port. If the server runs on only some nodes, write its name in place of {node}";
+        let mistake = describe(machine, &self.request.url_key, &what, remedy);
+        record.doubts.note_doubt(&key, mistake);
     }
 }
 

@@ -296,3 +296,148 @@ fn refuse<T>(path: &str, what: String, remedy: &str) -> Result<T> {
         remedy: remedy.to_owned(),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::keys::{Form, Key, TOP};
+    use super::super::read;
+    use super::OF_COMMAND;
+
+    /// Returns the error for a file whose line 8 begins `text`.
+    fn find_error(workload: &str, text: &str) -> String {
+        let text = format!(
+            "schema = 'squall-system/1'\nname = 'a'\nsystem.workload = '{workload}'\n\
+             [[process]]\nname = 'a'\ncommand = 'true'\n[client]\n{text}\n"
+        );
+        let checked = read("a.toml", &text).and_then(|file| file.check_requests(workload, text.contains(".cas")));
+        checked.err().unwrap_or_else(|| panic!("accepted:\n{text}"))
+    }
+
+    #[track_caller]
+    fn assert_error(workload: &str, text: &str, line: usize, words: &str) {
+        let error = find_error(workload, text);
+        let has_place = error.starts_with(&format!("a.toml:{line}:"));
+        assert!(
+            has_place && error.contains(words),
+            "no line {line} with `{words}` in:\n{error}"
+        );
+    }
+
+    #[test]
+    fn a_url_that_cannot_work_has_its_place_and_a_remedy() {
+        for (url, words) in [
+            ("https://n0", "without TLS"),
+            ("mysql://n0", "client program in `command`"),
+            ("n0:6379", "no scheme"),
+            ("postgres://n0/db?sslmode=require", "asks for TLS"),
+            ("redis://n0:port", "no valid host and port"),
+            ("redis://n0:70000", "no valid host and port"),
+            ("redis://n0/jobs", "write its number"),
+            ("redis://{nod}", "nothing replaces"),
+            ("http://n0/?a=1", "put it into each request"),
+        ] {
+            assert_error(
+                "unique-ids",
+                &format!("url = '{url}'\nrequests.generate = 'GET /'"),
+                8,
+                words,
+            );
+        }
+    }
+
+    #[test]
+    fn a_request_that_cannot_work_has_its_place_and_a_remedy() {
+        for (scheme, add, words) in [
+            ("redis", "'SADD set {elemnt}'", "lacks {element}"),
+            ("redis", "\"SADD 'set {element}\"", "quotation mark"),
+            ("redis", "'SADD set {element}; WAIT 1 0'", "one command"),
+            (
+                "redis",
+                "{ send = 'SADD set {element}', body = '' }",
+                "only a request of HTTP",
+            ),
+            (
+                "redis",
+                "{ send = 'SADD set {element}', refused = ['*'] }",
+                "any answer",
+            ),
+            (
+                "redis",
+                "{ send = 'SADD set {element}', refused = 'ERR' }",
+                "must be a list",
+            ),
+            (
+                "redis",
+                "{ send = 'SADD set {element}', missing = [0] }",
+                "no use for `missing`",
+            ),
+            ("http", "'/set/{element}'", "a method and a path"),
+            ("http", "{ send = 'PUT /{element}', refused = [503] }", "always unknown"),
+            ("http", "{ send = 'PUT /{element}', refused = ['false'] }", "its status"),
+            ("http", "{ send = 'PUT /{element}', pointer = 'a.b' }", "with a slash"),
+            (
+                "http",
+                "{ send = 'PUT /{element}', headers = { 'a b' = 1 } }",
+                "invalid",
+            ),
+        ] {
+            let text = format!("url = '{scheme}://n0'\nrequests.add = {add}\nrequests.read = 'GET /'");
+            assert_error("g-set", &text, 9, words);
+        }
+    }
+
+    #[test]
+    fn the_requests_must_be_those_of_the_workload() {
+        let of_keys = "requests.read = 'GET {key}'\nrequests.write = 'SET {key} {value}'";
+        let with_cas = format!("requests.cas = 'CAS {{key}} {{from}} {{to}}'\n{of_keys}");
+        for (workload, requests, line, words) in [
+            ("g-set", "requests.read = 'GET a'", 8, "needs `requests.add`"),
+            ("g-set", "requests.raed = 'GET a'", 9, "did you mean `read`?"),
+            ("g-set", of_keys, 10, "its operations are add, read"),
+            ("g-set", "", 8, "`url` needs `requests`"),
+            ("g-set", "command = 'true'", 9, "remove one of them"),
+            ("lin-kv", &with_cas, 9, "needs `mismatch`"),
+            ("kafka", of_keys, 8, "client program"),
+        ] {
+            assert_error(workload, &format!("url = 'redis://n0'\n{requests}"), line, words);
+        }
+    }
+
+    #[test]
+    fn an_effect_needs_a_name_of_its_own_and_one_observer() {
+        for (keys, line, words) in [
+            ("url = 'redis://n0'", 11, "`url` needs `request`"),
+            ("request = 'GET a'", 11, "needs a `url`"),
+            ("ok = 'many'\ncommand = 'true'", 11, "cannot be \"many\""),
+            (
+                "command = 'true'\n[[effect]]\nname = 'a'\ncommand = 'true'",
+                13,
+                "two effects",
+            ),
+        ] {
+            let text = format!("command = 'true'\n[[effect]]\nname = 'a'\n{keys}");
+            assert_error("effects", &text, line, words);
+        }
+    }
+
+    #[test]
+    fn the_manual_has_each_key_of_the_client_and_of_a_request() {
+        const MANUAL: &str = include_str!("../../../../docs/reference/clients.md");
+        fn assert_documented(key: &Key) {
+            let mut first_cells = MANUAL
+                .lines()
+                .filter_map(|line| line.split(" | ").next()?.strip_prefix("| "));
+            let is_documented = first_cells.any(|cell| cell.contains(&format!("`{}`", key.name)));
+            assert!(is_documented || OF_COMMAND.contains(&key.name), "{}", key.name);
+            if let Form::Entries(each) = key.form
+                && let Form::TextOr(keys) = each.form
+            {
+                keys.iter().for_each(assert_documented);
+            }
+        }
+        let Some(Form::Section(keys)) = TOP.iter().find(|key| key.name == "client").map(|key| key.form) else {
+            panic!("[client] is a section");
+        };
+        keys.iter().for_each(assert_documented);
+    }
+}

@@ -319,6 +319,8 @@ fn the_manual_has_exactly_the_declared_keys() {
     let mut plain = BTreeSet::new();
     for Key { name, form, .. } in TOP {
         match form {
+            // These have pages of their own, and `client` tests them.
+            _ if matches!(*name, "client" | "effect") => {}
             Form::Section(keys) => assert_documented(&format!("`[{name}]`"), keys),
             Form::Sections(keys) => assert_documented(&format!("`[[{name}]]`"), keys),
             Form::OfScenario(_) => assert!(find_chapter(top).contains(&format!("`[{name}]`")), "{name}"),

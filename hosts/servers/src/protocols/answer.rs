@@ -175,16 +175,14 @@ fn read_content(content: &Content, request: &Request, operation: &Operation) -> 
     match (operation.yields, content) {
         (_, Content::Absent(why)) => Err(why),
         (Yield::Comparison, Content::Unchanged | Content::Changed { is_skipped: true }) => Err(NO_MATCH),
-        (Yield::Comparison, Content::Value(value)) if is_denial(value) || find_integer(value) == Some(0) => {
-            Err(NO_MATCH)
-        }
+        (Yield::Comparison, Content::Value(value)) if is_denial(find_single(value)) => Err(NO_MATCH),
         // An element or an identifier that is there already was put there by an earlier attempt.
         (Yield::Nothing, Content::Changed { is_skipped: true }) if matches!(operation.values, ["element" | "id"]) => {
             done
         }
         (Yield::Nothing, Content::Unchanged | Content::Changed { is_skipped: true }) => Err(NO_CHANGE),
         // `nil` is no sign of failure: `SET … GET` answers so for a new key, and so does a script without a result.
-        (Yield::Nothing, Content::Value(value)) if *find_single(value) == false => Err(NO_CHANGE),
+        (Yield::Nothing, Content::Value(value)) if is_false(find_single(value)) => Err(NO_CHANGE),
         (Yield::Nothing | Yield::Comparison, _) => done,
         (_, Content::Value(value)) => take_result(value, request, operation),
         (Yield::Elements(_) | Yield::Identifiers, Content::Empty) => take_result(&Value::Null, request, operation),
@@ -196,8 +194,11 @@ fn read_content(content: &Content, request: &Request, operation: &Operation) -> 
 
 /// Returns whether a value is how some protocol spells "no".
 fn is_denial(value: &Value) -> bool {
-    let single = find_single(value);
-    single.is_null() || *single == false || *single == "f"
+    value.is_null() || is_false(value) || *value == 0 || *value == "0"
+}
+
+fn is_false(value: &Value) -> bool {
+    *value == false || *value == "f"
 }
 
 /// Returns the only item of a list, and `null` for an empty one.
@@ -207,11 +208,6 @@ fn find_single(value: &Value) -> &Value {
         Some([item]) => item,
         _ => value,
     }
-}
-
-fn find_integer(value: &Value) -> Option<i64> {
-    let single = find_single(value);
-    single.as_i64().or_else(|| single.as_str()?.parse().ok())
 }
 
 /// Returns the reply with what the operation yields. `null` stands for a missing key.

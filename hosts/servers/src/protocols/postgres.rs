@@ -1,4 +1,4 @@
-//! SQL for PostgreSQL, as a *simple query*: one or more statements, which are one transaction unless they say otherwise.
+//! SQL for PostgreSQL, as a *simple query*. Its statements are one transaction, unless they say otherwise.
 //!
 //! Only `ReadyForQuery` ends an answer. Rows and tags come before the commit, which can still fail.
 
@@ -47,6 +47,8 @@ struct Results {
     rows: Option<Vec<Value>>,
     /// The tag and the rows of the last statement that reads or changes data.
     last: Option<(String, Option<Vec<Value>>)>,
+    /// Whether any statement has inserted, updated or deleted a row.
+    has_changed: bool,
     has_committed: bool,
     has_rolled_back: bool,
     error: Option<ServerError>,
@@ -191,6 +193,7 @@ impl Results {
             Message::CommandComplete(body) => {
                 let tag = body.tag()?;
                 self.has_committed |= matches!(tag, "COMMIT" | "COMMIT PREPARED" | "PREPARE TRANSACTION");
+                self.has_changed |= is_change(tag) && !tag.ends_with(" 0");
                 self.has_rolled_back |= tag == "ROLLBACK";
                 // Only the tags of statements on data end with a count, unlike `BEGIN`, `SET` and `COMMIT`.
                 if self.rows.is_some() || tag.ends_with(|it: char| it.is_ascii_digit()) || self.last.is_none() {
@@ -241,11 +244,11 @@ impl Results {
             Some([value]) => Some(spell(value)),
             _ => None,
         };
-        let has_no_rows = tag.ends_with(" 0");
+        let is_futile = is_change(&tag) && !self.has_changed;
         let content = match rows {
             _ if !is_idle || self.has_rolled_back => Content::Absent("its transaction is not committed: add COMMIT"),
-            _ if has_no_rows && tag.starts_with("INSERT") => Content::Changed { is_skipped: true },
-            _ if has_no_rows && !tag.starts_with("SELECT") => Content::Unchanged,
+            _ if is_futile && tag.starts_with("INSERT") => Content::Changed { is_skipped: true },
+            _ if is_futile => Content::Unchanged,
             Some(rows) => Content::Value(rows.into()),
             None => Content::Changed { is_skipped: false },
         };
@@ -254,6 +257,10 @@ impl Results {
             ..Answer::new(tag, Meaning::Done(content))
         }
     }
+}
+
+fn is_change(tag: &str) -> bool {
+    matches!(tag.split(' ').next(), Some("INSERT" | "UPDATE" | "DELETE" | "MERGE"))
 }
 
 /// Returns the only column of a row, or else the list of all.

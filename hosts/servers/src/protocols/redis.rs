@@ -27,7 +27,7 @@ const OF_MISTAKES: [&str; 5] = ["CROSSSLOT", "ERR", "NOPERM", "NOSCRIPT", "WRONG
 /// The decoder is recursive, and no result is more than one list.
 const LISTS_MAX: usize = 64;
 
-const LOG_IN: &str = "check the user, the password and the database in the `url`, as in redis://:PASSWORD@{node}/0";
+const LOG_IN: &str = "check the user, the password and the database in the `url`";
 
 pub(super) struct Redis {
     /// The commands of the login, and then the user's. The first is the one that is sent or awaited.
@@ -96,6 +96,10 @@ impl Exchange for Redis {
         match (frame, self.commands.is_empty()) {
             (OwnedFrame::Error(error), true) => read_error(error, &command[0]).into(),
             (OwnedFrame::Error(error), false) => Answer::new(error, Meaning::Unsent).advise(LOG_IN).into(),
+            // `SET … NX` and `SET … XX` answer so if their condition fails.
+            (OwnedFrame::Null, true) if is_plain_set(&command) => {
+                Answer::new(show(&Value::Null), Meaning::Done(Content::Unchanged)).into()
+            }
             (frame, true) => {
                 let value = to_value(&frame);
                 Answer::new(show(&value), Meaning::Done(Content::Value(value))).into()
@@ -103,6 +107,10 @@ impl Exchange for Redis {
             (_, false) => Step::Send(encode_command(&self.commands[0])),
         }
     }
+}
+
+fn is_plain_set(command: &[String]) -> bool {
+    command[0].eq_ignore_ascii_case("SET") && !command.iter().any(|word| word.eq_ignore_ascii_case("GET"))
 }
 
 fn encode_command(words: &[String]) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! `squall new server`: writes the folder `template/server`, which has a system file and the programs that it names,
+//! `squall new server`: writes the folder `template/server`, which has a system file and the server that it names,
 //! or a system file that is converted from a Compose project.
 
 use super::system::{is_kebab_case, write_folder};
@@ -24,10 +24,9 @@ const COMPOSE_BYTES_MAX: usize = 4 << 20;
 /// The file from which editors complete and explain the keys.
 const SCHEMA: &str = "squall-system.schema.json";
 
-const FILES: [(&str, &str); 3] = [
+const FILES: [(&str, &str); 2] = [
     ("system.toml", include_str!("../../template/server/system.toml")),
     ("server.py", include_str!("../../template/server/server.py")),
-    ("client.py", include_str!("../../template/server/client.py")),
 ];
 
 /// Arguments of `squall new server`.
