@@ -1,6 +1,6 @@
 //! Chooses one value from each list of a scenario, by writing the scenario and reading it with those values.
 
-use crate::spec::fault::FaultKind;
+use crate::spec::fault::{FaultKind, Rolled};
 use crate::spec::scenario::{Alternatives, Scenario};
 use crate::spec::setting::{Setting, SettingKind, SettingValue};
 use crate::syntax::choices::NamedChoices;
@@ -13,6 +13,13 @@ use std::borrow::Cow;
 /// The most combinations that are searched for warnings.
 const LISTED_MAX: usize = 256;
 
+fn stops_process(kind: &FaultKind) -> bool {
+    match kind {
+        FaultKind::RollingRestart { rolled, .. } => *rolled != Rolled::Nodes,
+        _ => matches!(kind, FaultKind::Stop { .. }),
+    }
+}
+
 impl Scenario {
     /// Returns the scenario for `seed`, with one value drawn from each list. Does not expand a swarm.
     ///
@@ -20,8 +27,7 @@ impl Scenario {
     /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
     pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
         // Real servers get few seeds, and the shapes of `kills` and `deploys` each take a value from several lists.
-        let has_stop = || self.faults.iter().any(|it| matches!(it.kind, FaultKind::Stop { .. }));
-        let takes_turns = self.expect.is_generic && has_stop();
+        let takes_turns = self.expect.is_generic && self.faults.iter().any(|it| stops_process(&it.kind));
         let draw = |list: &Alternatives| {
             if takes_turns && (list.path == "time.chaos" || list.path.starts_with("fault.")) {
                 return (seed % list.options.len() as u64) as usize;

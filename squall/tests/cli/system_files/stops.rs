@@ -66,7 +66,7 @@ fn a_process_shuts_down_and_is_started_again_after_the_outage() {
 fn what_is_left_after_the_grace_period_is_killed() {
     let lab = Lab::new(&format!("{}{TEST}", with_handler("echo never")));
     let called = run(&lab, &stop(""));
-    called.assert_ends(0, &["PASS", "app did not end after SIGTERM, and was killed"]);
+    called.assert_ends(0, &["PASS", "app did not end after its stop signal, and was killed"]);
     assert_eq!(list_lines(&called), ["n0 1 app: never", "n0 13 app: up"]);
 }
 
@@ -445,7 +445,7 @@ fn a_wrong_stop_is_refused_with_its_place() {
     refused("target = 'stor'", &["faults.toml:8", "did you mean `store`"]);
     refused("target = 'child of stor'", &["faults.toml:8", "did you mean `store`"]);
     refused("target = 'store on n1'", &["faults.toml:8", "where store does not run"]);
-    refused("signal = 'HUP'", &["faults.toml:8", "TERM", "KILL"]);
+    refused("signal = 'NAP'", &["faults.toml:8", "TERM", "KILL"]);
     lab.call("run faults.toml --seed 0")
         .assert_ends(3, &["faults.toml:5", "needs the processes of a system file"]);
 }
