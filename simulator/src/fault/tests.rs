@@ -198,7 +198,7 @@ fn a_stop_has_a_kind_and_fields_of_its_own_in_json() {
         of_all,
         FaultAction::Stop(Stop::of_all(Target::Node(NodeId(0)), StopSignal::Term, None))
     );
-    for wrong in [r#""skip":1"#, r#""signal":"HUP""#, r#""target":"n1""#] {
+    for wrong in [r#""skip":1"#, r#""signal":"NAP""#, r#""target":"n1""#] {
         let json = format!(r#"{{"kind":"stop","target":"n0",{wrong}}}"#);
         assert!(serde_json::from_str::<FaultAction>(&json).is_err(), "{json}");
     }

@@ -21,6 +21,7 @@ fn try_load(catalogue: &Catalogue, name: &str, set: &[(&str, &str)]) -> Result<S
     let mut known = *KNOWN;
     known.situations = [known.situations, &["failover"]].concat().leak();
     known.processes = Some(&[scenario::HostedProcess {
+        drains: false,
         name: "store",
         nodes: &[NodeId(0), NodeId(1), NodeId(2), NodeId(3), NodeId(4)],
         is_dependency: false,

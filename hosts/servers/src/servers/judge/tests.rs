@@ -2,9 +2,9 @@
 
 use super::super::READY_WITHIN;
 use super::super::state::{Step, StruckError};
-use super::super::stops::GRACE_PERIOD;
 use super::*;
 use crate::endings::RecentCrash;
+use crate::file::GRACE_PERIOD;
 use simulator::internal::supervisor::Shutdown;
 use squall_hosting::GRACE;
 use squall_hosting::endings::FatalSignal;
