@@ -5,6 +5,7 @@
 //!
 //! | module | what it owns |
 //! |---|---|
+//! | `protocols` | what a built-in client says to a server, and what the answers mean |
 //! | `file` | what a system file says, and its mistakes |
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
@@ -15,11 +16,13 @@
 //! | `basis`, `endings`, `contacts` | what a pass rests on, the failures of programs, and who calls whom |
 //! | `order`, `dependencies` | what those with `after` wait for, and the dependencies that have not come back |
 //! | `loops`, `races` | starting a run again for an endless loop, and what holds have covered |
+//! | `doubts` | the requests of the system file that have never worked |
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
 //! | `calls` | the calls that programs make, and the faults that strike them |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `drains` | the requests that servers have read and not answered |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
+//! | `builtin`, `observer` | a built-in client, and the command that observes an effect |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
 //! | `boot` | bringing a cluster up before a run's first event, and copies of booted clusters |
@@ -41,12 +44,14 @@ cfg_select! {
         mod basis;
         mod binding;
         mod boot;
+        mod builtin;
         mod calls;
         mod client_machine;
         mod compose;
         mod contacts;
         mod dependencies;
         mod disk;
+        mod doubts;
         mod drains;
         mod driven;
         mod dump;
@@ -58,8 +63,10 @@ cfg_select! {
         mod loose_json;
         mod loops;
         mod machine;
+        mod observer;
         mod order;
         mod packets;
+        mod protocols;
         mod races;
         mod real_view;
         mod record;

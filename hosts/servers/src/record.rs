@@ -4,6 +4,7 @@ use crate::assertions::{Assertion, Outcome};
 use crate::basis::Coverage;
 use crate::contacts::Contacts;
 use crate::dependencies::Dependencies;
+use crate::doubts::Doubts;
 use crate::endings::{TEST, place_on};
 use crate::functions::Watches;
 use crate::order::Order;
@@ -70,6 +71,7 @@ pub(crate) struct Record {
     pub late_result: Option<(u64, u64)>,
     /// What last went wrong in a driven client.
     pub client_error: String,
+    pub doubts: Doubts,
     /// Whether a test has ended after the setup, or an assertion was evaluated.
     pub has_checked: bool,
     /// For each test, how often it was started and how often it passed. A start that a known failure has spoilt does

@@ -11,7 +11,7 @@ use crate::{binding, dump, fixtures, scenarios, secrets, settings};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
-use squall_hosting::workload::{self, Durability, Workload};
+use squall_hosting::workload::{Durability, Workload};
 use squall_run::binding::list_given_overrides;
 use squall_run::prelude::*;
 use squall_run::run::registry;
@@ -107,7 +107,8 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.has_logs = true;
     traits.processes = Some(list_processes(file).leak());
     let tests = file.tests.iter().map(|test| test.name.as_str());
-    traits.drivers = Vec::from_iter(tests.chain(file.client.as_ref().map(|_| "client"))).leak();
+    let observer = file.observers.first().map(|_| "observer");
+    traits.drivers = Vec::from_iter(tests.chain(file.client.as_ref().map(|_| "client")).chain(observer)).leak();
     traits.has_work_of_fixed_length = file.has_work_of_fixed_length();
     traits.can_be_dumped = true;
     traits
@@ -185,7 +186,7 @@ the usual causes:
     fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         let file = &self.variants.given.file;
         file.client.as_ref()?;
-        let workload = Workload::new(workload::Settings::read(scenario).ok()?, scenario);
+        let workload = Workload::new(binding::read_workload(file, scenario).ok()?, scenario);
         Some(Arc::new(if file.processes.len() > 1 {
             workload.for_several_processes()
         } else {
@@ -194,10 +195,10 @@ the usual causes:
     }
 
     fn recovery_time(&self, scenario: &Scenario) -> Duration {
-        let wait = workload::Settings::read(scenario).map_or(Duration::ZERO, |settings| settings.wait());
+        let file = &self.variants.given.file;
+        let wait = binding::read_workload(file, scenario).map_or(Duration::ZERO, |settings| settings.wait());
         let of_clients = CATCH_UP.max(network::catch_up(scenario)) + wait;
         // The tests, the health checks and a loop of restarts have deadlines of their own.
-        let file = &self.variants.given.file;
         let has_own_wait = |it: &file::Process| it.is_supervised || it.lifecycle.health.is_some();
         if settings::has_first_boot_faults(scenario) {
             // The last fault may have sent the servers back to their very start.

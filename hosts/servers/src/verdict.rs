@@ -91,6 +91,12 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     {
         *failure = known;
     }
+    if failure.signature.ends_with("/unobserved")
+        && let Some(mistake) = setup.record().doubts.find_mistake("effect")
+    {
+        *failure = mistake;
+        return true;
+    }
     // Each node that is up asks.
     if std::mem::replace(&mut setup.record().has_hints, true) {
         return failure.is_failed_boot();
@@ -151,6 +157,9 @@ fn find_cause_of_stall(setup: &Setup, stall: &Failure) -> Option<Failure> {
     // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
     if setup.file.client.is_none() || !record.was_ready {
         return None;
+    }
+    if let Some(mistake) = record.doubts.find_mistake("client") {
+        return Some(mistake);
     }
     // A result that a fault has held up says nothing, so the servers must have been slow to the end.
     let midway = u64::midpoint(scenario.time.chaos_ns, stall.time.unwrap_or(0));

@@ -3,10 +3,11 @@
 //! `directory` has where a command starts, `after` the order of a boot, and `situations` what faults can wait for.
 //! `layout` has the fixed paths at which programs see real folders, and `image` what a command takes from an image.
 //! `escape` keeps a name in braces as text. `process` reads a `[[process]]`, with its nodes and host names from
-//! `placement`, and how it is checked and stopped from `lifecycle`.
+//! `placement`, and how it is checked and stopped from `lifecycle`. `client` reads requests and effects.
 
 mod after;
 mod braces;
+mod client;
 mod command;
 mod directory;
 mod escape;
@@ -26,6 +27,7 @@ pub(crate) mod tests;
 
 pub(crate) use after::Step;
 pub(crate) use braces::keep_as_text;
+pub(crate) use client::{Client, Observer, ObserverCommand};
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
 pub(crate) use lifecycle::{GRACE_PERIOD, Lifecycle};
@@ -34,9 +36,11 @@ pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
 
+use crate::protocols::Request;
 use simulator::NodeId;
 use squall_base::plain;
 use squall_hosting::workload::Durability;
+use squall_hosting::workload::effects::Effect;
 use squall_linux::Mounts;
 use squall_run::situations::Sometimes;
 use squall_scenario::scenario::{Place, ScenarioError};
@@ -67,7 +71,10 @@ pub(crate) struct File {
     /// Its values for the keys of a scenario, by their dotted paths. Those of `--set` are among them.
     pub defaults: Vec<(String, toml::Value)>,
     pub processes: Vec<Process>,
-    pub client: Option<Command>,
+    pub client: Option<Client>,
+    pub effects: Vec<Effect>,
+    /// One for each of the effects.
+    pub observers: Vec<Observer>,
     pub tests: Vec<Test>,
     strays: Vec<braces::Stray>,
 }
@@ -163,7 +170,24 @@ impl File {
     }
 
     pub(crate) fn list_commands_of_clients(&self) -> impl Iterator<Item = &Command> {
-        self.client.iter().chain(self.tests.iter().map(|test| &test.command))
+        let of_client = self.client.iter().filter_map(Client::find_command);
+        let of_observers = self.observers.iter().filter_map(Observer::find_command);
+        of_client
+            .chain(of_observers)
+            .chain(self.tests.iter().map(|test| &test.command))
+    }
+
+    /// Returns the requests of its built-in client and of its observers.
+    pub(crate) fn list_requests(&self) -> impl Iterator<Item = &Request> {
+        let of_client = self.client.iter().flat_map(Client::list_requests).map(|(_, it)| it);
+        of_client.chain(self.observers.iter().filter_map(Observer::find_request))
+    }
+
+    /// Refuses a built-in client that cannot carry out a workload.
+    pub(crate) fn check_requests(&self, workload: &str, has_cas: bool) -> Result<(), String> {
+        let Some(client) = &self.client else { return Ok(()) };
+        let checked = client.check_workload(workload, has_cas, self.find_choices());
+        checked.map_err(|mistake| self.locate(&mistake.path, mistake.what, &mistake.remedy))
     }
 
     /// Returns how many machines of clients a boot has. Whatever number a run draws, it can then share that boot.
@@ -187,7 +211,12 @@ impl File {
             (None, Some(_)) => (
                 "system.workload",
                 "no client carries this workload out",
-                "add a [client] with a `command`, or remove the workload",
+                "add a [client] with a `url` or a `command`, or remove the workload",
+            ),
+            (None, None) if !self.effects.is_empty() => (
+                "effect.0",
+                "nothing asks for this effect",
+                "add a [client], and workload = \"effects\" under [system]",
             ),
             _ => return Ok(()),
         };

@@ -6,7 +6,7 @@ use super::keys::{Form, RESERVED, SCHEMA, TOP};
 use super::layout::Layout;
 use super::placement::Placement;
 use super::section::{Mistake, Result, Section, shown};
-use super::{File, Phase, Test, after, process};
+use super::{Client, File, Observer, ObserverCommand, Phase, Test, after, client, process};
 use simulator::NodeId;
 use squall_scenario::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use std::collections::BTreeMap;
@@ -92,6 +92,8 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         defaults: read_defaults(top, nodes)?,
         processes: Vec::new(),
         client: None,
+        effects: Vec::new(),
+        observers: Vec::new(),
         tests: Vec::new(),
         strays: Vec::new(),
     };
@@ -108,14 +110,10 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
     }
     if let Some(section) = top.find_section("client") {
-        file.client = Some(read_command(
-            &section,
-            "command",
-            &file,
-            &mut layout,
-            std::iter::empty(),
-        )?);
-        note_strays(&section, &mut file);
+        read_client(&section, &mut file, &mut layout)?;
+    }
+    for section in top.list_sections("effect") {
+        read_effect(&section, &mut file, &mut layout)?;
     }
     for section in top.list_sections("test") {
         let test = read_test(&section, &file, &mut layout)?;
@@ -234,6 +232,40 @@ pub(super) fn read_command<'a>(
 fn note_strays(section: &Section<'_>, file: &mut File) {
     let strays = find_strays(section, file.find_choices());
     file.strays.extend(strays);
+}
+
+fn read_client(section: &Section<'_>, file: &mut File, layout: &mut Layout) -> Result<()> {
+    if !client::is_builtin(section, "requests")? {
+        let command = read_command(section, "command", file, layout, std::iter::empty())?;
+        file.client = Some(Client::Program(Box::new(command)));
+        note_strays(section, file);
+        return Ok(());
+    }
+    let client = client::read_requests(section, file.find_choices())?;
+    let is_of_keys = file.find_default("system.workload") == Some(&"lin-kv".into());
+    if is_of_keys && client.find_request("cas").is_none() && file.find_default("system.cas").is_none() {
+        file.defaults.push(("system.cas".to_owned(), false.into()));
+    }
+    file.client = Some(client);
+    Ok(())
+}
+
+fn read_effect(section: &Section<'_>, file: &mut File, layout: &mut Layout) -> Result<()> {
+    file.effects.push(client::read_effect(section, &file.effects)?);
+    let observer = if client::is_builtin(section, "request")? {
+        client::read_observer(section, file.find_choices())?
+    } else {
+        let command = read_command(section, "command", file, layout, file.list_commands_of_clients())?;
+        note_strays(section, file);
+        let key = section.path_of(if section.table.contains_key("command") {
+            "command"
+        } else {
+            "image"
+        });
+        Observer::Command(Box::new(ObserverCommand { key, command }))
+    };
+    file.observers.push(observer);
+    Ok(())
 }
 
 fn read_test(section: &Section<'_>, file: &File, layout: &mut Layout) -> Result<Test> {

@@ -68,6 +68,7 @@ fn describe_key(key: &Key, of_scenario: &Value) -> Value {
             json!({ "type": "array", "minItems": 1, "items": { "type": "string", "pattern": "^n(0|[1-9][0-9]*)$" } })
         }
         Form::Names => json!({ "type": "array", "items": { "type": "string" } }),
+        Form::Answers => json!({ "type": "array", "items": { "type": ["string", "integer"] } }),
         Form::Entries(each) => json!({ "type": "object", "additionalProperties": describe_key(each, of_scenario) }),
         Form::Section(keys) => describe_table(keys, of_scenario),
         Form::Sections(keys) => {

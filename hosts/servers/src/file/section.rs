@@ -293,6 +293,11 @@ impl Section<'_> {
             (Form::Names, _, Value::Array(names)) if names.iter().all(Value::is_str) => return Ok(()),
             (Form::Names, ..) => "a list of names".to_owned(),
 
+            (Form::Answers, _, Value::Array(all)) if all.iter().all(|it| it.is_str() || it.is_integer()) => {
+                return Ok(());
+            }
+            (Form::Answers, ..) => "a list of texts or numbers".to_owned(),
+
             (Form::Entries(_) | Form::Section(_) | Form::OfScenario(_), ..) => match self.find_section(name) {
                 Some(section) => return section.check(),
                 None => "a table".to_owned(),

@@ -45,6 +45,8 @@ const NO_DELAYS: Delays = Delays { ppm: 0, longest: 0 };
 pub(crate) enum Notice {
     /// The client has written a line that may be a reply.
     Reply(String),
+    /// An observer has written a line.
+    Captured(String),
     /// A process of it has crashed. That comes before the end which follows from it.
     Crashed(JobId, Box<Crash>),
     Ended(JobId, Box<JobEnd>),
@@ -233,6 +235,11 @@ impl Machine {
         if let Err(failure) = self.kernel.start_job(id, command, launcher) {
             self.setup.record().halt(*failure);
         }
+    }
+
+    /// Turns the standard output of a job that has just been started into notices.
+    pub(crate) fn capture_output(&mut self, id: JobId) {
+        self.jobs.get_mut(&id).expect("the job runs").is_captured = true;
     }
 
     pub(crate) fn is_running(&self, id: JobId) -> bool {

@@ -47,6 +47,8 @@ pub(super) struct Job {
     name: &'static str,
     process: Option<&'static Process>,
     writes_replies: bool,
+    /// Whether its owner gets the lines of its standard output, which are then no log.
+    pub is_captured: bool,
     pub is_ready: bool,
     /// Whether its health check has yet to pass. Until then, `is_ready` only says that the check is worth a try.
     pub awaits_health: bool,
@@ -71,6 +73,7 @@ impl Job {
             name,
             process,
             writes_replies,
+            is_captured: false,
             is_ready,
             awaits_health: false,
             is_stopping: false,
@@ -107,6 +110,8 @@ impl EventOwner<'_> {
             for object in assertions::split(line) {
                 self.take_sdk_line(id, object);
             }
+        } else if channel == Channel::Output && self.job(id).is_captured {
+            self.notices.push(Notice::Captured(line.to_owned()));
         } else if channel == Channel::Output && self.job(id).writes_replies && line.trim_start().starts_with('{') {
             self.notices.push(Notice::Reply(line.to_owned()));
         } else if !line.is_empty() {

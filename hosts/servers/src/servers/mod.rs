@@ -268,7 +268,7 @@ impl Servers {
                     slot.life.stop_due = None;
                     slot.take_exit(&ended, &self.machine, moment);
                 }
-                Notice::Reply(_) => unreachable!("only a driven client replies"),
+                Notice::Reply(_) | Notice::Captured(_) => unreachable!("only a driven client replies"),
             }
         }
         self.kill_struck_processes(context);

@@ -7,7 +7,7 @@ mod client;
 mod command;
 mod process;
 
-use client::CLIENT;
+use client::{CLIENT, EFFECT};
 use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
 use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
@@ -68,6 +68,8 @@ pub(super) enum Form {
     Nodes,
     /// A list of names, as of processes or of hosts.
     Names,
+    /// A list of a server's answers, each a text or a number.
+    Answers,
     /// A table whose keys the user names. Each is like this key.
     Entries(&'static Key),
     /// A `[section]` with these keys.
@@ -108,7 +110,13 @@ pub(super) const TOP: &[Key] = &[
         "client",
         Form::Section(CLIENT),
         r#"{ command = "python3 {here}/client.py" }"#,
-        "the program that carries out each request of `system.workload`",
+        "the built-in client or the program that carries out each request of `system.workload`",
+    ),
+    optional(
+        "effect",
+        Form::Sections(EFFECT),
+        r#"[{ name = "shipped", url = "redis://queue", request = "LRANGE shipped 0 -1" }]"#,
+        "what must follow from a request of the workload `effects`, and how to observe it",
     ),
     optional(
         "test",
