@@ -2,6 +2,8 @@
 
 #[cfg(feature = "workloads")]
 mod current_reads;
+#[cfg(feature = "workloads")]
+mod effects;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 mod endings;
 mod panics;

@@ -1,9 +1,11 @@
-//! Reads HTTP/1 as `POST /orders item=7` and `201 Created`. Headers are left out, since they are mostly the same.
+//! Reads HTTP/1 as `POST /orders item=7` and `201 Created`. The headers are kept apart from that text.
 
-use super::{read_lines, show_value};
+use super::{GAP, SHOWN_BYTES_MAX, read_lines, shorten, show_value};
+use crate::secrets::show_header;
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
 const HEADERS_MAX: usize = 100;
+const HEADER_BYTES_MAX: usize = 200;
 /// So many bytes after a size are taken for the beginning of a chunk, although its end is not in the packet.
 const PARTIAL_BYTES_MIN: usize = 1_000;
 
@@ -25,6 +27,31 @@ pub(super) fn read(bytes: &[u8]) -> Option<Vec<String>> {
     };
     let message = format!("{} {}", show_value(first_line.as_bytes()), show_value(&body));
     Some(vec![message.trim_end().to_owned()])
+}
+
+/// Returns the headers of a request or a response without their credentials, as far as the packet has whole ones.
+pub(super) fn read_headers(bytes: &[u8]) -> Vec<String> {
+    let mut headers = [EMPTY_HEADER; HEADERS_MAX];
+    let is_http = if bytes.starts_with(b"HTTP/1.") {
+        Response::new(&mut headers).parse(bytes).is_ok()
+    } else {
+        Request::new(&mut headers).parse(bytes).is_ok()
+    };
+    let mut shown = Vec::new();
+    let mut length = 0;
+    for header in headers.iter().take_while(|header| is_http && !header.name.is_empty()) {
+        if length > SHOWN_BYTES_MAX {
+            shown.push(GAP.to_owned());
+            break;
+        }
+        let line = shorten(
+            &show_header(header.name, &String::from_utf8_lossy(header.value)),
+            HEADER_BYTES_MAX,
+        );
+        length += line.len();
+        shown.push(line);
+    }
+    shown
 }
 
 /// Returns the chunks of a packet that goes on with a chunked body, such as the events of a watch, without their sizes.

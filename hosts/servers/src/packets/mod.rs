@@ -30,15 +30,19 @@ const GAP: &str = "…";
 /// As the simulated network calls any packet with bytes.
 const DATA: &str = "data";
 
-/// Shows the text of a packet's messages, or else only its length.
+/// Shows the text of a packet's messages with any headers of HTTP, or else only its length.
 #[expect(clippy::unnecessary_wraps, reason = "the network asks for a function of this type")]
 pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
     let text = read(bytes);
-    let fields = if text.is_empty() {
+    let mut fields = if text.is_empty() {
         json!({ "bytes": bytes.len() })
     } else {
         json!({ "text": text })
     };
+    let headers = http::read_headers(&bytes[..bytes.len().min(READ_BYTES_MAX)]);
+    if !headers.is_empty() {
+        fields["headers"] = headers.into();
+    }
     Some(Description::new(DATA, fields))
 }
 

@@ -1,3 +1,4 @@
+use super::http::read_headers;
 use super::{STANDARD, read, secrets};
 use base64::Engine as _;
 
@@ -33,6 +34,30 @@ fn http_has_its_first_line_and_its_body() {
     let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\njo\r\n3\r\nb-1\r\n0\r\n\r\n";
     assert_eq!(read(chunked), "200 OK job-1");
     assert_eq!(read(b"HTTP/1.1 200 OK\r\n\r\n\x1f\x8b\x08\x00"), "200 OK …");
+}
+
+#[test]
+fn headers_are_kept_without_their_credentials() {
+    let secret = [
+        "Authorization: Basic eDp5",
+        "Cookie: id=7",
+        "PRIVATE-TOKEN: abc",
+        "Ocp-Apim-Subscription-Key: 12345",
+        "Stripe-Signature: t=1,v1=ab",
+        "X-User: eyJhbGciOi.e30.x",
+    ];
+    let plain = ["Idempotency-Key: key-7", "X-Fencing-Token: 33", "Accept: */*"];
+    let lines = [&secret[..], &plain].concat().join("\r\n");
+    let request = format!("POST /a HTTP/1.1\r\n{lines}\r\nReferer: http://h/?token=s3cr3t\r\n\r\nBody: no");
+    let masked = secret.map(|line| format!("{}: <credential>", line.split_once(':').unwrap().0));
+    let last = ["Referer: http://h/?token=<credential>".to_owned()];
+    let expected = [&masked[..], &plain.map(str::to_owned), &last].concat();
+    assert_eq!(read_headers(request.as_bytes()), expected);
+    assert_eq!(
+        read_headers(b"HTTP/1.1 200 OK\r\nETag: 1\r\nSet-Cookie: cut"),
+        ["ETag: 1"]
+    );
+    assert!(read_headers(b"PUT job\r\nName: value\r\n\r\n").is_empty());
 }
 
 #[test]

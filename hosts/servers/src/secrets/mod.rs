@@ -1,21 +1,24 @@
 //! Keeps secrets out of traces, failures and signatures, if a process prints them or sends them.
 //!
-//! Only what is shown is masked, so runs and digests stay as they are. A secret is recognised in three ways:
+//! Only what is shown is masked, so runs and digests stay as they are. A secret is recognised in these ways:
 //!
 //! | module | recognises |
 //! |---|---|
 //! | `declared` | a value that the system file has in `command`, `env` or `files` |
 //! | `sent` | a value with which a program of this run has logged in |
 //! | `credentials` | whatever stands in the place of a credential, as after `AUTH` or `password=` |
+//! | `headers` | the value of a header of HTTP whose name suggests a credential |
 
 mod credentials;
 mod declared;
+mod headers;
 mod known;
 mod sent;
 #[cfg(test)]
 mod tests;
 
 use credentials::Origin;
+pub(crate) use headers::show_header;
 use known::KnownSecrets;
 use regex_lite::Regex;
 pub(crate) use sent::SentCredentials;

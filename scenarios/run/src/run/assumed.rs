@@ -40,7 +40,9 @@ impl<S: Runnable> Run<'_, S> {
         if let Some(note) = self.scenario.named_choices().describe() {
             add_sentence(text, &note);
         }
-        for note in self.describe_disk_losses(names_settings) {
+        // Real servers meet some rule of the file system in most runs. Shrinking names those that a failure needs.
+        let names_rules = !self.system.description().traits.has_real_servers;
+        for note in self.describe_disk_losses(names_settings).filter(|_| names_rules) {
             add_sentence(text, &note);
         }
         if self.may_be_volatile() {
@@ -70,7 +72,7 @@ impl<S: Runnable> Run<'_, S> {
             }
         }
         // Most servers list a directory, and few of their failures depend on that. So it stays out of the message.
-        if let Some(note) = self.describe_listing_order(names_settings) {
+        if let Some(note) = self.describe_listing_order(names_settings).filter(|_| names_rules) {
             if !failure.details.is_empty() && !failure.details.ends_with('\n') {
                 failure.details.push('\n');
             }

@@ -50,6 +50,7 @@ mod takeovers;
 mod telling;
 mod trails;
 mod witnesses;
+mod word;
 
 pub use changes::Change;
 pub use columns::{Columns, Line};

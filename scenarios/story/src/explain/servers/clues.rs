@@ -107,10 +107,21 @@ pub(super) fn list_final_lines(past: Past<'_>, printed: &[Printed]) -> Vec<usize
         .collect()
 }
 
+/// Returns the identifier that the failure of an effect is about. It is the first text in quotes of its message, since
+/// one that nobody has asked for is in no request.
+fn find_identifier_of_effect(past: Past<'_>) -> Option<String> {
+    if !past.is_failure() || !past.scene.timeline.footer.verdict.starts_with("effect/") {
+        return None;
+    }
+    Some(past.scene.message()?.split('"').nth(1)?.to_owned())
+}
+
 /// The words of a failure, those that it says most directly first.
 #[derive(Default)]
 pub(super) struct Clues {
     pub words: Vec<String>,
+    /// The index of the identifier that the whole failure is about, as that of an effect is.
+    pub subject: Option<usize>,
     indices: LookupMap<String, usize>,
     member_ids: LookupSet<String>,
 }
@@ -123,6 +134,10 @@ impl Clues {
         printed: &[Printed],
     ) -> Self {
         let mut clues = Self::default();
+        if let Some(identifier) = find_identifier_of_effect(past) {
+            clues.extend(split_words(&identifier));
+            clues.subject = (clues.words.len() == 1).then_some(0);
+        }
         for operation in involved {
             let asked = past.event(operation.call).fields.value("operation");
             let written = asked.as_ref().and_then(read_written).unwrap_or_default();

@@ -8,6 +8,8 @@
 //! |---|---|
 //! | `traffic`, `clues` | the requests with their answers, and the words of the failure |
 //! | `requests`, `quotes` | which requests matter, and their sentences |
+//! | `links` | receipts, the headers of retries, and the other side of a race |
+//! | `follow` | all that has one word, for `explain --follow` |
 //! | `repeats` | what a failing program has received twice |
 //! | `crashes` | the sentence for a crash |
 //! | `endings` | faults that were cut short, and processes that are gone |
@@ -20,6 +22,7 @@
 //!   if they ended a loop or repeated a delivery, or if they were a rare large transfer.
 //! - Requests that share a word with the failing program's last lines. So make a failing test print the name of what is
 //!   wrong, with at least three characters. A long number matches in decimal and in hexadecimal.
+//! - Requests that go on with a receipt of those, that repeat one with other headers, or that race with one.
 //! - The nearest faults, changes of role, failed connections and held threads. A crash names the files that it tore or
 //!   lost.
 //! - The failure's log lines, rare lines, and those around a crash or a large transfer, unless the boot printed a
@@ -30,8 +33,10 @@ mod connections;
 mod crashes;
 mod endings;
 mod faults;
+pub(super) mod follow;
 mod holds;
 mod lines;
+mod links;
 mod operations;
 mod quotes;
 mod repeats;

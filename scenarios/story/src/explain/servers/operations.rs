@@ -114,7 +114,7 @@ fn find_end(operation: &TracedOperation) -> Option<Row> {
     operation.returned.filter(|_| is_answered)
 }
 
-fn describe(past: Past<'_>, operation: &TracedOperation) -> String {
+pub(super) fn describe(past: Past<'_>, operation: &TracedOperation) -> String {
     let asked = phrases::plain(&operation.asked);
     let Some(end) = find_end(operation) else {
         return format!("asks for {asked}, and gets no result");

@@ -2,10 +2,12 @@
 
 use super::clues::{convert_base, split_words};
 use super::holds::HELD;
+use super::links::quote_header;
 use super::traffic::{Exchange, Message, PROMPT_MAX};
 use super::{Fact, deed};
 use crate::explain::past::Past;
 use crate::explain::phrases::span;
+use crate::explain::word::has_word;
 use checker::internal::sort;
 use squall_base::plain;
 
@@ -119,9 +121,13 @@ fn quote(message: &Message, word: Option<&str>, length_max: usize) -> String {
         return "binary data".to_owned();
     }
     let text = excerpt(&message.text, word, length_max);
+    // A header is shown if it is the only place that has the word.
+    let in_header = word.filter(|word| !has_word(&message.text, word));
+    let header = in_header.and_then(|word| message.headers.iter().find(|header| has_word(header, word)));
+    let header = header.map_or_else(String::new, |header| format!(" with {}", quote_header(header)));
     match message.partial_write {
-        Some((taken, offered)) => format!("`{text}` (a write took only {taken} of {offered} bytes)"),
-        None => format!("`{text}`"),
+        Some((taken, offered)) => format!("`{text}`{header} (a write took only {taken} of {offered} bytes)"),
+        None => format!("`{text}`{header}"),
     }
 }
 

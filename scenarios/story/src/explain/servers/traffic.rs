@@ -5,6 +5,7 @@
 //! requests are open, nothing says which of them is answered, so those packets are exchanges by themselves too.
 
 use crate::explain::past::Past;
+use crate::explain::word::has_word;
 use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use checker::internal::sort;
@@ -31,6 +32,8 @@ pub(super) struct Message {
     pub to: usize,
     /// One line for each command or reply. It is empty if the bytes cannot be read.
     pub text: String,
+    /// The headers of a message of HTTP, each as `Name: value`.
+    pub headers: Vec<String>,
     /// Why it has not arrived at its first try, as the trace says it.
     pub loss: Option<String>,
     /// When it has reached the other machine, with all bytes before it.
@@ -43,6 +46,15 @@ pub(super) struct Message {
 }
 
 impl Message {
+    /// Returns its text, and each header.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        [&self.text].into_iter().chain(&self.headers).map(String::as_str)
+    }
+
+    pub(super) fn has_word(&self, word: &str) -> bool {
+        self.texts().any(|text| has_word(text, word))
+    }
+
     pub(super) fn is_disturbed(&self) -> bool {
         self.loss.is_some() || self.is_rejected
     }
@@ -152,6 +164,7 @@ fn take_send(past: Past<'_>, row: Row, connections: &mut LookupMap<Option<u64>, 
             from,
             to,
             text: text.to_owned(),
+            headers: serde_json::from_value(packet["headers"].clone()).unwrap_or_default(),
             is_large: text.len() >= LARGE_TEXT && text.contains(" … ")
                 || packet["bytes"].as_u64() >= Some(LARGE_BINARY),
             loss: None,

@@ -21,6 +21,7 @@ struct Told {
     leads: String,
     /// The state of each node, and their last lines.
     nodes: String,
+    chronicle: Chronicle,
 }
 
 impl Run {
@@ -141,6 +142,7 @@ impl Run {
             nodes: nodes.join("\n"),
             steps: steps.collect(),
             leads: reported.leads.join("\n"),
+            chronicle,
         }
     }
 }
@@ -626,4 +628,98 @@ fn the_result_of_an_operation_comes_from_the_server_that_was_asked_for_it() {
     );
     let told = run.fail(counted, "linearizable", &[read]);
     assert_in_order(&told.steps, &["gets from db (n1)"]);
+}
+
+#[test]
+fn a_receipt_leads_from_a_delivery_to_its_acknowledgement() {
+    let mut run = Run::default();
+    for job in 10..70 {
+        run.ask(["n0", "n1"], 1, "NEXT", &format!("JOB photo-{job} tag{}", job * 7919));
+        for step in ["BEGIN", "LOCK", "RESIZE", &format!("ACK tag{}", job * 7919)] {
+            run.ask(["n0", "n1"], 1, step, "OK");
+        }
+        run.wait(100);
+    }
+    let told = run.fail_test(None, "photo-20 is lost");
+    assert_in_order(
+        &told.steps,
+        &["`JOB photo-20 tag158380`", "`ACK tag158380`", "is beside photo-20"],
+    );
+    assert_eq!(told.steps.matches("`ACK ").count(), 1, "{}", told.steps);
+}
+
+#[test]
+fn a_retry_is_told_with_the_headers_that_differ() {
+    let mut run = Run::default();
+    for (tcp, order, key) in [(2, "ord-17", "a1"), (3, "ord-18", "b2"), (4, "ord-17", "c3")] {
+        let headers = [
+            format!("Date: {tcp}"),
+            "Accept: all".to_owned(),
+            format!("Idempotency-Key: {key}"),
+        ];
+        let request = json!({ "tcp": tcp, "text": format!("POST /charges {order}"), "headers": headers });
+        run.send(["n0", "n1"], "data", request, None);
+        run.say(["n1", "n0"], tcp, "200 OK", None);
+        run.work(100 * tcp);
+    }
+    let told = run.fail_test(None, "ord-17 was charged twice");
+    let note = "It has `Idempotency-Key: c3`, where #1 had `Idempotency-Key: a1`\n";
+    assert_in_order(&told.steps, &[note]);
+    assert_in_order(&told.leads, &[note.trim_end()]);
+}
+
+#[test]
+fn the_write_that_has_raced_with_the_evidence_is_told() {
+    let mut run = Run::default();
+    let sweep = "UPDATE orders SET state = 'expired' WHERE age > limit";
+    run.ask(["c0", "n1"], 2, sweep, "UPDATE 0");
+    run.work(100);
+    run.ask(["n0", "n1"], 3, "SELECT state FROM orders WHERE id = 'ord-17'", "open");
+    run.ask(
+        ["c0", "n1"],
+        4,
+        "UPDATE orders SET state = 'paid' WHERE id = 'ord-18'",
+        "UPDATE 1",
+    );
+    run.ask(["c0", "n1"], 5, "UPDATE visits SET count = count + 1", "UPDATE 1");
+    run.ask(["c0", "n1"], 2, sweep, "UPDATE 3");
+    run.ask(
+        ["n0", "n1"],
+        3,
+        "UPDATE orders SET state = 'paid' WHERE id = 'ord-17'",
+        "UPDATE 1",
+    );
+    run.work(200);
+    run.ask(["c0", "n1"], 2, sweep, "UPDATE 0");
+    for _ in 0..3 {
+        run.ask(["c0", "n1"], 6, "PING", "PONG");
+    }
+    let told = run.fail_test(None, "ord-17 is paid, but its stock was released");
+    let rival = "`UPDATE 3`. Another connection is at work on `orders`";
+    assert_in_order(&told.steps, &["`SELECT state", rival, "'paid' WHERE id = 'ord-17'"]);
+    assert_eq!(told.steps.matches("Another connection").count(), 1, "{}", told.steps);
+}
+
+#[test]
+fn following_a_word_tells_all_that_has_it_and_nothing_else() {
+    let mut run = Run::default();
+    run.ask(["c0", "n0"], 2, "PUT job-1", "OK");
+    run.ask(["c0", "n0"], 2, "PUT job-17", "OK");
+    run.ask(["n0", "n1"], 3, "TAKE", "jobs:job-1");
+    let request = json!({ "tcp": 4, "text": "POST /done", "headers": ["Accept: all", "Job: job-1"] });
+    run.send(["n0", "n1"], "data", request, None);
+    run.add("n1", "write", None, json!({ "path": "/spool/job-1.json" }));
+    run.add("n1", "write", None, json!({ "path": "/spool/job-17.json" }));
+    run.print("n1", "finished job-1.");
+    let story = run.fail_test(None, "no matter").chronicle.follow("job-1");
+    let steps = Vec::from_iter(story.iter().map(ToString::to_string));
+    let parts = [
+        "`PUT job-1`",
+        "`jobs:job-1`",
+        "with `Job: job-1`",
+        "writes to /spool/job-1.json",
+        "finished job-1.",
+    ];
+    assert_in_order(&steps.join("\n"), &parts);
+    assert_eq!(steps.len(), parts.len(), "{steps:?}");
 }

@@ -3,6 +3,8 @@
 //! An exchange matters if it belongs to an operation of the failure, shares a word with the failure, was disturbed by a
 //! fault, or was among the last before its program was interrupted. So do its neighbours, such as a query's `COMMIT`.
 
+mod related;
+
 use super::clues::{Clues, convert_base, is_identifier, split_words};
 use super::operations::Bystander;
 use super::traffic::{Exchange, PROMPT_MAX};
@@ -59,6 +61,8 @@ pub(super) struct Ranking<'s> {
     has_subject: bool,
     /// The indices of the exchanges before an interruption, and of their repetitions.
     interrupted: Vec<usize>,
+    /// What to add to the sentences of some exchanges, by their indices.
+    notes: Vec<(usize, String)>,
 }
 
 impl<'s> Ranking<'s> {
@@ -80,6 +84,7 @@ impl<'s> Ranking<'s> {
             interruptions: Vec::new(),
             has_subject: after_crash,
             interrupted: Vec::new(),
+            notes: Vec::new(),
         };
         for exchange in exchanges {
             *ranking.counts.entry(&exchange.first.text).or_default() += 1;
@@ -185,11 +190,20 @@ impl<'s> Ranking<'s> {
         let mut matches: Vec<Vec<usize>> = vec![Vec::new(); clues.words.len()];
         for (index, exchange) in self.exchanges.iter().enumerate().filter(|_| !clues.words.is_empty()) {
             let words = exchange.messages().flat_map(|message| split_words(&message.text));
-            for word in words.filter_map(|word| clues.find_word(word)) {
+            // The plain words of headers, such as `json`, are in every request.
+            let headers = exchange.messages().flat_map(|message| &message.headers);
+            let in_headers = headers
+                .flat_map(|it| split_words(it))
+                .filter(|it| is_name_in_header(it));
+            for word in words.chain(in_headers).filter_map(|word| clues.find_word(word)) {
                 if matches[word].last() != Some(&index) {
                     matches[word].push(index);
                 }
             }
+        }
+        if let Some(subject) = clues.subject {
+            self.has_subject = true;
+            self.rank_subject(subject, &clues.words[subject], &std::mem::take(&mut matches[subject]));
         }
         let mut found: Vec<usize> = (0..matches.len()).filter(|word| !matches[*word].is_empty()).collect();
         sort::by_any_key(&mut found, |word| weigh_word(&clues.words[*word], matches[*word].len()));
@@ -284,6 +298,9 @@ impl<'s> Ranking<'s> {
             (!self.is_touched(*index), Some(*index) != last_straw)
         });
         leads.truncate(LEADS_MAX);
+        self.rank_receipts(clues);
+        self.rank_rivals(clues);
+        let retry = self.rank_retries(clues);
         self.rank_neighbours();
         // A request that was done again after an interruption says more than a second one that was interrupted.
         if let Some((done, again)) = self.rank_interrupted(teller)
@@ -291,6 +308,9 @@ impl<'s> Ranking<'s> {
         {
             leads = vec![done, again];
             self.has_subject = true;
+        }
+        if let Some(pair) = retry {
+            leads = pair.to_vec();
         }
         let repeat = last_straw.and_then(|again| Some((again, repeats::find_first_delivery(self.exchanges, again)?)));
         if let Some((again, (first, _))) = repeat {
@@ -324,7 +344,8 @@ impl<'s> Ranking<'s> {
         }
         let ranked: Vec<usize> = (0..self.ranks.len()).filter(|it| self.ranks[*it] < u32::MAX).collect();
         let exchanges = self.exchanges;
-        let conversions = self.list_conversions(clues);
+        let mut notes = self.list_conversions(clues);
+        notes.append(&mut self.notes);
         for group in ranked.chunk_by(|one, next| quotes::are_twins(self.past, &exchanges[*one], &exchanges[*next])) {
             let rank = group.iter().map(|index| self.ranks[*index]).min().unwrap_or(ROUTINE);
             let word = self.words[group[0]].map(|word| clues.words[word].as_str());
@@ -340,12 +361,17 @@ impl<'s> Ranking<'s> {
                 let step = self.past.scene.steps.root(exchanges[first].first.row);
                 facts[0].text += &format!(". That repeats what it has sent in #{}", self.past.event(step).seq);
             }
-            for (_, note) in conversions.iter().filter(|(index, _)| *index == group[0]) {
+            for (_, note) in notes.iter().filter(|(index, _)| *index == group[0]) {
                 facts[0].text += note;
             }
             // The sentence of an answer has its request too, but not what became of that.
             let has_failed_early = exchange.first.is_disturbed() || exchange.hang_up.is_some();
-            let telling = if has_failed_early { 0 } else { facts.len() - 1 };
+            let is_retried = retry.is_some_and(|pair| pair.contains(&group[0]));
+            let telling = if has_failed_early || is_retried {
+                0
+            } else {
+                facts.len() - 1
+            };
             for (place, fact) in facts.into_iter().enumerate() {
                 let is_lead = place == telling && group.iter().any(|index| leads.contains(index));
                 teller.facts.push(Fact { rank, is_lead, ..fact });
@@ -376,7 +402,7 @@ impl<'s> Ranking<'s> {
             let is_evidence = match self.words[index] {
                 Some(word) => is_identifier(&clues.words[word]),
                 None => self.ranks[index] < FAULT,
-            };
+            } || self.notes.iter().any(|(noted, _)| *noted == index);
             let is_touched = self.exchanges[index].is_disturbed() || self.interrupted.contains(&index);
             if counts[kind] > SERIES_MIN && !is_evidence && !is_touched && !kept.contains(&index) {
                 self.ranks[index] = u32::MAX;
@@ -597,6 +623,11 @@ impl<'s> Ranking<'s> {
             }
         }
     }
+}
+
+/// Returns whether a word of a header may name one thing. A length or a port does not.
+fn is_name_in_header(word: &str) -> bool {
+    is_identifier(word) && word.contains(char::is_alphabetic)
 }
 
 /// Returns how much the exchanges of a word rank behind, for being many or for having it by chance.
