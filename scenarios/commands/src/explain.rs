@@ -9,6 +9,7 @@ use crate::terminal::output::{self, layout};
 use crate::terminal::progress;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 use indicatif::ProgressBar;
 use serde::Serialize;
 use simulator::trace::format::TraceFooter;
@@ -35,6 +36,7 @@ Examples:
   squall explain trace.jsonl --lines 300       a longer story
   squall explain trace.jsonl --at 4182         explain a different moment
   squall explain trace.jsonl --why 4182        the messages and timers that set off one event
+  squall explain trace.jsonl --follow ord-17   all that has this word, in all services
   squall explain trace.jsonl --columns --legend --last 20
   squall explain trace.jsonl --when            when the failure became inevitable";
 
@@ -52,6 +54,9 @@ pub(crate) struct ExplainArgs {
     /// nodes got their state
     #[arg(long, value_name = "SEQ", conflicts_with_all = ["at", "columns"])]
     why: Option<u64>,
+    /// Tell every operation, request, answer, line of a log and file that has this word
+    #[arg(long, value_name = "WORD", value_parser = NonEmptyStringValueParser::new(), conflicts_with_all = ["at", "why", "when", "columns", "lines"])]
+    follow: Option<String>,
     /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures
     #[arg(long, conflicts_with_all = ["at", "why", "columns"])]
     when: bool,
@@ -86,6 +91,15 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
     let chronicle = read_chronicle(&args.trace, global)?;
     if args.when {
         return explain_when(args, &chronicle, global);
+    }
+    if let Some(word) = &args.follow {
+        let followed = FollowResult {
+            schema: "squall-follow/1",
+            word,
+            story: chronicle.follow(word),
+        };
+        output::result(global, &followed, || followed.text(&chronicle, layout()))?;
+        return Ok(exit::PASSED);
     }
     if let Some(seq) = args.why {
         let (chain, more) = chronicle.why(seq).map_err(|error| refuse_event("--why", &error))?;
@@ -203,6 +217,26 @@ struct ExplainResult<'e> {
     /// A warning that the run is not the one that the capsule recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     stale: Option<&'e str>,
+}
+
+/// The JSON output of `squall explain --follow`.
+#[derive(Debug, Serialize)]
+struct FollowResult<'w> {
+    /// `squall-follow/1`.
+    schema: &'static str,
+    word: &'w str,
+    /// The steps that have the word, in order.
+    story: Vec<Sentence>,
+}
+
+impl FollowResult<'_> {
+    fn text(&self, chronicle: &Chronicle, layout: Layout) -> String {
+        if self.story.is_empty() {
+            let word = squall_base::plain::line(self.word);
+            return format!("Nothing in this run has `{word}` as a whole word, in these very letters.\n");
+        }
+        render_named(&self.story, chronicle, layout)
+    }
 }
 
 /// The JSON output of `squall explain --why`.
