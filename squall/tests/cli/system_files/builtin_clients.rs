@@ -1,8 +1,8 @@
-//! The built-in clients and the observers of effects, against `web.c` and against the real servers.
+//! The built-in clients and the observers of effects, against `unsteady.c` and against the real servers.
 
 use super::Lab;
 
-const WEB: &str = "[[process]]\nname = 'web'\ncommand = '{here}/web'\nhosts = ['web.example']\n";
+const WEB: &str = "[[process]]\nname = 'web'\ncommand = '{here}/unsteady'\nhosts = ['web.example']\n";
 const KEYS: &str = r#"
 [system]
 workload = "lin-kv"
@@ -24,7 +24,7 @@ requests.add = { send = "PUT /add/0/{delta}", refused = [307] }
 
 fn start_web(client: &str) -> Lab {
     let lab = Lab::new(&format!("{WEB}{client}"));
-    lab.compile("web", &[]);
+    lab.compile("unsteady", &[]);
     lab
 }
 
@@ -36,7 +36,7 @@ fn late_cut_and_failed_answers_are_no_violation_but_a_forgotten_write_is() {
         lab.squall_unsaved("sweep calm pauses --seeds 0..2 -j1")
             .assert_ends(0, &["PASS"]);
     }
-    lab.describe(&format!("{}{KEYS}", WEB.replace("/web", "/web forgets")));
+    lab.describe(&format!("{}{KEYS}", WEB.replace("/unsteady", "/unsteady forgets")));
     lab.squall_unsaved("sweep calm -j1 --shrink off")
         .assert_ends(100, &["linearizab"]);
 }
