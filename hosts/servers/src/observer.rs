@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use squall_base::plain;
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit, is_missing_program};
 use squall_hosting::hosted::MachineContext;
+use squall_hosting::workload::effects::has_identifier;
 use squall_linux::{End, JobId};
 
 /// Above those of all tests.
@@ -80,7 +81,8 @@ impl Observation {
             return self.fail("has printed more than 8 MiB", "have it print less", machine);
         }
         // Tools such as `redis-cli` print a server's error to their standard output, and exit with 0.
-        if let Some(line) = self.lines.iter().find(|line| line.contains(char::is_whitespace)) {
+        let is_prose = |line: &&String| line.contains(char::is_whitespace) && !has_identifier(line);
+        if let Some(line) = self.lines.iter().find(is_prose) {
             let what = format!("has printed `{}`, which is no identifier", show(line));
             return self.fail(&what, "have it print only the identifiers, one on each line", machine);
         }

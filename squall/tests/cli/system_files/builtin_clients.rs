@@ -44,10 +44,16 @@ fn late_cut_and_failed_answers_are_no_violation_but_a_forgotten_write_is() {
 #[test]
 fn calls_strikes_the_requests_and_a_trace_shows_them_without_the_password() {
     let lab = start_web(KEYS);
-    let run = lab.squall("run calls --seed 0 --verbose --trace trace.jsonl");
-    run.assert_ends(0, &["PUT /put/#/#"]);
+    let run = lab.squall("run calls --seed 0 --trace trace.jsonl");
+    run.assert_ends(0, &["PASS"]);
     let trace = lab.read("trace.jsonl");
-    assert!(trace.contains("GET /get/") && trace.contains("lose-request"));
+    for part in [
+        "\"text\":\"GET /get/",
+        "client is refused once",
+        "`PUT /put/#/#` from client to web is lost",
+    ] {
+        assert!(trace.contains(part), "{part}");
+    }
     assert!(!trace.contains("tiger-lily"));
 }
 
