@@ -1,4 +1,4 @@
-//! Gives each request of the workload to whoever carries it out, one at a time: the `[client]`, or an effect's observer.
+//! Gives each request of the workload to whoever carries it out: the `[client]`, or an effect's observer.
 //!
 //! A client program gets a request as a line, and answers with one. If it exits or hangs, the outcome of its
 //! request is unknown, and it is started again. If its reply is malformed, the run is inconclusive. If it crashes, the

@@ -94,7 +94,7 @@ impl Exchange for Redis {
         };
         let command = self.commands.pop_front().expect("a command was sent");
         match (frame, self.commands.is_empty()) {
-            (OwnedFrame::Error(error), true) => read_error(error, &command[0]).into(),
+            (OwnedFrame::Error(error), true) => read_error(&error, &command[0]).into(),
             (OwnedFrame::Error(error), false) => Answer::new(error, Meaning::Unsent).advise(LOG_IN).into(),
             // `SET … NX` and `SET … XX` answer so if their condition fails.
             (OwnedFrame::Null, true) if is_plain_set(&command) => {
@@ -121,15 +121,15 @@ fn encode_command(words: &[String]) -> Vec<u8> {
     bytes
 }
 
-fn read_error(error: String, command: &str) -> Answer {
+fn read_error(error: &str, command: &str) -> Answer {
     let command = command.to_ascii_uppercase();
     let is_script = command.starts_with("EVAL") || command.starts_with("FCALL");
     let code = error.split(' ').next().unwrap_or_default();
     let is_refusal = BEFORE_ANY_COMMAND.contains(&code) || BEFORE_A_WRITE.contains(&code) && !is_script;
     let meaning = if is_refusal { Meaning::Refused } else { Meaning::Failed };
     let answer = Answer {
-        redirect: read_redirect(&error),
-        ..Answer::new(error.clone(), meaning)
+        redirect: read_redirect(error),
+        ..Answer::new(error.to_owned(), meaning)
     };
     match code {
         "NOAUTH" => answer.advise(LOG_IN),
