@@ -139,7 +139,7 @@ impl UnfinishedRow {
     pub fn list(runs: &[UnfinishedRun], subjects: &[Subject]) -> Vec<Self> {
         let mut rows = Vec::new();
         for run in runs {
-            let subject = &subjects[run.scenario];
+            let subject = subjects[run.scenario].with_follow_up(run.follow_up.as_ref());
             let replay = subject.replay_line(run.seed);
             rows.push(Self::new(
                 &subject.scenario.name,

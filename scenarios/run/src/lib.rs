@@ -39,11 +39,13 @@ pub mod verdict;
 // - `setup` builds the world, `nemesis` plans the faults, and `run_plan` holds faults and operations as data.
 // - `workloads` has the clients and operators, `run` drives them, and `recovery` judges the second phase.
 // - `panics` catches a panic, and `watchdog` a run that stays in one event for too long.
+// - `follow_up` is the request for a run that gives rare calls the faults which they have not had.
 // - `optimisation` is the note about an unoptimised build.
 // - `binding` and `shorthands` bring the command line's options for a system into its scenarios.
 #[doc(hidden)]
 pub mod binding;
 pub mod call_table;
+pub mod follow_up;
 pub mod nemesis;
 pub mod optimisation;
 pub mod panics;

@@ -15,6 +15,7 @@ use squall_base::shell::quote;
 use squall_engine::internal::capsule::Capsule;
 use squall_engine::internal::expectation::tags;
 use squall_run::binding::{self, Origin};
+use squall_run::follow_up::{CallPairs, FOLLOW_UP};
 use squall_run::run::registry;
 use squall_run::run::registry::Info;
 use squall_run::system::PlantedBug;
@@ -440,10 +441,24 @@ impl Subject {
         };
         let mut subject = self.clone();
         watchdog::set_loops(&mut subject.scenario, loops);
-        let key = watchdog::LOOPS.path();
-        subject.set.retain(|(earlier, _)| *earlier != key);
-        subject.set.push((key, loops.to_owned()));
+        subject.note_override(watchdog::LOOPS.path(), loops.to_owned());
         Cow::Owned(subject)
+    }
+
+    /// Returns the subject of a run that a sweep has made of this one, which differs if the run was a follow-up.
+    pub fn with_follow_up(&self, pairs: Option<&CallPairs>) -> Cow<'_, Self> {
+        let Some(pairs) = pairs else {
+            return Cow::Borrowed(self);
+        };
+        let mut subject = self.clone();
+        pairs.write(&mut subject.scenario);
+        subject.note_override(FOLLOW_UP.path(), pairs.to_string());
+        Cow::Owned(subject)
+    }
+
+    fn note_override(&mut self, key: String, value: String) {
+        self.set.retain(|(earlier, _)| *earlier != key);
+        self.set.push((key, value));
     }
 
     /// Returns the shell command that replays a seed.

@@ -2,7 +2,7 @@
 
 use super::call::{Call, Claims};
 use super::trials::{Candidate, Health, Scope, Trials};
-use super::{Calls, Occasion, Surroundings, UNUSUAL, pattern};
+use super::{Calls, Occasion, Surroundings, UNUSUAL, WANTED, pattern};
 use simulator::internal::call::{CallEffect, CallFaults, CallPattern, StandingOrder, Strike};
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 use squall_scenario::scenario::Scenario;
@@ -116,6 +116,7 @@ fn find_scope(pattern: &CallPattern) -> Scope {
         } => match text.as_deref() {
             None => Scope::All,
             Some(UNUSUAL) => Scope::Unusual,
+            Some(WANTED) => Scope::Wanted,
             Some(_) => Scope::Chosen,
         },
         _ => Scope::Chosen,

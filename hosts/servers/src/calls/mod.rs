@@ -11,6 +11,7 @@
 //! | `pattern` | whether a scripted fault is for a call |
 //! | `table` | the calls of a run, with their counts |
 //! | `trials` | which call gets which effect, if each is to get each |
+//! | `wanted` | the pairs that go first in a follow-up |
 //! | `choice` | the strike for a call, from any of the three sources |
 //! | `connections` | telling requests from replies, and the strikes that wait on a connection |
 //! | `words` | what a story says of a strike |
@@ -23,10 +24,12 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod trials;
+mod wanted;
 mod words;
 
 pub(crate) use call::{Party, Stage};
 pub(crate) use trials::{SHAPES, Shape};
+pub(crate) use wanted::check_follow_up;
 
 use crate::file::File;
 use crate::record::Record;
@@ -47,6 +50,8 @@ use trials::Trials;
 
 /// The `match` that selects the unusual calls on files.
 pub(crate) const UNUSUAL: &str = "(unusual)";
+/// The `match` that selects only the pairs of `system.follow_up`.
+pub(crate) const WANTED: &str = "(follow-up)";
 
 #[derive(Default)]
 pub(crate) struct Calls {

@@ -8,6 +8,7 @@ use super::call::{Call, Claims, Effects, Names, needs_reply};
 use simulator::internal::call::CallEffect;
 use simulator::{NodeId, Time};
 use squall_run::call_table::CallRow;
+use squall_run::follow_up::CallHash;
 use squall_run::run::activity::Activity;
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -29,6 +30,8 @@ pub(super) struct Table {
 #[derive(Default)]
 pub(super) struct Row {
     pub name: String,
+    /// That of the name as reports have it.
+    pub hash: CallHash,
     pub made: u64,
     /// The effects that the trials would give it.
     pub fair: Effects,
@@ -99,7 +102,12 @@ impl Table {
         };
         let index = *self.indexes.entry(name.clone()).or_insert(self.rows.len());
         if index == self.rows.len() {
-            self.rows.push(Row { name, ..Row::default() });
+            let hash = CallHash::of(&crate::secrets::mask(&name));
+            self.rows.push(Row {
+                name,
+                hash,
+                ..Row::default()
+            });
         }
         index
     }
@@ -126,6 +134,11 @@ impl Row {
     /// Returns the occurrence that was last counted.
     pub(super) fn find_latest(&self, node: Option<NodeId>) -> Occurrence {
         self.latest[&node]
+    }
+
+    /// Returns whether a strike with this effect has hit it.
+    pub(super) fn has_got(&self, effect: CallEffect) -> bool {
+        self.strikes.contains_key(&effect)
     }
 
     pub(super) fn count_strike(&mut self, effect: CallEffect) {

@@ -10,10 +10,13 @@
 //! classes at once, and then lets the sequence go on to the next call.
 //!
 //! Seeds take three [shapes](Shape) in turn, so a round has 24 seeds.
+//!
+//! In a follow-up, the pairs that are [wanted](Wanted) go before all others.
 
 use super::Surroundings;
 use super::call::{Effects, Party, Stage, needs_reply};
 use super::table::Row;
+use super::wanted::Wanted;
 use crate::file::File;
 use simulator::internal::call::CallEffect;
 use simulator::{Duration, Stream, Time};
@@ -71,6 +74,8 @@ pub(super) enum Scope {
     Chosen,
     /// The unusual calls on files, beside the faults of another scenario.
     Unusual,
+    /// Only the pairs of a follow-up, in a run that would have no trials without them.
+    Wanted,
 }
 
 /// How the system is at a call.
@@ -116,6 +121,7 @@ pub(super) struct Candidate<'a> {
 pub(super) struct Trials {
     shape: Shape,
     scope: Scope,
+    wanted: Wanted,
     /// The number of earlier seeds with this shape.
     turn: u64,
     begins_at: Time,
@@ -134,6 +140,8 @@ pub(super) struct Trials {
     unusual_classes: u64,
     /// Whether the system has yet to recover from a strike at an unusual call. Other calls are spared until then.
     is_pursuing: bool,
+    /// Until then, a sequence that has had a wanted strike may begin again, and must get through to its wanted calls.
+    unusual_spared_until: Time,
     /// When the shutdown that is under way got an error.
     shutdown_failed_at: Option<Time>,
     /// The last of the classes whose effects the calls of a recovery get, counted from the seed's own. It rises with
@@ -183,6 +191,7 @@ impl Trials {
         Self {
             shape,
             scope,
+            wanted: Wanted::of(scenario),
             // A test that runs once is over too soon for that.
             is_patient: scope == Scope::All && shape == Shape::Patient && !file.has_work_of_fixed_length(),
             turn: seed / SHAPES,
@@ -195,6 +204,7 @@ impl Trials {
             has_recovered: begins_at > Time::ZERO,
             unusual_classes: STRIDE,
             is_pursuing: false,
+            unusual_spared_until: Time::ZERO,
             shutdown_failed_at: None,
             recovery_class: 0,
             is_well: true,
@@ -229,13 +239,18 @@ impl Trials {
         let may_kill = !health.is_other_down || self.survives_outage && (is_rare || is_unusual);
         let may_overlap = is_rare && self.chain < CHAIN_MAX && self.struck_at != Some(now) && !self.is_pursuing;
         let must_wait = self.is_patient && (!is_rare || health.stage == Stage::Starting);
-        let effect = if now >= self.ends_at {
+        // A routine call comes by again when the system has recovered.
+        let is_due = is_well || is_rare || !is_routine;
+        // A wanted call may come by only in the last pause, when the strikes at those before it have ended.
+        let effect = if is_due && let Some(effect) = self.choose_wanted(call, health.stage, may_kill, now) {
+            Some(effect)
+        } else if now >= self.ends_at || is_unusual && now < self.unusual_spared_until {
             None
         } else if is_unusual {
             self.choose_for_unusual(index, call, health.stage, may_kill, now)
         } else if self.is_shutdown_given_up(health.stage, now) && call.fair.has(CallEffect::Kill) {
             Some(CallEffect::Kill)
-        } else if self.scope == Scope::Unusual || must_wait || !is_well && !may_overlap {
+        } else if matches!(self.scope, Scope::Unusual | Scope::Wanted) || must_wait || !is_well && !may_overlap {
             None
         } else {
             self.choose_in_turn(index, call, is_well, may_kill, now)
@@ -252,7 +267,7 @@ impl Trials {
         }
         let may_be_unusual = match self.scope {
             Scope::All => self.has_recovered || stage == Stage::Stopping,
-            Scope::Chosen => false,
+            Scope::Chosen | Scope::Wanted => false,
             // After another scenario's faults, an application makes many new requests.
             Scope::Unusual => (self.has_recovered || stage == Stage::Stopping) && call.is_on_file,
         };
@@ -332,11 +347,27 @@ impl Trials {
         // An effect that lets the sequence go on comes last, since it may then never begin again.
         let first = pairs.iter().min_by_key(|pair| (is_slowing(pair.effect), pair.class));
         let effect = first?.effect;
+        self.pursue(effect, stage, now);
+        Some(effect)
+    }
+
+    fn choose_wanted(&mut self, call: Candidate<'_>, stage: Stage, may_kill: bool, now: Time) -> Option<CallEffect> {
+        let mut allowed = Effects::default();
+        for effect in call.fair.list().filter(|effect| may_kill || !effect.kills()) {
+            allowed.add(effect);
+        }
+        let effect = self.wanted.take(call.index, call.row, allowed)?;
+        self.unusual_spared_until = now + READY_WITHIN;
+        self.pursue(effect, stage, now);
+        Some(effect)
+    }
+
+    /// Spares the other calls after a strike that may make a sequence begin again.
+    fn pursue(&mut self, effect: CallEffect, stage: Stage, now: Time) {
         self.is_pursuing |= !is_slowing(effect);
         if stage == Stage::Stopping && !is_slowing(effect) {
             self.shutdown_failed_at = Some(now);
         }
-        Some(effect)
     }
 
     /// Returns the pairs of a call that this run may still try, the lowest rank first.

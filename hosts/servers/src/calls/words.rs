@@ -146,7 +146,7 @@ pub(super) fn describe_fate(request: &str, choice: Choice) -> String {
     let status = choice.effect.name();
     match choice.effect {
         CallEffect::LoseRequest => format!("{request} is lost, and its connection is reset"),
-        CallEffect::LoseReply => format!("the reply to {request} is lost, and its connection is reset"),
+        CallEffect::LoseReply => format!("{request} has arrived, but its connection is reset in place of the reply"),
         CallEffect::LateReply => format!("the reply to {request} takes {} to arrive", span(choice.lasts.0.into())),
         CallEffect::TooManyRequests | CallEffect::Unavailable => {
             format!("{request} is answered with {status}, and is not delivered")

@@ -4,16 +4,17 @@
 //! server, and most have `episodes` beside the scenario's own faults. A key that the user has set is left alone.
 
 use super::episodes::Episodes;
-use super::{CALLS, CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, round, stretch};
-use crate::calls::{SHAPES, Shape};
+use super::{CALLS, CLIENTS, DEPLOYS, FIRST_BOOT, KILLS, MILLISECOND, RACES, SECOND, millis, round, stretch};
+use crate::calls::{SHAPES, Shape, WANTED};
 use crate::file::File;
 use crate::settings::{HOLDS, PARTIAL_IO};
 use simulator::{Ratio, Stream};
 use squall_hosting::settings::{RESETS, SOAK};
 use squall_hosting::workload::{Durability, keep_page_cache};
+use squall_run::follow_up::FOLLOW_UP;
 use squall_run::run::activity::{Activity, Counter};
 use squall_scenario::fitting::list_paces;
-use squall_scenario::mixing::is_overridden;
+use squall_scenario::mixing::{Group, add_fault, is_overridden};
 use squall_scenario::scenario::{self, Choice, Fault, FaultKind, Scenario, Setting, SettingValue, When};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -81,6 +82,7 @@ impl Mixer {
                 seed,
             };
             mix.apply();
+            add_wanted_trials(drawn);
             // A trace stores the drawn scenario, and its replay must not mix that a second time.
             drawn.about += " This is what one seed has drawn from it.";
         }
@@ -336,6 +338,25 @@ impl Mix<'_> {
         }
         self.set_if_free(&PARTIAL_IO, SettingValue::Number(BUSY_PARTIAL_IO));
     }
+}
+
+/// Gives a follow-up the fault that strikes its pairs, unless it has trials anyway. Their strikes then need that fault,
+/// so a replay has only those of its plan.
+fn add_wanted_trials(drawn: &mut Scenario) {
+    let mut kinds = drawn.faults.iter().map(|fault| fault.kind);
+    let has_trials = kinds.any(|kind| matches!(kind, FaultKind::Call { effect: None, .. }));
+    if has_trials || drawn.setting(&FOLLOW_UP) == FOLLOW_UP.default() {
+        return;
+    }
+    let kind = FaultKind::Call {
+        from: None,
+        to: None,
+        path: None,
+        text: Some(WANTED),
+        effect: None,
+        lasts: millis(0, 0),
+    };
+    add_fault(drawn, Group::Plain, Fault::optional(When::At { ns: 0 }, kind));
 }
 
 /// Returns about how many times a fault restarts a node, in a fault phase of the length `chaos`.

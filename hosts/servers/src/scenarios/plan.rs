@@ -26,11 +26,14 @@
 //! scenarios with finds at seed 0, between the first seeds of `calls`. To renew the tally, sweep each row of those
 //! folders, and note the first run whose cause is the bug's.
 
-use super::{CALLS, Catalogue};
+use super::{CALLS, Catalogue, FIRST_BOOT};
 use crate::file::File;
 
 /// The seeds of each scenario in a round: on one node, and on several.
-const SEEDS: [(&str, u32, u32); 16] = [
+const SEEDS: [(&str, u32, u32); 17] = [
+    // Follow-ups try the pairs that these leave. On several nodes, one of its runs costs as much as three others, and
+    // further ones would keep the sweep from the last seeds of those for minutes.
+    (CALLS.0, 24, 12),
     // Their lists have five shapes of outage.
     ("kills", 5, 5),
     ("deploys", 5, 5),
@@ -50,8 +53,9 @@ const SEEDS: [(&str, u32, u32); 16] = [
     ("broken-connections", 3, 2),
 ];
 const SEEDS_USUAL: u32 = 2;
-/// So many seeds of `calls` give every call every effect.
-const CALLS_ROUND: u32 = 24;
+
+/// Nothing goes wrong in `calm`, and the calls of a first boot are not struck.
+pub(crate) const UNFOLLOWED: &[&str] = &["calm", FIRST_BOOT.0];
 
 // The first runs of a round. A name that comes again stands for the next seed. Seed 0 of all other scenarios follows,
 // and a sweep whose time is up before that is inconclusive, so openings are short. A run of `calls` costs as much
@@ -84,21 +88,16 @@ pub(crate) fn choose_opening(file: &File) -> &'static [&'static str] {
     }
 }
 
-/// Returns the number of seeds that each scenario has in a round. `calls` gets two runs in five.
+/// Returns the number of seeds that each scenario has in a round.
 pub(crate) fn list_shares(file: &File, catalogue: &Catalogue) -> Vec<(&'static str, u32)> {
     let mut shares = Vec::new();
-    let mut swept = 0;
-    for (name, _) in catalogue.fitted.iter().filter(|(name, _)| *name != CALLS.0) {
+    for (name, _) in &catalogue.fitted {
         let share = match SEEDS.iter().find(|(listed, ..)| listed == name) {
             Some((_, of_single, _)) if file.nodes == 1 => *of_single,
             Some((_, _, of_cluster)) => *of_cluster,
             None => SEEDS_USUAL,
         };
         shares.push((*name, share));
-        if !catalogue.left_out.contains(name) {
-            swept += share;
-        }
     }
-    shares.push((CALLS.0, CALLS_ROUND.max(swept * 2 / 3)));
     shares
 }

@@ -82,7 +82,7 @@ fn the_scenarios_about_leaders_are_left_out_where_there_is_none() {
 }
 
 #[test]
-fn calls_follow_calm_and_get_two_runs_in_five_and_a_whole_round() {
+fn calls_follow_calm_and_get_each_shape_at_least_four_times() {
     for (keys, process) in [
         ("", ""),
         (DURABLE, ""),
@@ -91,11 +91,9 @@ fn calls_follow_calm_and_get_two_runs_in_five_and_a_whole_round() {
     ] {
         let file = read_valid(&format!("{keys}\n{SERVER}\n{process}"));
         let catalogue = fit(&file);
-        let mut shares = plan::list_shares(&file, &catalogue);
-        shares.retain(|(name, _)| !catalogue.left_out.contains(name));
-        let runs: u32 = shares.iter().map(|(_, share)| share).sum();
+        let shares = plan::list_shares(&file, &catalogue);
         let (_, calls) = shares.iter().find(|(name, _)| *name == "calls").unwrap();
-        assert!(*calls >= 24 && (38..=42).contains(&(100 * calls / runs)), "{shares:?}");
+        assert!(*calls >= 12 && calls.is_multiple_of(3), "{shares:?}");
 
         let opening = plan::choose_opening(&file);
         assert_eq!(opening[..2], ["calm", "calls"]);

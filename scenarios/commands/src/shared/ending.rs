@@ -52,7 +52,8 @@ impl EndedSweep<'_> {
             notice_other_build(global, writer);
         }
         let describe = |group: &Group, seed: u64| {
-            let mut record = Record::new(&subjects[group.scenario], seed, &group.failure);
+            let subject = &*subjects[group.scenario].with_follow_up(group.follow_up.as_ref());
+            let mut record = Record::new(subject, seed, &group.failure);
             record.code.take_if(|_| is_of_other_build);
             record
         };

@@ -97,7 +97,7 @@ pub(crate) fn publish(
 pub(crate) fn announce(global: &Global, subjects: &[Subject], groups: &[Group]) {
     for group in groups {
         let Some(seed) = group.seed else { continue };
-        let subject = &subjects[group.scenario];
+        let subject = &*subjects[group.scenario].with_follow_up(group.follow_up.as_ref());
         let replay = subject.replay_of(seed, &group.failure);
         output::found(global, group.seed, &subject.scenario.name, &group.failure, &replay);
     }

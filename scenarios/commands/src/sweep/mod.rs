@@ -189,6 +189,13 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
             &format_args!("skipped {skipped} of scenarios that kept repeating a failure"),
         );
     }
+    if report.follow_ups > 0 {
+        let follow_ups = counted(report.follow_ups, "follow-up");
+        output::notice(
+            global,
+            &format_args!("made {follow_ups} for calls with faults that no run had tried"),
+        );
+    }
     let is_shard = header.whole.as_ref().is_some_and(|whole| *whole != header.seeds);
     let circumstances = Circumstances {
         // Without a journal, the header names no code.
@@ -276,9 +283,14 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
     if binding::find_declaration(system.name).is_none() {
         return;
     }
-    if let Some(runs) = header.runs() {
+    if let Some(runs) = header.count_seeds() {
         let scenarios = counted(subjects.len() as u64, "scenario");
-        output::notice(global, &format_args!("{} of {scenarios}", counted(runs, "run")));
+        let more = if header.runs() > Some(runs) {
+            ", and follow-ups for rare calls"
+        } else {
+            ""
+        };
+        output::notice(global, &format_args!("{} of {scenarios}{more}", counted(runs, "run")));
     }
     for (why, names) in left_out::list(system, subjects) {
         output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));

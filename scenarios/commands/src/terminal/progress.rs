@@ -126,7 +126,7 @@ impl SweepObserver for SweepDisplay<'_> {
     }
 
     fn found(&mut self, group: &Group) {
-        let subject = &self.subjects[group.scenario];
+        let subject = &*self.subjects[group.scenario].with_follow_up(group.follow_up.as_ref());
         if let Some((findings, seed)) = self.findings.zip(group.seed) {
             findings.open(&findings::record::Record::new(subject, seed, &group.failure));
         }

@@ -156,15 +156,48 @@ fn find_unmatched_call(scenario: &Scenario, what: Goal, tally: &Tally, enough: u
     if may_be_rare && tally.runs < enough {
         return None;
     }
-    let why = explain_unmatched(&fault.kind, &tally.activity)?;
     let message = format!(
-        "in scenario `{}`, {} (kind = \"call\") struck in no run: {why}. Change its pattern, or give the call's rate \
-         if it is rare, as in fires = \"1/100\"",
-        scenario.name,
-        numbered("fault", number)
+        "{}. Change its keys, or give the call's rate if it is rare, as in fires = \"1/100\"",
+        describe_unmatched_call(scenario, number, tally)?
     );
     let place = format!("fault-{number}-call");
     Some(Failure::new(FailureKind::Inconclusive, UNFIRED, &place, message))
+}
+
+/// Returns a warning for each fault `call` that has struck in no run, but is no finding. A rate excuses a rare call for
+/// hundreds of runs, and would excuse a mistyped pattern just as long.
+pub fn list_unmatched_calls(scenario: &Scenario, tally: &Tally) -> Vec<String> {
+    // A swarm's faults are not counted by position.
+    if tally.runs == 0 || scenario.swarm.is_some() {
+        return Vec::new();
+    }
+    let findings = coverage(scenario, tally).findings;
+    let mut warnings = Vec::new();
+    for number in 0..scenario.faults.len() {
+        let key = Some(format!("fault.{number}.kind"));
+        if !occurred(Goal::Fault(number), tally) && findings.iter().all(|finding| key_of(finding) != key) {
+            warnings.extend(describe_unmatched_call(scenario, number, tally));
+        }
+    }
+    warnings
+}
+
+/// Says why the fault at this position has struck in no run, if it is a `call`.
+fn describe_unmatched_call(scenario: &Scenario, number: usize, tally: &Tally) -> Option<String> {
+    let fault = &scenario.faults[number];
+    let has_waited = match fault.when {
+        // Cues are not counted, so one may have come.
+        When::Reached(trigger) => {
+            Situation::from_name(trigger.situation).is_none_or(|it| tally.situations.count(it) > 0)
+        }
+        When::At { .. } | When::Every(_) => true,
+    };
+    Some(format!(
+        "in scenario `{}`, {} (kind = \"call\") struck in no run: {}",
+        scenario.name,
+        numbered("fault", number),
+        explain_unmatched(fault, has_waited, &tally.activity)?
+    ))
 }
 
 /// Returns the finding for a goal that none of `runs` has met, although it should at this `rate`.

@@ -347,6 +347,9 @@ impl SweepResult {
         if is_whole && total.runs > total.failed {
             doubts = account::list_doubts(&total.activity, Extent::Sweep);
             doubts.extend(incidents.list_unmet(&swept));
+            for (subject, tally) in subjects.iter().zip(&report.scenarios) {
+                doubts.extend(expectation::list_unmatched_calls(&subject.scenario, tally));
+            }
         } else {
             doubts.extend(account::describe_timed_runs(&total.activity));
         }
@@ -578,7 +581,7 @@ impl ScenarioRow {
 
 impl Beyond {
     fn new(group: &Group, subjects: &[Subject]) -> Self {
-        let subject = &subjects[group.scenario];
+        let subject = &*subjects[group.scenario].with_follow_up(group.follow_up.as_ref());
         Self {
             signature: group.failure.signature.clone(),
             scenario: subject.scenario.name.clone(),

@@ -45,7 +45,7 @@ pub fn list_failures(
     let write = |group: &Group| {
         // What the runs as a whole have left out is for the judge to say.
         let seed = group.seed?;
-        let subject = &subjects[group.scenario];
+        let subject = &*subjects[group.scenario].with_follow_up(group.follow_up.as_ref());
         let saved = keep(subject, group, seed);
         let seeds = group.seeds().into_iter();
         Some(FailureGroup {

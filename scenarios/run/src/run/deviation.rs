@@ -14,6 +14,7 @@ use crate::system::Runnable;
 use serde::Serialize;
 use simulator::{Duration, FaultAction, NodeId, SkipReason};
 use squall_base::plain;
+use squall_scenario::mixing::list_added;
 use squall_scenario::scenario::{FaultKind, Fires, Order, When, order_path};
 use std::fmt;
 
@@ -212,24 +213,27 @@ impl<S: Runnable> Run<'_, S> {
         })
     }
 
-    /// Returns the deviation of the fault number `index` if it has waited for a call until the faults ended.
+    /// Returns the deviation of the fault number `index` if it is a `call` that had not struck when the faults ended.
     fn find_unmatched(&self, index: usize) -> Option<Deviation> {
         let fault = &self.scenario.faults[index];
         let calls = self.world.call_faults();
-        let since = calls.orders.iter().find(|it| it.order.fault == index)?.since;
-        if calls.has_struck(index) || self.world.now() < self.faults_end || fault.fires == Fires::Off {
+        // A user's `fires = "off"` allows a run without a strike, but the pattern may be mistyped all the same.
+        let is_mixed_in = list_added(self.scenario).any(|(added, _)| added == index);
+        let is_call = matches!(fault.kind, FaultKind::Call { .. });
+        if !is_call || is_mixed_in || calls.has_struck(index) || self.world.now() < self.faults_end {
             return None;
         }
-        let event = match since.0 {
-            0 => "call".to_owned(),
-            ns => format!("call from {} on", Duration(ns)),
+        let order = calls.orders.iter().find(|it| it.order.fault == index);
+        let event = match order.map(|it| it.since.0) {
+            None | Some(0) => "call".to_owned(),
+            Some(ns) => format!("call from {} on", Duration(ns)),
         };
         Some(Deviation {
             path: format!("fault.{index}"),
             event,
             outcome: format!(
                 "never struck: {}",
-                explain_unmatched(&fault.kind, &self.count_activity())?
+                explain_unmatched(fault, order.is_some(), &self.count_activity())?
             ),
         })
     }

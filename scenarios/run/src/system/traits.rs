@@ -17,6 +17,8 @@ pub struct Traits {
     /// The scenario of each of the first runs of a default sweep. If there are any, that sweep gives each scenario as
     /// many seeds as its share.
     pub early_scenarios: &'static [&'static str],
+    /// The scenarios whose runs get no [follow-up](crate::follow_up) in that sweep, since their calls are not struck.
+    pub unfollowed_scenarios: &'static [&'static str],
     /// Whether its nodes are whole machines with real servers. A run then takes about a second, and a cluster has
     /// several defects as a rule.
     pub has_real_servers: bool,
@@ -61,6 +63,7 @@ impl Traits {
         declaration: None,
         default_runs: None,
         early_scenarios: &[],
+        unfollowed_scenarios: &[],
         has_real_servers: false,
         is_pace_probed: true,
         is_in_rust: true,

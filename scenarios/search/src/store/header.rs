@@ -18,7 +18,8 @@ use squall_base::names::is_conformance;
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
 use squall_engine::internal::capsule::system_text;
-use squall_run::binding::Origin;
+use squall_run::binding::{Origin, traits_of};
+use squall_run::follow_up::FOLLOW_UP;
 use squall_run::run::registry;
 use squall_run::run::registry::Info;
 use squall_scenario::scenario::{self, Scenario};
@@ -62,7 +63,10 @@ pub struct Header {
     /// The position of the scenario of each of the first runs in a round. The numbers of the runs depend on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     opening: Vec<usize>,
-    /// The planned number of runs, if the scenarios have shares and no time limits the sweep.
+    /// The positions of the scenarios whose runs may get follow-ups. The numbers of the runs depend on it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    followed: Vec<usize>,
+    /// The planned number of runs without follow-ups, if the scenarios have shares and no time limits the sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     runs: Option<u64>,
     /// The planted bug's id.
@@ -171,6 +175,7 @@ impl Header {
             each_first: false,
             early: Vec::new(),
             opening: Vec::new(),
+            followed: Vec::new(),
             runs: None,
             bug: subjects
                 .iter()
@@ -198,6 +203,7 @@ impl Header {
         self.share_by_yield(subjects);
         let find = |name: &&str| subjects.iter().position(|subject| subject.name == *name);
         self.opening = opening.iter().filter_map(find).collect();
+        self.followed = Vec::from_iter((0..subjects.len()).filter(|index| is_followed(&subjects[*index])));
         self.runs = (!is_timed).then(|| self.shares.iter().copied().map(u64::from).sum());
     }
 
@@ -259,6 +265,7 @@ impl Header {
             .with_shares(&self.shares, self.each_first)
             .with_early(&self.early)
             .with_opening(&self.opening, self.runs)
+            .with_follow_ups(&self.followed)
             .with_conformance(
                 self.conformance_every.unwrap_or(1),
                 self.whole.as_ref().unwrap_or(&self.seeds),
@@ -408,8 +415,13 @@ impl Header {
         (self.tool != TOOL || self.build != build()).then(|| self.writer())
     }
 
-    /// Returns the planned number of runs, or `None` if only time limits the sweep.
+    /// Returns the most runs that the sweep makes, or `None` if only time limits it.
     pub fn runs(&self) -> Option<u64> {
+        Some(self.count_seeds()? + self.begin().count_slots())
+    }
+
+    /// Returns the planned number of runs without follow-ups, or `None` if only time limits the sweep.
+    pub fn count_seeds(&self) -> Option<u64> {
         self.runs.or(self.seeds.runs(self.scenarios.len()))
     }
 
@@ -495,6 +507,12 @@ impl Header {
 
 /// By default, one in this many seeds is run twice.
 pub const VERIFY_DEFAULT: u64 = 20;
+
+fn is_followed(subject: &Subject) -> bool {
+    let known = &subject.scenario.known;
+    let unfollowed = traits_of(known.system).unfollowed_scenarios;
+    known.settings.iter().any(|it| it.name == FOLLOW_UP.name) && !unfollowed.contains(&subject.name.as_str())
+}
 
 fn list_properties(subjects: &[Subject]) -> impl Iterator<Item = &str> {
     let lists = subjects.iter().map(|subject| &subject.scenario.expect.properties);

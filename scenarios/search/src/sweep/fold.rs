@@ -6,7 +6,9 @@
 //!
 //! What is passed to `SweepObserver::keep` goes into the *journal*, the file from which a killed sweep is resumed.
 
+use super::follow_ups::FollowUps;
 use super::job_queue::JobQueue;
+use super::jobs::Task;
 use super::journal::{Early, Record, UnsavedProgress};
 use super::rests::Rests;
 use super::schedule::{Job, Schedule};
@@ -20,7 +22,6 @@ use squall_base::deadlines;
 use squall_engine::checker::internal::sort;
 use squall_engine::internal::judge::Policy;
 use squall_engine::internal::tally::Tally;
-use squall_run::verdict::Failure;
 use squall_run::watchdog::{PoolEvent, PoolOptions, Unfinished, WorkerPool};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,6 +43,7 @@ pub(super) struct Fold<'a> {
     sweep: &'a Sweep<'a>,
     schedule: Schedule,
     rests: Rests,
+    follow_ups: FollowUps,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
     /// The next job to fold.
@@ -74,12 +76,14 @@ impl<'a> Fold<'a> {
             next,
             early,
             schedule,
+            follow_ups,
             ..
         } = start;
         let mut fold = Self {
             sweep,
             rests: Rests::restore(&schedule, tallies.len(), &sweep.seeds, next, &groups),
             schedule,
+            follow_ups,
             tallies,
             reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
             is_over: has_reached_max_fail(&groups, sweep.max_fail),
@@ -95,12 +99,12 @@ impl<'a> Fold<'a> {
         };
         // The journal has these failures because they were reported before the sweep was stopped.
         for (index, outcome) in &fold.early {
-            if let Some(failure) = &outcome.failure {
-                fold.reported.insert(failure.signature.clone());
-                fold.reported_early
-                    .insert(*index, fold.start_group(*index, failure.clone()));
+            if let Some(group) = fold.start_group(*index, outcome) {
+                fold.reported.insert(group.failure.signature.clone());
+                fold.reported_early.insert(*index, group);
             }
         }
+        fold.fill_slots();
         fold
     }
 
@@ -142,7 +146,7 @@ impl<'a> Fold<'a> {
             time: self.sweep.time,
             ..PoolOptions::new(interrupted)
         };
-        queue.announce_rests(self.rests.list_ends(self.next));
+        self.announce(queue);
         let shared = Arc::clone(queue);
         let mut pool = WorkerPool::start(pool_options, move |worker| shared.work(worker));
         let mut next_long_runs_notice = TICK;
@@ -151,9 +155,9 @@ impl<'a> Fold<'a> {
             match event {
                 PoolEvent::Done((index, outcome)) => self.receive(index, outcome, now, observer),
                 PoolEvent::Stuck(Unfinished { job, position, .. }) => {
-                    let outcome = queue.jobs.fail(job, position.to_failure(pool_options.stuck_after));
+                    let outcome = queue.jobs.fail(&job, position.to_failure(pool_options.stuck_after));
                     // A thread cannot be killed. Its run fails, and another thread takes its place.
-                    self.receive(job, outcome, now, observer);
+                    self.receive(job.index, outcome, now, observer);
                     queue.switch_to_processes();
                     if !self.is_over {
                         let is_replaced = replace_thread(&mut pool);
@@ -166,7 +170,7 @@ impl<'a> Fold<'a> {
             if self.is_over {
                 pool.stop();
             }
-            queue.announce_rests(self.rests.list_ends(self.next));
+            self.announce(queue);
             // Tell the user now and then which runs the sweep is waiting for.
             if now >= next_long_runs_notice {
                 next_long_runs_notice = now + TICK;
@@ -181,13 +185,32 @@ impl<'a> Fold<'a> {
                 self.save_progress(observer);
             }
             observer.progress(&SweepProgress {
-                done: self.next - self.rests.skipped,
-                total: total.map(|total| total - self.rests.skipped),
+                done: self.next - self.count_unmade(),
+                total: total.map(|total| total - self.count_unmade()),
                 failed: self.failed,
                 elapsed: watch.elapsed(),
             });
         }
         self.name_runs(pool.into_unfinished())
+    }
+
+    /// Tells the threads what the outcomes so far mean for the next jobs.
+    fn announce(&self, queue: &JobQueue) {
+        queue.announce_rests(self.rests.list_ends(self.schedule.count_turns(self.next)));
+        if self.schedule.has_slots() {
+            queue.announce_slots(&self.follow_ups);
+        }
+    }
+
+    fn fill_slots(&mut self) {
+        if self.schedule.has_slots() {
+            self.follow_ups.fill_slots(self.next, &self.schedule);
+        }
+    }
+
+    /// Returns the number of jobs so far that were no runs.
+    fn count_unmade(&self) -> u64 {
+        self.rests.skipped + self.follow_ups.empty
     }
 
     /// Queues the outcome of job `index`, and folds all that no longer wait for an earlier one.
@@ -208,7 +231,7 @@ impl<'a> Fold<'a> {
             if !is_in_journal {
                 observer.keep(&Record::Early(Box::new(Early::new(index, &outcome))));
             }
-            if let Some(group) = self.count(index, outcome) {
+            if let Some(group) = self.count(index, &outcome) {
                 self.report_group(&group, observer);
             }
         }
@@ -220,16 +243,26 @@ impl<'a> Fold<'a> {
             && let Some(outcome) = self.early.remove(&self.next)
         {
             self.arrived_at.remove(&self.next);
-            let scenario = self.schedule.look_up(self.next).scenario;
-            let signature = outcome.failure.as_ref().map(|failure| failure.signature.as_str());
-            if self.rests.admit(self.next, scenario, signature) {
+            if let Some(job) = self.admit(&outcome) {
                 self.reported_early.remove(&self.next);
-                self.fold_one(self.next, outcome, observer);
+                self.fold_one(self.next, job, &outcome, observer);
             } else {
                 // If the user has seen this run's failure, it stays among those that were reported out of order.
                 self.next += 1;
             }
+            self.fill_slots();
         }
+    }
+
+    /// Returns what the next job has run, unless it is an empty slot or its scenario rests.
+    fn admit(&mut self, outcome: &JobOutcome) -> Option<Job> {
+        let Some(job) = outcome.find_job(self.next, &self.schedule) else {
+            self.follow_ups.empty += 1;
+            return None;
+        };
+        let signature = outcome.failure.as_ref().map(|failure| failure.signature.as_str());
+        let turn = self.schedule.count_turns(self.next);
+        (outcome.follow_up.is_some() || self.rests.admit(turn, job.scenario, signature)).then_some(job)
     }
 
     /// Reports failures that have waited too long, so that a slow run does not hide later findings.
@@ -245,8 +278,10 @@ impl<'a> Fold<'a> {
                 .get(index)
                 .is_some_and(|arrival| now >= *arrival + delay_max);
             // Each signature is reported once. The outcome stays in `early`, and is still counted in its turn.
-            if is_overdue && self.reported.insert(failure.signature.clone()) {
-                let group = self.start_group(*index, failure.clone());
+            if is_overdue
+                && self.reported.insert(failure.signature.clone())
+                && let Some(group) = self.start_group(*index, outcome)
+            {
                 observer.keep(&Record::Early(Box::new(Early::new(*index, outcome))));
                 observer.found(&group);
                 self.reported_early.insert(*index, group);
@@ -256,18 +291,22 @@ impl<'a> Fold<'a> {
 
     /// Emits a journal record for the jobs counted since the last one.
     fn save_progress(&mut self, observer: &mut dyn SweepObserver) {
-        if let Some(record) = self.unsaved.take(self.next) {
+        let follow_ups = self.schedule.has_slots().then_some(&self.follow_ups);
+        if let Some(record) = self.unsaved.take(self.next, follow_ups) {
             observer.keep(&record);
         }
     }
 
     /// Counts the job that is next in order, both in the totals and in the journal's next record.
-    fn fold_one(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
-        let scenario = self.schedule.look_up(index).scenario;
+    fn fold_one(&mut self, index: u64, job: Job, outcome: &JobOutcome, observer: &mut dyn SweepObserver) {
         self.next = index + 1;
-        self.unsaved.count(scenario, &outcome.tally);
-        if let Some(failure) = &outcome.failure {
-            self.unsaved.failed(self.start_group(index, failure.clone()));
+        self.unsaved.count(job.scenario, &outcome.tally);
+        if let Some(group) = self.start_group(index, outcome) {
+            self.unsaved.failed(group);
+        }
+        if self.schedule.has_slots() {
+            let may_be_source = self.schedule.is_followed(job.scenario);
+            self.follow_ups.note(index, job, outcome, may_be_source);
         }
         let Some(group) = self.count(index, outcome) else {
             return;
@@ -282,9 +321,9 @@ impl<'a> Fold<'a> {
     }
 
     /// Adds an outcome to the totals. Returns its group if its failure has a new signature.
-    fn count(&mut self, index: u64, outcome: JobOutcome) -> Option<Group> {
-        self.tallies[self.schedule.look_up(index).scenario].merge(&outcome.tally);
-        let group = self.start_group(index, outcome.failure?);
+    fn count(&mut self, index: u64, outcome: &JobOutcome) -> Option<Group> {
+        self.tallies[outcome.find_job(index, &self.schedule)?.scenario].merge(&outcome.tally);
+        let group = self.start_group(index, outcome)?;
         self.failed += 1;
         let is_new = group.add_to(&mut self.groups);
         self.groups.last().filter(|_| is_new).cloned()
@@ -301,6 +340,7 @@ impl<'a> Fold<'a> {
     pub(super) fn finish(self, watch: Stopwatch, interrupted: bool) -> SweepReport {
         // An interrupted sweep is no pass anyway, so it is not told that some scenario has had no run.
         let policy = if interrupted { Policy::Search } else { Policy::Sweep };
+        let unmade = self.count_unmade();
         let report = build_report(self.sweep.scenarios, self.tallies, self.groups, policy);
         let signatures: BTreeSet<&str> = report.groups.iter().map(|group| &*group.failure.signature).collect();
         // The user has seen these failures, so they are listed even if the sweep ended before their turn.
@@ -308,7 +348,7 @@ impl<'a> Fold<'a> {
         beyond.retain(|group| !signatures.contains(&*group.failure.signature));
         // A sweep that only time limits has no planned number of runs, so it misses none.
         let wanted = self.schedule.count_jobs(self.sweep).unwrap_or(0);
-        let wanted = wanted.saturating_sub(self.rests.skipped);
+        let wanted = wanted.saturating_sub(unmade);
         let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
         let stopped_early = self.is_over || self.has_too_many_stuck;
         let has_timed_out = self.sweep.time.is_some() && !stopped_early && !interrupted;
@@ -316,6 +356,7 @@ impl<'a> Fold<'a> {
         SweepReport {
             out_of_time,
             skipped: self.rests.skipped,
+            follow_ups: self.follow_ups.made,
             beyond,
             stopped_early,
             interrupted,
@@ -326,13 +367,14 @@ impl<'a> Fold<'a> {
     }
 
     /// Looks up the scenario and the seed of each unfinished job, and returns them in job order.
-    fn name_runs(&self, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
-        sort::by_any_key(&mut jobs, |unfinished| unfinished.job);
+    fn name_runs(&self, mut jobs: Vec<Unfinished<Task>>) -> Vec<UnfinishedRun> {
+        sort::by_any_key(&mut jobs, |unfinished| unfinished.job.index);
         let runs = jobs.into_iter().map(|unfinished| {
-            let Job { scenario, seed_index } = self.schedule.look_up(unfinished.job);
+            let Job { scenario, seed_index } = unfinished.job.job;
             UnfinishedRun {
                 scenario,
                 seed: self.sweep.seeds.at(seed_index),
+                follow_up: unfinished.job.pairs,
                 position: unfinished.position,
                 lasted: unfinished.lasted,
             }
@@ -340,9 +382,8 @@ impl<'a> Fold<'a> {
         runs.collect()
     }
 
-    /// Starts a group with the failure of job `index`.
-    fn start_group(&self, index: u64, failure: Failure) -> Group {
-        let Job { scenario, seed_index } = self.schedule.look_up(index);
-        Group::new(failure, scenario, self.sweep.seeds.at(seed_index))
+    /// Starts a group with the failure of job `index`, if it has failed.
+    fn start_group(&self, index: u64, outcome: &JobOutcome) -> Option<Group> {
+        outcome.to_group(index, &self.schedule, &self.sweep.seeds)
     }
 }

@@ -3,6 +3,7 @@
 use super::variants::{Variant, Variants};
 use serde::{Deserialize, Serialize};
 use squall_engine::internal::account::Omission;
+use squall_run::follow_up::CallPairs;
 use squall_run::verdict::Failure;
 use std::collections::BTreeMap;
 
@@ -18,7 +19,12 @@ pub struct Group {
     pub scenario: usize,
     /// The first failure's seed (the lowest, in a range), or `None` for a finding about the sweep as a whole.
     pub seed: Option<u64>,
-    /// The scenario index and the seed of each run. A journal stores a group once, and these as they come.
+    /// The value of `system.follow_up`, if the first failure was in a follow-up of that seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
+    pub follow_up: Option<CallPairs>,
+    /// The scenario index and the seed of each run that is no follow-up. A journal stores a group once, and these as
+    /// they come.
     #[serde(skip)]
     pub(super) seeds: Vec<(usize, u64)>,
     #[serde(skip)]
@@ -35,8 +41,21 @@ impl Group {
             count: 1,
             scenario,
             seed: Some(seed),
+            follow_up: None,
             seeds: vec![(scenario, seed)],
             variants,
+        }
+    }
+
+    /// Says that the group's only run was a follow-up, if there are `pairs`.
+    pub(super) fn with_follow_up(self, pairs: Option<CallPairs>) -> Self {
+        if pairs.is_none() {
+            return self;
+        }
+        // The seed by itself has passed, so no list of seeds must have it.
+        Self {
+            follow_up: pairs,
+            ..self.without_seeds()
         }
     }
 
@@ -47,6 +66,7 @@ impl Group {
             count: 0,
             scenario: omission.scenario,
             seed: None,
+            follow_up: None,
             seeds: Vec::new(),
             variants: Variants::default(),
         }
@@ -54,7 +74,7 @@ impl Group {
 
     /// Returns a group of the first run alone, or `None` for a finding about the sweep as a whole.
     pub(super) fn to_first_run(&self) -> Option<Self> {
-        Some(Self::new(self.failure.clone(), self.scenario, self.seed?))
+        Some(Self::new(self.failure.clone(), self.scenario, self.seed?).with_follow_up(self.follow_up.clone()))
     }
 
     /// Adds the runs to the group with the same signature, which keeps its own first failure, or else adds the group.

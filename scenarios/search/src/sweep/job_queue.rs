@@ -2,14 +2,19 @@
 //!
 //! The threads borrow nothing from the sweep, so it can end while one of them is still stuck in a run.
 
+use super::follow_ups::{FollowUp, FollowUps};
 use super::isolate::{Isolated, Isolation, Limits};
-use super::jobs::Jobs;
+use super::jobs::{Jobs, Task};
 use super::{JobOutcome, Sweep, SweepState};
 use squall_base::clock::WallWatch;
 use squall_run::watchdog::{self, Worker};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
+
+/// How often a thread that waits for its slot to be filled looks whether the sweep has ended.
+const SLOT_POLL: Duration = Duration::from_millis(50);
 
 /// The state shared by a sweep's threads.
 pub(super) struct JobQueue {
@@ -29,6 +34,16 @@ pub(super) struct JobQueue {
     known: BTreeSet<u64>,
     /// For each scenario, the job before which it is known to [rest](super::rests).
     rests_until: Vec<AtomicU64>,
+    slots: Mutex<Slots>,
+    slots_decided: Condvar,
+}
+
+/// What the fold has said of the slots for [follow-ups](super::follow_ups).
+#[derive(Default)]
+struct Slots {
+    /// A slot before this job that is not filled stays empty.
+    decided: u64,
+    filled: BTreeMap<u64, FollowUp>,
 }
 
 impl JobQueue {
@@ -53,6 +68,8 @@ impl JobQueue {
             spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
             known: start.early.keys().copied().collect(),
             rests_until: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
+            slots: Mutex::default(),
+            slots_decided: Condvar::new(),
         }
     }
 
@@ -70,9 +87,44 @@ impl JobQueue {
         }
     }
 
+    /// Tells the threads what the next slots run.
+    pub(super) fn announce_slots(&self, follow_ups: &FollowUps) {
+        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        if slots.decided != follow_ups.decided {
+            slots.decided = follow_ups.decided;
+            slots.filled = follow_ups.list_filled();
+            self.slots_decided.notify_all();
+        }
+    }
+
+    /// Waits until a slot is decided. Returns `false` if the sweep ends first.
+    fn wait_for_slot(&self, index: u64, worker: &Worker<Task, (u64, JobOutcome)>) -> bool {
+        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        while slots.decided <= index {
+            if !worker.is_wanted() {
+                return false;
+            }
+            let waited = self.slots_decided.wait_timeout(slots, SLOT_POLL);
+            slots = waited.unwrap_or_else(PoisonError::into_inner).0;
+        }
+        true
+    }
+
+    /// Returns what a job runs, or `None` for an empty slot and for a scenario that rests.
+    fn find_task(&self, index: u64) -> Option<Task> {
+        let schedule = &self.jobs.schedule;
+        let Some(task) = Task::of_turn(index, schedule) else {
+            let slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+            return Some(Task::of_slot(index, slots.filled.get(&index)?));
+        };
+        // This only saves work. A thread that hears of a rest too late makes the run, and the fold drops it.
+        let rests_until = self.rests_until[task.job.scenario].load(Ordering::Relaxed);
+        (schedule.count_turns(index) >= rests_until).then_some(task)
+    }
+
     /// The loop of one thread: takes the next job number, runs that job and sends its outcome, until no job is left or
     /// the sweep ends.
-    pub(super) fn work(&self, worker: &Worker<u64, (u64, JobOutcome)>) {
+    pub(super) fn work(&self, worker: &Worker<Task, (u64, JobOutcome)>) {
         let isolation = self.isolation.as_ref();
         let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
         let mut owes_first_job = self.owes_first_jobs.load(Ordering::Relaxed);
@@ -84,27 +136,29 @@ impl JobQueue {
             if index >= self.total {
                 return;
             }
-            let scenario = self.jobs.schedule.look_up(index).scenario;
-            // This only saves work. A thread that hears of a rest too late makes the run, and the fold drops it.
-            if index < self.rests_until[scenario].load(Ordering::Relaxed) {
+            let is_slot = self.jobs.schedule.find_job(index).is_none();
+            if is_slot && !self.wait_for_slot(index, worker) {
+                return;
+            }
+            let Some(task) = self.find_task(index) else {
                 worker.send((index, JobOutcome::default()));
                 continue;
-            }
+            };
             owes_first_job = false;
             let watch = WallWatch::start();
-            let outcome = worker.run_job(index, || match &mut isolated {
-                Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.run_job(index),
-                _ => self.jobs.run(index),
+            let outcome = worker.run_job(task.clone(), || match &mut isolated {
+                Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.run_job(&task),
+                _ => self.jobs.run(&task),
             });
             // There is no outcome if the sweep has given up on this thread meanwhile.
             let Some(outcome) = outcome else { return };
-            self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
+            self.spent_us[task.job.scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
             if outcome.failure.is_some() {
                 self.has_failure.store(true, Ordering::Relaxed);
             }
             // A failure must be reported at once, since the next run may take the process down. It waits for the
-            // outcomes of earlier jobs, so from then on passes are urgent too.
-            if self.has_failure.load(Ordering::Relaxed) {
+            // outcomes of earlier jobs, so from then on passes are urgent too. Slots wait for those as well.
+            if self.has_failure.load(Ordering::Relaxed) || self.jobs.schedule.has_slots() {
                 worker.send((index, outcome));
             } else {
                 worker.send_quietly((index, outcome));

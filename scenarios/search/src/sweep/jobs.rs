@@ -1,21 +1,63 @@
 //! A sweep's jobs. A *job* is one seed of one scenario.
 
+use super::follow_ups::FollowUp;
 use super::schedule::{Job, Schedule};
 use super::{JobOutcome, Sample, Seeds, Sweep, SweepState};
+use serde::{Deserialize, Serialize};
 use squall_engine::internal::pairs::Pairs;
 use squall_engine::internal::tally::Tally;
 use squall_engine::internal::{divergence, expectation};
+use squall_run::follow_up::CallPairs;
 use squall_run::run::{Conformance, RunOptions, RunReport, find_sandbox, guarded, sandbox, screen};
 use squall_run::setup::Parameters;
 use squall_run::system::PlantedBug;
 use squall_run::verdict::{Failure, RECOVERS};
 use squall_run::watchdog;
 use squall_scenario::scenario::Scenario;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 const WRONG_COPY: &str = "a run from a copy of the booted cluster differed from its run from nothing. That is Squall's \
                           fault, and no finding. From now on each run boots by itself";
+
+/// A job with all that a thread or a worker process needs to run it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Task {
+    pub index: u64,
+    pub job: Job,
+    /// The pairs of a follow-up.
+    pub pairs: Option<CallPairs>,
+}
+
+impl Task {
+    /// Returns the task of a job that is no slot.
+    pub(super) fn of_turn(index: u64, schedule: &Schedule) -> Option<Self> {
+        let job = schedule.find_job(index)?;
+        Some(Self {
+            index,
+            job,
+            pairs: None,
+        })
+    }
+
+    pub(super) fn of_slot(index: u64, follow_up: &FollowUp) -> Self {
+        Self {
+            index,
+            job: follow_up.job,
+            pairs: Some(follow_up.pairs.clone()),
+        }
+    }
+
+    fn to_outcome(&self, tally: Tally, failure: Option<Failure>) -> JobOutcome {
+        let follow_up = self.pairs.clone().map(|pairs| FollowUp { job: self.job, pairs });
+        JobOutcome {
+            tally,
+            failure,
+            follow_up,
+        }
+    }
+}
 
 /// What each job number of a sweep stands for.
 pub(super) struct Jobs {
@@ -47,41 +89,44 @@ impl Jobs {
     }
 
     /// Returns a job's scenario and seed.
-    pub(super) fn look_up(&self, index: u64) -> (&Scenario, u64) {
-        let Job { scenario, seed_index } = self.schedule.look_up(index);
-        (&self.scenarios[scenario], self.seeds.at(seed_index))
+    pub(super) fn look_up(&self, task: &Task) -> (Cow<'_, Scenario>, u64) {
+        let mut scenario = Cow::Borrowed(&self.scenarios[task.job.scenario]);
+        if let Some(pairs) = &task.pairs {
+            pairs.write(scenario.to_mut());
+        }
+        (scenario, self.seeds.at(task.job.seed_index))
     }
 
     /// Returns whether a job is run twice, to check determinism.
-    pub(super) fn runs_twice(&self, index: u64) -> bool {
-        if self.boots_servers(index) {
-            return self.is_first_repeat(index) || self.is_sampled(index, self.find_sample_of_servers(index));
+    pub(super) fn runs_twice(&self, task: &Task) -> bool {
+        // All follow-ups of a seed in the sample would be repeated.
+        if task.pairs.is_some() {
+            return false;
+        }
+        let job = task.job;
+        if self.boots_servers(job) {
+            return self.is_first_repeat(task) || self.is_sampled(job, self.find_sample_of_servers(job));
         }
         // Each scenario's sample is offset by its index. Otherwise a sweep that begins with seed 0 of every scenario
         // would make all those runs twice, and a slow system would have no time left for other seeds.
-        let offset = if self.each_first {
-            self.schedule.look_up(index).scenario as u64
-        } else {
-            0
-        };
+        let offset = if self.each_first { job.scenario as u64 } else { 0 };
         let sample = Sample {
             every: self.verify_every,
             // This selects the seeds for which `seed + offset` is a multiple of `every`.
             first: offset.wrapping_neg(),
         };
-        self.is_sampled(index, sample)
+        self.is_sampled(job, sample)
     }
 
     /// Returns whether a job's runs boot real servers, or start from a snapshot of them.
-    fn boots_servers(&self, index: u64) -> bool {
-        let (scenario, _) = self.look_up(index);
-        find_sandbox(scenario).is_some_and(sandbox::Sandbox::keeps_boots)
+    fn boots_servers(&self, job: Job) -> bool {
+        find_sandbox(&self.scenarios[job.scenario]).is_some_and(sandbox::Sandbox::keeps_boots)
     }
 
     /// Returns the seeds that are repeated in a job's scenario. Real servers get only a few seeds of each, so the
     /// scenarios take turns: each one's sample begins one seed earlier than that of the scenario before it.
-    fn find_sample_of_servers(&self, index: u64) -> Sample {
-        let scenario = self.schedule.look_up(index).scenario as u64;
+    fn find_sample_of_servers(&self, job: Job) -> Sample {
+        let scenario = job.scenario as u64;
         // The conformance sample begins at the first seed of the whole sweep, so all shards agree on this one too.
         let origin = self.conformance.first;
         // The second scenario of an opening has the longest runs, and repeating its first would delay all others.
@@ -99,11 +144,11 @@ impl Jobs {
 
     /// Returns whether this is the job that even the shortest sweep of real servers repeats. That is the second if
     /// there is one, since it can start from the snapshot that the first has left. In an opening it is the third.
-    fn is_first_repeat(&self, index: u64) -> bool {
+    fn is_first_repeat(&self, task: &Task) -> bool {
         let has_one_job = self.scenarios.len() == 1 && self.seeds.count() == 1;
         let is_first_shard = self.seeds.number(0) == self.conformance.first;
         let repeated = if self.has_opening() { 2 } else { u64::from(!has_one_job) };
-        self.verify_every > 1 && is_first_shard && index == repeated && self.boots_servers(index)
+        self.verify_every > 1 && is_first_shard && task.index == repeated && self.boots_servers(task.job)
     }
 
     fn has_opening(&self) -> bool {
@@ -127,26 +172,27 @@ impl Jobs {
         *first = index.min(*first);
     }
 
-    fn is_sampled(&self, index: u64, sample: Sample) -> bool {
-        let seed_index = self.schedule.look_up(index).seed_index;
-        sample.has(self.seeds.number(seed_index))
+    fn is_sampled(&self, job: Job, sample: Sample) -> bool {
+        sample.has(self.seeds.number(job.seed_index))
     }
 
     /// Runs a job on the calling thread, judges it by the scenario's `[expect]`, and checks determinism if it is due.
-    pub(super) fn run(&self, index: u64) -> JobOutcome {
-        let (scenario, seed) = self.look_up(index);
+    pub(super) fn run(&self, task: &Task) -> JobOutcome {
+        let index = task.index;
+        let (scenario, seed) = self.look_up(task);
+        let scenario = &*scenario;
         let options = RunOptions {
             bug: self.bug,
             ..RunOptions::default()
         };
-        let conformance = if self.is_sampled(index, self.conformance) {
+        let conformance = if self.is_sampled(task.job, self.conformance) {
             Conformance::Checked
         } else {
             Conformance::Skipped
         };
         // A screened run leaves out costly checks, and is repeated with all of them if it fails.
         let mut report = screen(scenario, seed, options, conformance);
-        if self.is_first_repeat(index) && report.failure.is_none() && !sandbox::has_copied() {
+        if self.is_first_repeat(task) && report.failure.is_none() && !sandbox::has_copied() {
             // This thread had no snapshot yet, and has one now. Every sweep compares one with a run from nothing.
             report = screen(scenario, seed, options, conformance);
         }
@@ -157,7 +203,7 @@ impl Jobs {
         let is_costly = judged.as_ref().is_some_and(|failure| {
             failure.is_endless() || failure.property == RECOVERS && find_sandbox(scenario).is_some()
         });
-        let is_verified = self.runs_twice(index) && !is_costly;
+        let is_verified = self.runs_twice(task) && !is_costly;
         let mut difference = None;
         // What a copy of a booted cluster has found must happen without one too. Once for each signature is enough.
         let is_in_doubt = sandbox::has_copied() && failed.is_some_and(|failure| !self.is_confirmed(index, failure));
@@ -195,21 +241,20 @@ impl Jobs {
         let mut tally = count_run(scenario, &report);
         tally.verified = is_verified.into();
         tally.failed = u64::from(failure.is_some());
-        JobOutcome { tally, failure }
+        // A report names the run with the longest outage by its seed, which would not bring back a follow-up.
+        tally.longest_outage.take_if(|_| task.pairs.is_some());
+        task.to_outcome(tally, failure)
     }
 
     /// Returns the outcome of a job whose run left no report. No `[expect]` makes that a pass.
-    pub(super) fn fail(&self, index: u64, failure: Failure) -> JobOutcome {
-        let (scenario, seed) = self.look_up(index);
-        let report = RunReport::without_events(seed, Parameters::new(scenario, seed), failure.clone());
+    pub(super) fn fail(&self, task: &Task, failure: Failure) -> JobOutcome {
+        let (scenario, seed) = self.look_up(task);
+        let report = RunReport::without_events(seed, Parameters::new(&scenario, seed), failure.clone());
         let tally = Tally {
             failed: 1,
             ..Tally::of(&report)
         };
-        JobOutcome {
-            tally,
-            failure: Some(failure),
-        }
+        task.to_outcome(tally, Some(failure))
     }
 }
 

@@ -7,6 +7,7 @@
 //! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
 //! with one *signature*, the name of a failure.
 
+use super::follow_ups::{FollowUp, FollowUps};
 use super::variants::Variant;
 use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail, named_counts};
 use serde::{Deserialize, Serialize};
@@ -51,7 +52,7 @@ impl Record {
             first: found.clone(),
             failed: found,
         };
-        range.into_record(report.scenarios.iter().map(|tally| tally.runs).sum())
+        range.into_record(report.scenarios.iter().map(|tally| tally.runs).sum(), None)
     }
 
     /// Drops counters that this version does not know, so that a record from a different version remains usable.
@@ -105,6 +106,10 @@ pub struct Progressed {
     /// The first run with each small number in the line of its failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     variants: Vec<Variant>,
+    /// What decides the further follow-ups at the end of the range, if the sweep makes any. This is no stable format.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Value>"))]
+    follow_ups: Option<Box<FollowUps>>,
 }
 
 /// Accumulates the results of a range of jobs for the next record.
@@ -139,11 +144,11 @@ impl UnsavedProgress {
     }
 
     /// Returns the record for the jobs before `to` and starts a new range. Returns `None` if the range is empty.
-    pub(crate) fn take(&mut self, to: u64) -> Option<Record> {
-        (to != self.from).then(|| std::mem::replace(self, Self::from(to)).into_record(to))
+    pub(crate) fn take(&mut self, to: u64, follow_ups: Option<&FollowUps>) -> Option<Record> {
+        (to != self.from).then(|| std::mem::replace(self, Self::from(to)).into_record(to, follow_ups))
     }
 
-    fn into_record(self, to: u64) -> Record {
+    fn into_record(self, to: u64, follow_ups: Option<&FollowUps>) -> Record {
         let tallies = self
             .tallies
             .iter()
@@ -156,6 +161,7 @@ impl UnsavedProgress {
             first: self.first,
             seeds: BTreeMap::new(),
             variants: Vec::new(),
+            follow_ups: follow_ups.cloned().map(Box::new),
         };
         for group in self.failed {
             range.failed.insert(group.failure.signature.clone(), group.count);
@@ -178,6 +184,9 @@ pub struct Early {
     tally: Counted,
     /// The run's failure, if any.
     failure: Option<Failure>,
+    /// What has run, if it was a follow-up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    follow_up: Option<FollowUp>,
 }
 
 impl Early {
@@ -186,6 +195,7 @@ impl Early {
             index,
             tally: Counted::of(&outcome.tally),
             failure: outcome.failure.clone(),
+            follow_up: outcome.follow_up.clone(),
         }
     }
 
@@ -194,6 +204,7 @@ impl Early {
         let outcome = JobOutcome {
             tally: self.tally.tally()?,
             failure: self.failure,
+            follow_up: self.follow_up,
         };
         Some((self.index, outcome))
     }
@@ -346,6 +357,10 @@ impl SweepState {
             Record::End(_) => Ok(()),
             Record::Early(early) => {
                 let (index, outcome) = early.outcome().ok_or(Gap::Unknown)?;
+                let job = outcome.find_job(index, &self.schedule).ok_or(Gap::Unknown)?;
+                if job.scenario >= self.tallies.len() {
+                    return Err(Gap::Unknown);
+                }
                 // The jobs before `next` have been counted already, as part of a range.
                 if index >= self.next {
                     self.early.insert(index, outcome);
@@ -392,6 +407,15 @@ impl SweepState {
         }
         for variant in range.variants {
             self.find_group(&variant.signature)?.variants.insert(variant);
+        }
+        if let Some(follow_ups) = range.follow_ups {
+            if !follow_ups
+                .list_scenarios()
+                .all(|it| self.schedule.is_followed(it) && it < self.tallies.len())
+            {
+                return Err(Gap::Unknown);
+            }
+            self.follow_ups = *follow_ups;
         }
         self.next = range.to;
         // The range's counts include those of its jobs that were recorded out of order before.

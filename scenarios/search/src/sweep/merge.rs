@@ -4,7 +4,6 @@
 //! the name of a failure.
 
 use super::journal::Took;
-use super::schedule::Job;
 use super::{Group, Seeds, SweepReport, SweepState, build_report};
 use squall_engine::internal::judge::Policy;
 use squall_scenario::scenario::Scenario;
@@ -62,10 +61,12 @@ impl MergedSweep {
         let schedule = part.begun.schedule.clone();
         self.all.join(part.begun);
         for (index, outcome) in early {
-            let Job { scenario, seed_index } = schedule.look_up(index);
-            self.all.tallies[scenario].merge(&outcome.tally);
-            if let Some(failure) = outcome.failure {
-                Group::new(failure, scenario, seeds.at(seed_index)).add_to(&mut self.all.groups);
+            let Some(job) = outcome.find_job(index, &schedule) else {
+                continue;
+            };
+            self.all.tallies[job.scenario].merge(&outcome.tally);
+            if let Some(group) = outcome.to_group(index, &schedule, seeds) {
+                group.add_to(&mut self.all.groups);
             }
         }
     }

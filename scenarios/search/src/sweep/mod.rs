@@ -8,20 +8,25 @@
 //! The caller's thread also watches the others. A run that makes no progress fails as `process/timeout`, and one that
 //! outlasts a time limit or an interrupt is left unfinished.
 //!
+//! A default sweep of real servers also has jobs that repeat an earlier run with other faults, which `follow_ups`
+//! chooses.
+//!
 //! `jobs` runs, and `fold` watches, folds and groups. The caller chooses what to run, prints progress (through the
 //! [`SweepObserver`]) and writes files.
 
 use fold::Fold;
+use follow_ups::{FollowUp, FollowUps};
 use isolate::Isolation;
 use job_queue::JobQueue;
 use journal::{Record, Took};
-use schedule::Schedule;
+use schedule::{Job, Schedule};
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
 use squall_base::signatures::covers;
 use squall_engine::internal::expectation::{self, MissedGoal};
 use squall_engine::internal::judge::{self, Evidence, Policy};
 use squall_engine::internal::tally::Tally;
+use squall_run::follow_up::CallPairs;
 use squall_run::run::registry;
 use squall_run::system::PlantedBug;
 use squall_run::verdict::Failure;
@@ -33,6 +38,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 mod fold;
+mod follow_ups;
 mod group;
 pub mod isolate;
 mod job_queue;
@@ -152,6 +158,8 @@ pub struct SweepReport {
     pub out_of_time: u64,
     /// The number of runs that were skipped, because their scenarios kept repeating a failure.
     pub skipped: u64,
+    /// The number of runs that were follow-ups.
+    pub follow_ups: u64,
     /// Whether the caller's interrupt flag ended the sweep.
     pub interrupted: bool,
     /// The elapsed wall time.
@@ -171,6 +179,8 @@ pub struct UnfinishedRun {
     pub scenario: usize,
     /// Its seed.
     pub seed: u64,
+    /// Its pairs, if it is a follow-up.
+    pub follow_up: Option<CallPairs>,
     /// How far it has come.
     pub position: Position,
     /// The wall time since it began.
@@ -208,6 +218,7 @@ pub struct SweepState {
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
     schedule: Schedule,
+    follow_ups: FollowUps,
     /// Whether the schedule opens with one run of each scenario.
     each_first: bool,
     /// The seeds that get the conformance checks: costly ones, which notice even a harmless change of behaviour.
@@ -223,6 +234,7 @@ impl SweepState {
             next: 0,
             early: BTreeMap::new(),
             schedule: Schedule::new(scenarios, &[]),
+            follow_ups: FollowUps::default(),
             each_first: false,
             conformance: Sample { every: 1, first: 0 },
         }
@@ -259,6 +271,21 @@ impl SweepState {
             schedule: self.schedule.with_opening(scenarios, jobs),
             ..self
         }
+    }
+
+    /// Makes follow-ups of the runs of these scenarios. Call it after [`Self::with_opening`].
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_follow_ups(self, scenarios: &[usize]) -> Self {
+        Self {
+            schedule: self.schedule.with_slots(scenarios),
+            ..self
+        }
+    }
+
+    /// Returns the most follow-ups in a round.
+    #[cfg(feature = "cli")]
+    pub(crate) fn count_slots(&self) -> u64 {
+        self.schedule.count_slots()
     }
 
     /// Makes the conformance checks on the first seed of the `whole` sweep and then on one in `every`, or on none if
@@ -336,6 +363,24 @@ fn millis(time: Duration) -> u64 {
 struct JobOutcome {
     tally: Tally,
     failure: Option<Failure>,
+    /// What has run, if the job is a slot that was filled.
+    follow_up: Option<FollowUp>,
+}
+
+impl JobOutcome {
+    /// Returns the scenario and the seed of the job `index` that has had this outcome, or `None` for an empty slot.
+    fn find_job(&self, index: u64, schedule: &Schedule) -> Option<Job> {
+        let of_slot = self.follow_up.as_ref().map(|follow_up| follow_up.job);
+        of_slot.or_else(|| schedule.find_job(index))
+    }
+
+    /// Returns a group of this run alone, if it has failed.
+    fn to_group(&self, index: u64, schedule: &Schedule, seeds: &Seeds) -> Option<Group> {
+        let failure = self.failure.clone()?;
+        let Job { scenario, seed_index } = self.find_job(index, schedule)?;
+        let pairs = self.follow_up.as_ref().map(|follow_up| follow_up.pairs.clone());
+        Some(Group::new(failure, scenario, seeds.at(seed_index)).with_follow_up(pairs))
+    }
 }
 
 /// Runs a sweep. Once `interrupted` is set, no new run starts, and those under way have 0.3 s to finish.

@@ -3,6 +3,8 @@
 //! A scenario that repeats a frequent signature *rests*: its next jobs are skipped. The more of the sweep the signature
 //! has taken, and the more of the scenario's runs fail, the longer the rest. Only the outcomes of earlier jobs decide
 //! that, in job order, so the same jobs are skipped with any number of threads, and after `--resume`.
+//!
+//! Follow-ups have no part in this, and the job numbers here do not count their slots.
 
 use super::schedule::{Job, Schedule};
 use super::{Group, Seeds};
@@ -54,7 +56,7 @@ impl Rests {
         for group in groups {
             signatures.extend(group.seeds.iter().map(|run| (*run, group.failure.signature.as_str())));
         }
-        for index in 0..jobs {
+        for index in 0..schedule.count_turns(jobs) {
             let Job { scenario, seed_index } = schedule.look_up(index);
             rests.admit(
                 index,

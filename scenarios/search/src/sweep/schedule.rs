@@ -3,9 +3,11 @@
 //! Jobs come in *rounds*. A scenario's *share* is the number of its *turns* in each round, which run consecutive seeds
 //! and are spread evenly over the round. With equal shares, the order is seed by seed through all scenarios.
 //!
-//! The default sweep of a system file has an *opening*: its system says which turns come first in a round.
+//! The default sweep of a system file has an *opening*: its system says which turns come first in a round. Once
+//! all its scenarios have had a turn in a round, each further turn is followed by a *slot* for a follow-up.
 
 use super::Sweep;
+use serde::{Deserialize, Serialize};
 use squall_engine::checker::internal::sort;
 use squall_run::run::registry;
 use squall_run::system::SHARE_MAX;
@@ -27,6 +29,10 @@ pub(crate) struct Schedule {
     opening: u64,
     /// The number of all jobs, if the sweep's seeds do not decide that.
     jobs: Option<u64>,
+    /// The number of slots in a round. Each follows one of its last turns.
+    slots: u64,
+    /// The scenarios whose runs may get follow-ups.
+    followed: Arc<[usize]>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,8 +44,10 @@ struct Turn {
 }
 
 /// What a job number stands for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct Job {
+    /// The index of the scenario.
     pub scenario: usize,
     /// The number of the scenario's earlier jobs.
     pub seed_index: u64,
@@ -78,6 +86,8 @@ impl Schedule {
             first_jobs: Arc::default(),
             opening: 0,
             jobs: None,
+            slots: 0,
+            followed: Arc::default(),
         }
     }
 
@@ -113,6 +123,46 @@ impl Schedule {
         }
     }
 
+    /// Adds slots for follow-ups of these scenarios, if there are any. Call it last.
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_slots(self, followed: &[usize]) -> Self {
+        if followed.is_empty() {
+            return self;
+        }
+        // A sweep that ends before each scenario has had a run is inconclusive, so those runs are not delayed.
+        let later = self.turns.iter().rev().take_while(|turn| turn.before > 0).count() as u64;
+        let slots = later.min(self.turns.len() as u64 - self.opening);
+        Self {
+            slots,
+            followed: followed.into(),
+            // A sweep that has a number of jobs has one round.
+            jobs: self.jobs.map(|jobs| jobs + slots),
+            ..self
+        }
+    }
+
+    pub(super) fn has_slots(&self) -> bool {
+        self.slots > 0
+    }
+
+    pub(super) fn is_followed(&self, scenario: usize) -> bool {
+        self.followed.contains(&scenario)
+    }
+
+    /// Returns the number of turns before a job, which is its own number unless there are slots.
+    pub(super) fn count_turns(&self, index: u64) -> u64 {
+        let turns = self.turns.len() as u64;
+        let round = index / (turns + self.slots);
+        let place = index % (turns + self.slots);
+        round * turns + place - place.saturating_sub(turns - self.slots) / 2
+    }
+
+    /// Returns what the job with this number runs, or `None` if it is a slot.
+    pub(super) fn find_job(&self, index: u64) -> Option<Job> {
+        let turn = self.count_turns(index);
+        (self.count_turns(index + 1) > turn).then(|| self.look_up(turn))
+    }
+
     /// Returns the first job after the opening, if there is an opening.
     pub(super) fn find_end_of_opening(&self) -> Option<u64> {
         (self.opening > 0).then_some(self.opening)
@@ -121,6 +171,12 @@ impl Schedule {
     /// Returns the number of a sweep's jobs, or `None` if only time limits it.
     pub(super) fn count_jobs(&self, sweep: &Sweep<'_>) -> Option<u64> {
         self.jobs.or(sweep.seeds.runs(sweep.scenarios.len()))
+    }
+
+    /// Returns the number of slots in a round.
+    #[cfg(feature = "cli")]
+    pub(crate) fn count_slots(&self) -> u64 {
+        self.slots
     }
 
     /// Moves the first [`EARLY_SEEDS`] seeds of some scenarios to the front, behind the very first job. Only the
@@ -141,7 +197,7 @@ impl Schedule {
         }
     }
 
-    /// Returns what the job with this number runs.
+    /// Returns what the turn with this number runs. Slots are not counted.
     pub(crate) fn look_up(&self, index: u64) -> Job {
         if let Some(job) = usize::try_from(index).ok().and_then(|index| self.first_jobs.get(index)) {
             return *job;
@@ -184,6 +240,25 @@ mod tests {
         let schedule = Schedule::new(3, &[1, 3, 1]).with_opening(&[2, 1, 2, 1], None);
         let jobs = list(&schedule, 7);
         assert_eq!(jobs, [(2, 0), (1, 0), (1, 1), (0, 0), (1, 2), (2, 1), (1, 3)]);
+    }
+
+    #[test]
+    fn a_slot_follows_each_turn_after_the_first_of_all_scenarios() {
+        let schedule = Schedule::new(2, &[1, 3]).with_each_first().with_slots(&[1]);
+        let seeds = (0..10).map(|index| schedule.find_job(index).map(|job| job.seed_index));
+        let expected = [
+            Some(0),
+            Some(0),
+            Some(1),
+            None,
+            Some(2),
+            None,
+            Some(1),
+            Some(3),
+            Some(4),
+            None,
+        ];
+        assert_eq!(Vec::from_iter(seeds), expected);
     }
 
     #[test]

@@ -32,7 +32,11 @@ pub(super) fn outcome(signature: Option<&str>) -> JobOutcome {
         failed: u64::from(failure.is_some()),
         ..Tally::default()
     };
-    JobOutcome { tally, failure }
+    JobOutcome {
+        tally,
+        failure,
+        follow_up: None,
+    }
 }
 
 #[test]
@@ -76,7 +80,8 @@ fn a_timed_sweep_does_not_run_its_whole_opening_twice() {
         ..plan(&scenarios, Seeds::Range { first: 0, count: 3 })
     };
     let jobs = jobs::Jobs::new(&sweep, &SweepState::new(3).with_shares(&[], true));
-    let twice: Vec<u64> = (0..9).filter(|job| jobs.runs_twice(*job)).collect();
+    let tasks = (0..9).filter_map(|index| jobs::Task::of_turn(index, &jobs.schedule));
+    let twice = Vec::from_iter(tasks.filter(|task| jobs.runs_twice(task)).map(|task| task.index));
     assert_eq!(twice, [0, 5, 7], "one in each round, and one of each scenario");
 }
 

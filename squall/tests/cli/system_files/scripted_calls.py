@@ -36,7 +36,13 @@ def post(name):
     connection = _socket.socket()
     try:
         connection.connect(("n1", 7000))
-        connection.send(f"POST /{name} HTTP/1.1\r\nContent-Length: 0\r\n\r\n".encode())
+        if name.startswith("upload"):
+            connection.send(f"POST /{name} HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n".encode())
+            if (status := connection.recv(999)[9:12]) != b"100":
+                return status.decode()
+            connection.send(b"body")
+        else:
+            connection.send(f"POST /{name} HTTP/1.1\r\nContent-Length: 0\r\n\r\n".encode())
         return connection.recv(999)[9:12].decode() or "nothing"
     finally:
         connection.close()
@@ -70,6 +76,10 @@ while role == "gateway":
     peer = _socket.socket(fileno=listener._accept()[0])
     try:
         if request := peer.recv(999):
+            if b"100-continue" in request:
+                peer.send(b"HTTP/1.1 100 Continue\r\n\r\n")
+                if peer.recv(999) != b"body":
+                    raise ConnectionError
             say("delivered", request.split()[1].decode())
             peer.send(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
     except OSError:

@@ -10,7 +10,7 @@ const RUN: &str = "/usr/bin/python3 -S {here}/calls.py";
 fn describe(lab: &Lab, arguments: &str) {
     lab.describe(&format!(
         "cluster.nodes = 2\n\
-         [[process]]\nname = 'gateway'\nnodes = ['n1']\ncommand = '{RUN} gateway'\n\
+         [[process]]\nname = 'gateway'\nnodes = ['n1']\ncommand = '{RUN} gateway'\nsituations.full = 'is full'\n\
          [[process]]\nname = 'api'\nnodes = ['n0']\ncommand = '{RUN} {arguments}'\n\
          [[test]]\nname = 'wait'\nphase = 'faults'\nrepeat = true\ncommand = 'sleep 1'\n"
     ));
@@ -101,6 +101,37 @@ fn a_request_is_delivered_and_answered_as_its_effect_says() {
 }
 
 #[test]
+fn a_continue_is_not_the_reply_that_an_effect_replaces() {
+    let lab = new_lab("requests upload-broken upload-unanswered");
+    let faults = ["match = 'broken', do = 500", "match = 'unanswered', do = 'lose-reply'"];
+    script(&lab, "2s", &faults);
+    let counts = [
+        ("first upload-broken 500", 1),
+        ("delivered /upload-broken", 2),
+        ("first upload-unanswered ECONNRESET", 1),
+        ("delivered /upload-unanswered", 2),
+    ];
+    assert_counts(&run_printing(&lab), &counts);
+}
+
+#[test]
+fn the_name_of_a_request_can_be_written_without_the_arrow() {
+    let lab = new_lab("requests orders charges");
+    script(&lab, "2s", &["match = 'api -> gateway: POST /charges', do = 503"]);
+    run_printing(&lab).assert_ends(0, &["first orders 200", "first charges 503"]);
+}
+
+#[test]
+fn the_story_of_a_lost_reply_says_that_the_request_has_arrived() {
+    let lab = new_lab("requests charges");
+    script(&lab, "1s", &["match = '/charges', do = 'lose-reply'"]);
+    lab.squall("run script.toml --seed 0 --trace run.jsonl");
+    let story = lab.squall("explain run.jsonl");
+    story.assert_ends(0, &["`POST /charges` from api to gateway has arrived, but"]);
+    assert_counts(&story, &[("finds the connection closed", 0)]);
+}
+
+#[test]
 fn either_side_of_a_request_can_be_killed() {
     let lab = new_lab("requests sent replied read answered");
     let faults = [
@@ -141,6 +172,8 @@ fn a_fault_that_can_never_match_is_refused() {
         ("to = 'wait', do = 'kill-callee'", "a test or a client is never killed"),
         ("match = ' '", "`fault.0.match` is empty"),
         ("do = 502", "`fault.0.do` cannot be \"502\""),
+        ("wen = 'full'", "did you mean `when`?"),
+        ("rate = 1", "do, for, fires, every, when"),
         ("until = 'node:restarted'", "cannot end a fault of kind \"call\""),
         ("when = 'sent:POST /sms'", "kind = \"call\" with match = \"POST /sms\""),
     ] {
@@ -179,6 +212,30 @@ fn a_pattern_that_matches_nothing_is_named_with_the_nearest_calls() {
         parts.iter().all(|part| words.contains(part)) && !words.contains("fault-0-call"),
         "{sweep:?}"
     );
+}
+
+#[test]
+fn a_fault_that_never_strikes_is_reported_with_its_reason_whatever_its_rate() {
+    let lab = new_lab("requests orders charges");
+    let faults = [
+        "match = 'POST /chrages', do = 503, fires = '1/100'",
+        "match = 'POST /ordres', do = 503, fires = 'off'",
+        "match = '/orders', do = 503, when = 'full'",
+        "match = 'POST /charges', do = 'EIO', fires = '1/100'",
+    ];
+    script(&lab, "1s", &faults);
+    let reasons = [
+        ("The nearest calls: `api → gateway: POST /charges`", 1),
+        ("The nearest calls: `api → gateway: POST /orders`", 1),
+        ("when = \"full\" never fired during the faults", 1),
+        (
+            "POST /charges` was made, but not while it waited, or `EIO` does not suit",
+            1,
+        ),
+    ];
+    assert_counts(&lab.squall("run script.toml --seed 0"), &reasons);
+    let sweep = lab.squall_unsaved("sweep script.toml --seeds 0..1 -j1 --verify-determinism off");
+    assert_counts(&sweep, &reasons);
 }
 
 #[test]

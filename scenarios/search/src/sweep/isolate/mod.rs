@@ -1,6 +1,6 @@
 //! Executes runs in separate processes, so that a crash or hang loses only one run.
 //!
-//! Each sweep thread has a worker process that reads a job number, runs the job and replies with the outcome. If a
+//! Each sweep thread has a worker process that reads a job, runs it and replies with the outcome. If a
 //! worker dies or is killed for exceeding a limit, that run fails and a new worker takes over. Isolation does not
 //! change a run's counters. While a run lasts, its worker also says how far it has come.
 //!
@@ -9,7 +9,7 @@
 
 mod process;
 
-use super::jobs::Jobs;
+use super::jobs::{Jobs, Task};
 use super::journal::Early;
 use super::{JobOutcome, Sweep, SweepState};
 use process::{Worker, WorkerExit};
@@ -136,8 +136,8 @@ enum WorkerReply {
     Panicked,
 }
 
-/// Runs the worker's side of the pipe: reads one job number per line from `jobs`, runs that job, and writes its
-/// progress and its outcome to `answers`. `begun` says which scenario and seed each number stands for.
+/// Runs the worker's side of the pipe: reads one job per line from `jobs`, runs that job, and writes its
+/// progress and its outcome to `answers`. `begun` says which jobs are sampled.
 ///
 /// # Errors
 /// Returns an error if the other end has closed the pipe.
@@ -171,12 +171,13 @@ fn serve_jobs(
     };
     send_reply(&mut answers, &WorkerReply::Ready)?;
     for line in jobs.lines() {
-        let index = line?.trim().parse().map_err(io::Error::other)?;
+        let task: Task = serde_json::from_str(&line?).map_err(io::Error::other)?;
+        let index = task.index;
         let job_table = Arc::clone(&job_table);
         // The job runs on another thread, while this one reports how far it has come.
         let outcome = watchdog::watch(
             pool_options,
-            move || job_table.run(index),
+            move || job_table.run(&task),
             |run| {
                 let sent = send_reply(&mut answers, &WorkerReply::Reached(run.position));
                 is_pipe_closed.fetch_or(sent.is_err(), Ordering::Relaxed);
@@ -200,7 +201,8 @@ fn send_reply(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
 pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
     let isolation = sweep.isolation?;
     let jobs = Jobs::new(sweep, &SweepState::new(sweep.scenarios.len()));
-    Isolated::new(&jobs, isolation).run_job(0).failure
+    let task = Task::of_turn(0, &jobs.schedule)?;
+    Isolated::new(&jobs, isolation).run_job(&task).failure
 }
 
 /// Executes one sweep thread's runs in that thread's worker.
@@ -220,16 +222,16 @@ impl<'a> Isolated<'a> {
     }
 
     /// Runs a job in the worker process. If that dies or must be killed, the job fails, and the next gets a new one.
-    pub(crate) fn run_job(&mut self, index: u64) -> JobOutcome {
-        let (scenario, seed) = self.jobs.look_up(index);
+    pub(super) fn run_job(&mut self, task: &Task) -> JobOutcome {
+        let (scenario, seed) = self.jobs.look_up(task);
         // Tell this process's watchdog that the run is in another one, or it would take the waiting thread for stuck.
         let watched = WatchedRun::begin(&scenario.name, Some(seed));
         watched.mirror(Position::default());
-        let runs = if self.jobs.runs_twice(index) { 2 } else { 1 };
+        let runs = if self.jobs.runs_twice(task) { 2 } else { 1 };
         let limit = self.isolation.limits.time.saturating_mul(runs);
-        let ended = match self.assign(index) {
+        let ended = match self.assign(task) {
             Err(error) => WorkerExit::NotStarted(error.to_string()),
-            Ok(mut worker) => match worker.wait_for_outcome(index, limit, &watched) {
+            Ok(mut worker) => match worker.wait_for_outcome(task.index, limit, &watched) {
                 Ok(outcome) => {
                     self.worker = Some(worker);
                     return outcome;
@@ -237,19 +239,19 @@ impl<'a> Isolated<'a> {
                 Err(ended) => ended,
             },
         };
-        self.jobs.fail(index, ended.failure(self.isolation.limits))
+        self.jobs.fail(task, ended.failure(self.isolation.limits))
     }
 
     /// Sends a job to the idle worker, or else to a new one, and returns that worker.
-    fn assign(&mut self, index: u64) -> io::Result<Worker> {
+    fn assign(&mut self, task: &Task) -> io::Result<Worker> {
         // A worker that died while idle is not this run's fault, and is simply replaced.
         if let Some(mut worker) = self.worker.take()
-            && worker.send_job(index).is_ok()
+            && worker.send_job(task).is_ok()
         {
             return Ok(worker);
         }
         let mut worker = Worker::start(self.isolation, watchdog::is_abandoned)?;
-        worker.send_job(index)?;
+        worker.send_job(task)?;
         Ok(worker)
     }
 }

@@ -5,7 +5,9 @@
 
 use super::{Isolation, Limits, NOT_STARTED, PROCESS, WorkerReply};
 use crate::sweep::JobOutcome;
+use crate::sweep::jobs::Task;
 use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
+use squall_base::json_log::line_of;
 use squall_base::{deadlines, plain};
 use squall_engine::internal::real_files;
 use squall_run::verdict::{Failure, FailureKind};
@@ -210,9 +212,9 @@ impl Worker {
     }
 
     /// Sends a job to the worker.
-    pub(super) fn send_job(&mut self, index: u64) -> io::Result<()> {
+    pub(super) fn send_job(&mut self, task: &Task) -> io::Result<()> {
         self.cpu_before_job = cpu_time_of(self.child.id()).unwrap_or_default();
-        writeln!(self.jobs, "{index}")
+        self.jobs.write_all(line_of(task).as_bytes())
     }
 
     /// Waits for the outcome of job `index`, and shows in `watched` how far its run has come.
