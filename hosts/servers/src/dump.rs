@@ -10,12 +10,18 @@ use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::fs;
 use std::io::{self, Write as _};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
 
 /// The part of a mode that says what kind of file it is.
 const KIND: u32 = 0o170_000;
+/// The bits of a mode that a dump keeps. A program of a node must not become set-user-ID or set-group-ID here.
+const PERMISSIONS: u32 = 0o777;
+const STICKY: u32 = 0o1000;
+/// What the user needs to read a file, and to read and empty a directory.
+const OWNER_READS: u32 = 0o400;
+const OWNER_ALL: u32 = 0o700;
 /// How many names are read from a directory at once.
 const LISTED_MAX: usize = 1_024;
 const UNMASKED: &str = "They have the values of `env` and `files`, so take care with whom you share them.";
@@ -109,7 +115,8 @@ fn write(run: &dyn Dumped, folder: &Path) -> io::Result<String> {
 fn write_volume(volume: &Volume, folder: &Path) -> io::Result<()> {
     let files = Files::new(volume);
     let target = folder.join("files");
-    fs::create_dir_all(&target)?;
+    // The other users of this machine must neither read a node's secrets nor write to its world-writable directories.
+    fs::DirBuilder::new().recursive(true).mode(OWNER_ALL).create(&target)?;
     write_directory(&files, Directory::ROOT, &target)?;
     // The root does not list this, unless a program has made its own.
     if let Ok(Entry::Directory(tmp)) = files.find(Directory::ROOT, "tmp", false)
@@ -142,7 +149,11 @@ fn write_directory(files: &Files, directory: Directory, target: &Path) -> io::Re
                 }
                 Ok(entry) if let Ok(leads_to) = files.read_link(&entry) => std::os::unix::fs::symlink(leads_to, path)?,
                 Ok(Entry::File(handle)) if it.status.mode & KIND == REGULAR => {
-                    let file = fs::File::create_new(path)?;
+                    let file = fs::File::options()
+                        .write(true)
+                        .create_new(true)
+                        .mode(OWNER_READS)
+                        .open(path)?;
                     let mut result = Ok(());
                     files.visit_pages(&handle, |offset, page| {
                         if result.is_ok() {
@@ -150,11 +161,16 @@ fn write_directory(files: &Files, directory: Directory, target: &Path) -> io::Re
                         }
                     });
                     result.and_then(|()| file.set_len(it.status.len))?;
+                    file.set_permissions(fs::Permissions::from_mode(it.status.mode & PERMISSIONS | OWNER_READS))?;
                 }
                 // A socket or a FIFO has no content.
                 _ => {}
             }
         }
     }
-    Ok(())
+    let mode = files.status(&Entry::Directory(directory)).mode;
+    fs::set_permissions(
+        target,
+        fs::Permissions::from_mode(mode & (PERMISSIONS | STICKY) | OWNER_ALL),
+    )
 }

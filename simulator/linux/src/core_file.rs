@@ -1,6 +1,7 @@
 //! Writes a stopped process as an ELF core file (core(5)), since no debugger can attach to one that is traced.
 //!
 //! Threads have their simulated IDs, which the C library has stored too. Only their general registers are written.
+//! A core is sparse: a page of zeros is a hole, and of a file that the process has only read it has at most the header.
 
 use crate::abi::PAGE_BYTES;
 use crate::fs::address_space::{Mapping, list_mappings};
@@ -26,6 +27,8 @@ const INFO_NAME_AT: usize = 40;
 const INFO_ARGUMENTS_AT: usize = 56;
 /// The bits of `/proc/PID/pagemap` for a page in memory or in swap.
 const IS_IN_USE: u64 = 0b11 << 62;
+/// Its bit for a page that is still the file's, and not the process's own copy.
+const IS_OF_FILE: u64 = 1 << 61;
 
 impl Kernel {
     /// Writes `core.NAME.PID` for each process into a real folder. Returns each file's name and its executable.
@@ -125,18 +128,23 @@ fn is_of_real_file(mapping: &Mapping) -> bool {
 /// Copies a mapping to `file` from `start` on, and returns how many bytes it takes there.
 fn copy_mapping(tracee: &Tracee, mapping: &Mapping, file: &File, start: u64) -> io::Result<u64> {
     let first_page = mapping.addresses.start / PAGE_BYTES;
-    let pages = mapping.addresses.end / PAGE_BYTES - first_page;
+    let mut pages = mapping.addresses.end / PAGE_BYTES - first_page;
     let is_of_file = is_of_real_file(mapping);
-    // A debugger reads code from its file.
-    if is_of_file && mapping.access.contains('x') && mapping.offset > 0 {
-        return Ok(0);
-    }
     // Runtimes reserve gigabytes. What they have never touched stays a hole.
     let mut uses = vec![IS_IN_USE; pages as usize];
-    if !is_of_file && mapping.path != "[vdso]" {
+    if mapping.path != "[vdso]" {
         let map = File::open(format!("/proc/{}/pagemap", tracee.id()));
         // Where that file cannot be read, all pages are looked at.
         _ = map.and_then(|map| map.read_exact_at(bytemuck::cast_slice_mut(&mut uses), first_page * 8));
+    }
+    if is_of_file {
+        // A debugger reads unchanged pages from their file, as with the default `coredump_filter` of core(5). The first
+        // page has the build ID. The tracer's breakpoints make copies of the pages of code, which do not count.
+        let has_own_copy = uses.iter().any(|it| it & IS_IN_USE != 0 && it & IS_OF_FILE == 0);
+        if !mapping.access.contains('w') && (mapping.access.contains('x') || !has_own_copy) {
+            pages = u64::from(mapping.offset == 0);
+        }
+        uses = vec![IS_IN_USE; pages as usize];
     }
     let mut page = [0; PAGE_BYTES as usize];
     for (offset, _) in (0..)
