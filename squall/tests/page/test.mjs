@@ -1,9 +1,11 @@
 // Tests the `squall view` page in a real browser. Run it with `make test-page`, which installs the dependencies.
 //
 // usage: node test.mjs SQUALL FOLDER     (CHROMIUM: the browser, /usr/bin/chromium if not set)
+//
+// With ONLY set, it runs only the tests whose names match that pattern.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createWriteStream, writeFileSync } from "node:fs";
 import { once } from "node:events";
 import { createRequire } from "node:module";
@@ -81,8 +83,26 @@ async function press(...keys) {
   for (const key of keys) await page.keyboard.press(key);
   await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
 }
+// Notes the texts, outlines and dashed lines of each canvas's latest frame, in CSS pixels.
+await page.addInitScript(() => {
+  const note = (name, describe) => {
+    const original = CanvasRenderingContext2D.prototype[name];
+    CanvasRenderingContext2D.prototype[name] = function (...values) {
+      describe(this, this.canvas.drawn ??= { texts: [], boxes: [], lines: [] }, ...values);
+      return original.apply(this, values);
+    };
+  };
+  note("clearRect", (pen) => { pen.canvas.drawn = null; });
+  note("fillText", (pen, drawn, text, x, y) => drawn.texts.push({ text, x, y, width: pen.measureText(text).width }));
+  note("strokeRect", (pen, drawn, x, y, width, height) => drawn.boxes.push({ x, y, width, height }));
+  note("moveTo", (pen, drawn, x, y) => { drawn.from = [x, y]; });
+  note("lineTo", (pen, drawn, x, y) => drawn.lines.push([...drawn.from, x, y]));
+});
+const drawn = (canvas = "#diagram-canvas") => page.locator(canvas).evaluate((one) => one.drawn);
+const drawnTexts = async (canvas) => (await drawn(canvas)).texts.map(({ text }) => text);
 const steps = [];
 async function test(name, body) {
+  if (!new RegExp(process.env.ONLY ?? "").test(name)) return;
   await body();
   assert.deepEqual(complaints, [], name);
   steps.push(name);
@@ -263,7 +283,7 @@ await test("a run that passed opens where something happened, and tells what; cl
   execFileSync(squall, ["view", `${calm}.jsonl`, "-o", `${calm}.html`]);
   await open(`${calm}.html`);
   const told = await page.locator("#story button").allTextContents();
-  assert.deepEqual(told.map((text) => text.replace(/^[\d.]+ s/, "")), ["world: the network is cut: c0 c1 c2 ∥ n1, until the end", "n0: becomes leader (term 2) for 898 ms", "n0: crashes, until the end"]);
+  assert.deepEqual(told.map((text) => text.replace(/^.*?#\d+ /, "")), ["world: the network is cut: c0 c1 c2 ∥ n1, until the end", "n0: becomes leader (term 2) for 898 ms", "n0: crashes, until the end"]);
   assert.notEqual(await heading(), "No event selected");
   await page.waitForFunction(() => Number(/w=-?\d+-(\d+)/.exec(location.hash)?.[1]) > 5e9);
 });
@@ -483,6 +503,157 @@ await test("real servers have their programs' names, a lane for the tests, and t
   await open(`${writePage("old-servers", events, { verdict: "test/all-done", run: { ...run, options: undefined, processes: undefined } })}.html`);
   assert.equal(await page.locator('#lanes [data-lane="0"]').textContent(), "n0");
   assert.ok(await page.locator("#copy-replay").isHidden());
+});
+
+/** Writes the page of two nodes. n1 becomes leader unseen by n0, which fails much later. */
+function writeUnseenLeader(name, options) {
+  const message = (from, to, type) => ({ from, to, type, message: { key: 0 } });
+  return `${writePage(name, [
+    ...boots(2),
+    { t: 1e6, node: 1, kind: "role", role: "candidate", term: 2 },
+    { t: 1e9, node: 0, kind: "send", ...message("n0", "n1", "vote-reply") },
+    { t: 1.001e9, node: 1, kind: "deliver", cause: 4, ...message("n0", "n1", "vote-reply") },
+    { t: 1.001e9, node: 1, kind: "role", cause: 5, role: "leader", term: 2 },
+    { t: 1.001e9, node: 1, kind: "send", cause: 5, ...message("n1", "n0", "append-entries") },
+    { t: 1.01e9, node: 0, kind: "drop", cause: 7, reason: "loss", ...message("n1", "n0", "append-entries") },
+    { t: 5e9, node: 1, kind: "role", role: "follower", term: 3 },
+    { t: 12e9, node: 0, kind: "role", role: "leader", term: 2 },
+    { t: 12e9, node: 0, kind: "violation", cause: 10, property: "election-safety", rule: "r", message: "n0 and n1 lead", event: 10, at: 12e9, nodes: [0, 1], entries: [], operations: [] },
+  ], { verdict: "election-safety/r", ...options })}.html`;
+}
+const unseen = writeUnseenLeader("unseen");
+const matches = () => page.locator("#matches").textContent();
+async function find(query) {
+  await page.locator("#search").fill(query);
+  await page.waitForFunction((query) => new URLSearchParams(location.hash.slice(1)).get("q") === query, query);
+  await press();
+  return matches();
+}
+
+await test("a link keeps a moment between two events, on both axes", async () => {
+  for (const [link, share] of [["#w=0-12000000000", 0.35], ["#w=0-9&x=events", 0.68]]) {
+    await open(unseen, link);
+    const box = await page.locator("#diagram-canvas").boundingBox();
+    await page.mouse.click(box.x + box.width * share, box.y + box.height - 40);
+    await press();
+    const before = await drawn();
+    assert.ok(before.texts.some(({ text, x }) => text === "leader" && x < 88), "n1 leads at that moment");
+    await page.waitForTimeout(200);
+    await open(unseen, await page.evaluate(() => location.hash));
+    assert.deepEqual((await drawn()).texts, before.texts);
+  }
+});
+await test("a step of the story shows the state that it has led to, its number and its gap", async () => {
+  await open(unseen);
+  const step = page.locator("#story button", { hasText: "receives vote-reply" });
+  assert.match(await step.textContent(), /^1\.001 s\+[\d.]+ m?s#5 n1: .*becomes leader/);
+  await step.click();
+  await press();
+  assert.equal(await page.locator("#event tr.changed").first().innerText(), "role\tcandidate\t→ leader");
+  assert.ok((await drawn()).texts.some(({ text, x }) => text === "leader" && x < 88), "and so does its lane");
+});
+await test("the past of an event has nothing that only a dropped message tells of", async () => {
+  await open(unseen, "#e=11&w=0-13000000000&q=node%3An1");
+  assert.equal((await drawnTexts()).filter((text) => text === "leader T2").length, 1, "n0's bar is too short for a label");
+  await press("p");
+  assert.match(await matches(), /^\d+ hidden$/);
+  assert.ok(!(await drawnTexts()).includes("leader T2"));
+  await open(unseen, "#e=8&w=0-13000000000&f=past&q=kind%3Arole");
+  assert.equal(await matches(), "2 found, 2 hidden", "the drop itself has the past of its sender");
+});
+await test("a page says that its run is a shrunk one, and where its command works", async () => {
+  const inFolder = (line) => spawnSync(squall, line.split(" "), { cwd: folder });
+  inFolder("run calm --seed 0 --bug F3 --capsule whole.json");
+  inFolder("shrink whole.json --attempts 30 -j1 -o small.json");
+  for (const [file, name] of [["whole.json", "whole"], [`${folder}/small.json`, "small"]]) inFolder(`view ${file} -o ${name}.html`);
+  await open(`${folder}/whole.html`);
+  assert.match(await page.locator("#origin").innerText(), /^Run the command in the folder/);
+  await open(`${folder}/small.html`);
+  assert.match(await page.locator("#origin").innerText(), /^This is the shrunk run, with [\d,]+ of [\d,]+ events\.[^.]*\.$/);
+  assert.match(await page.locator("#facts").innerText(), /shrunk from seed/);
+  await open(unseen);
+  assert.ok(await page.locator("#origin").isHidden());
+});
+await test("a node's key stays at the cursor on the axis of events", async () => {
+  for (const axis of ["w=0-13000000000", "w=0-9&x=events"]) {
+    await open(unseen, `#e=10&${axis}`);
+    await press("2");
+    assert.match(await where(), /^#9 /, axis);
+  }
+});
+await test("search finds what is on the screen, follows the filters, and ends at Escape", async () => {
+  await open(unseen);
+  for (const [query, least] of [["k0", 4], ["lost", 1], ["becomes leader", 2], ["#7", 1], ["receives", 1]]) {
+    assert.ok(parseInt((await find(query)).replace(/^\d+ of /, "")) >= least, `${query}: ${await matches()}`);
+  }
+  await page.locator("#shown summary").click();
+  await page.locator('#lanes [data-lane="1"]').click();
+  assert.equal(await find("#7"), "1 hidden");
+  await page.locator('#lanes [data-lane="1"]').dispatchEvent("click");
+  await press();
+  assert.equal(await matches(), "1 found");
+  await page.locator("#search").focus();
+  await press("Escape");
+  assert.equal(await matches(), "");
+  await page.waitForFunction(() => !location.hash.includes("q="));
+});
+await test("a step of a real server selects its message, and no label hides an arrow", async () => {
+  const run = { name: "crashes", set: [], system: "s", options: [["system", "/s.toml"]], processes: { n0: ["redis"], n1: ["copy"], n2: ["copy"] }, toml: '[system]\nfile = "squall-system/1 blake3:00"\n' };
+  const events = boots(3), at = (name) => ({ [name[0] === "n" ? "node" : "client"]: Number(name[1]) });
+  const send = (t, from, to, tcp, text, kind, cause) => {
+    const packet = { from, to, type: text ? "data" : "accept", message: { tcp, text } };
+    events.push({ t, ...at(from), kind: "send", cause, ...packet });
+    events.push({ t: kind === "drop" ? t : t + 1e6, ...at(to), kind, cause: events.length, ...packet, ...(kind === "drop" ? { reason: "partition" } : {}) });
+    return events.length;
+  };
+  const accepted = send(1e6, "n0", "c0", 1, undefined, "response");
+  const asked = send(2e6, "c0", "n0", 1, "SADD set item-701", "request", accepted);
+  for (const to of ["n1", "n2"]) send(3e6, "n0", to, Number(to[1]) + 1, "COPY set item-701", "drop", asked);
+  send(3e6, "n0", "c0", 1, "OK item-701", "response", asked);
+  events.push({ t: 9e9, client: 0, kind: "timer", "squall:log": [{ level: "info", target: "audit", text: "missing: item-701" }] });
+  events.push({ t: 9e9, kind: "violation", cause: events.length, property: "test", rule: "audit", message: "failed", event: events.length, at: 9e9, nodes: [], entries: [], operations: [] });
+  await open(`${writePage("subjects", events, { verdict: "test/audit", run, nodes: 3 })}.html`);
+  await page.locator("#story .steps button", { hasText: /sends .*`SADD set item-701`/ }).click();
+  await press();
+  assert.equal(await heading(), "send data");
+  assert.match(await page.locator("#event").innerText(), /SADD set item-701/);
+  const { texts, boxes, lines } = await drawn(), label = texts.find(({ text }) => text.endsWith("(lost)"));
+  const box = boxes.find(({ x, y }) => Math.abs(x + 5 - label.x) < 1 && Math.abs(y + 8 - label.y) < 1);
+  const arrows = lines.filter(([x0, y0, x1, y1]) => x0 !== x1 && Math.abs(y1 - y0) > 20);
+  assert.ok(arrows.length >= 4);
+  for (const [x0, y0, x1, y1] of arrows) {
+    const share = (label.y - y0) / (y1 - y0), x = x0 + (x1 - x0) * share;
+    assert.ok(share < 0 || share > 1 || x < box.x || x > box.x + box.width, `${[x0, y0, x1, y1]}`);
+  }
+  assert.match(await find("node:redis"), /\d+ found|of/);
+});
+await test("on the page of a history, the operations at fault have labels and are listed first", async () => {
+  const operation = (f, value, result) => [{ process: 0, type: "invoke", f, value }, { process: 0, type: "ok", f, value: result }];
+  const elements = Array.from({ length: 30 }, (_, index) => index + 100);
+  const history = [...elements.flatMap((it) => operation("add", it, it)), ...operation("read", null, elements.slice(0, -1))];
+  writeFileSync(`${folder}/set.jsonl`, history.map((line) => `${JSON.stringify(line)}\n`).join(""));
+  spawnSync(squall, ["check", `${folder}/set.jsonl`, "--model", "set", "--html", `${folder}/set.html`]);
+  await page.goto(`file://${folder}/set.html`);
+  await press();
+  const labels = await drawnTexts("#canvas");
+  assert.ok(labels.includes("add 129") && labels.some((text) => text.startsWith("read -> [100")), `${labels}`);
+  assert.match(await page.locator("#told").textContent(), /these 2 operations.*\n.*add 129.*\n.*read.*\n.*for context/);
+});
+await test("on a small screen the wheel reaches the last lane, which no label covers, and the menu closes", async () => {
+  const calls = Array.from({ length: 9 }, (_, client) => ({ t: 1e6, client, kind: "invoke", process: client, operation: { op: "read", key: 0 } }));
+  await page.setViewportSize({ width: 1024, height: 700 });
+  await open(`${writePage("tall", [...boots(14), ...calls, { t: 2e6, kind: "heal" }, { t: 4e6, node: 0, kind: "timer" }], { nodes: 14 })}.html`, "#w=0-4000000");
+  const { texts } = await drawn(), yOf = (wanted) => texts.find(({ text }) => text === wanted).y;
+  assert.ok(yOf("faults end") - 6 >= yOf("c8") + 8);
+  await page.mouse.move(400, 400);
+  await page.mouse.wheel(0, 2000);
+  await page.waitForFunction(() => { const box = document.getElementById("diagram"); return box.scrollTop > 0 && box.scrollTop + box.clientHeight >= box.scrollHeight - 1; }, null, { timeout: 20_000 });
+  await page.locator("#shown summary").click();
+  await page.locator('#lanes [data-lane="0"]').click();
+  assert.ok(await page.locator("#lanes").isVisible());
+  await page.locator("#signature").click();
+  assert.ok(await page.locator("#lanes").isHidden());
+  await page.setViewportSize({ width: 1440, height: 900 });
 });
 await open(`${large}.html`);
 await page.screenshot({ path: `${folder}/page.png` });

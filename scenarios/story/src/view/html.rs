@@ -1,6 +1,7 @@
 //! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
 use super::contents::{Contents, shortened};
+use super::origin;
 use crate::explain::{Explanation, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -102,6 +103,8 @@ impl Frame {
             "tool": short(&header.tool),
             "bug": run_field("bug").map(short),
             "replay": contents.replay().filter(|line| line.len() <= TEXT_MAX),
+            "has_relative_paths": run.is_some_and(origin::has_relative_paths),
+            "shrunk": origin::describe_shrinking(header),
             "toml": run_field("toml").map(|toml| shortened(without_system_text(toml), TEXT_MAX)),
             "counts": counts,
             "story": contents.story.as_ref().map_or_else(Vec::new, |(explanation, _)| list_steps(explanation)),
@@ -310,6 +313,7 @@ impl Contents<'_> {
             format!("digest    {}", footer.digest),
             format!("trace     {} lines", self.timeline.events.len()),
         ];
+        lines.extend(origin::describe_shrinking(header).map(|text| format!("shrunk    {text}")));
         lines.extend(self.replay().map(|line| format!("replay    {line}")));
         lines.extend(self.message().map(|message| format!("\n{message}")));
         let chain = std::iter::successors(self.focus(), |row| self.timeline.cause(*row));

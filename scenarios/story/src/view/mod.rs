@@ -19,6 +19,7 @@ mod cut;
 mod details;
 mod html;
 mod lives;
+mod origin;
 mod remarks;
 mod side;
 mod streamed;

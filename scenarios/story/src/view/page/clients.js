@@ -5,6 +5,7 @@ const PART = { stuck: 1, core: 2, context: 3 };
 
 function operationsInSight() {
   return view.data.operations.filter((operation) => {
+    if (view.past && !view.past[operation.call] && !view.past[operation.back ?? operation.call]) return false;
     return diagram.lanes[operation.lane] && operation.x1 >= view.from && operation.x0 <= view.to && !isOperationOutsideStory(operation);
   });
 }

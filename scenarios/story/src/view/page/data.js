@@ -309,15 +309,18 @@ function foldedChain(data, chain) {
   return parts;
 }
 
-/** Returns an event's happened-before set: its causes, and earlier events on the same lanes. */
+/**
+ * Returns an event's happened-before set: its causes, and earlier events on the same lanes. A drop lies on the lane of
+ * the receiver, which never learns of it.
+ */
 function pastOf(data, row) {
   const inside = new Uint8Array(data.count);
   const until = new Int32Array(data.lanes.length).fill(-1);
   inside[row] = 1;
-  if (data.lane[row] >= 0) until[data.lane[row]] = row;
+  if (data.lane[row] >= 0 && !kindIs(data, row, "drop")) until[data.lane[row]] = row;
   for (let at = row; at >= 0; at--) {
     const lane = data.lane[at];
-    if (!inside[at] && !(lane >= 0 && lane < data.nodes && at < until[lane])) continue;
+    if (!inside[at] && !(lane >= 0 && lane < data.nodes && at < until[lane] && data.kind[at] !== data.kinds.drop)) continue;
     inside[at] = 1;
     const cause = data.cause[at];
     if (cause >= 0) {
@@ -354,6 +357,21 @@ function handledAt(data, row) {
   const cause = data.cause[row];
   return !isHandled(row) && cause >= 0 && isHandled(cause) && data.lane[cause] === data.lane[row] ? cause : row;
 }
+
+/** Returns what an event has set off on its own lane at the same instant, in order. With it, that is its step. */
+function membersOf(data, row) {
+  const members = [];
+  for (const waiting = [row]; waiting.length;) {
+    for (const effect of effects(data, waiting.pop())) {
+      const isTrigger = kindIs(data, effect, "deliver", "request", "response", "drop", "restart", "sync", "worked") || (kindIs(data, effect, "timer") && data.lane[effect] < data.nodes);
+      if (!isTrigger && data.lane[effect] === data.lane[row] && data.t[effect] === data.t[row]) { members.push(effect); waiting.push(effect); }
+    }
+  }
+  return members.sort((a, b) => a - b);
+}
+
+/** Returns the last event of the step that an event begins. A trigger changes nothing by itself. */
+const stepEndOf = (data, row) => membersOf(data, row).at(-1) ?? row;
 
 /** Returns an event's changes of state and log records as one text, for searching. */
 const remarksText = (data, row) => [...(data.remarks[row]?.changes ?? []), ...(data.remarks[row]?.log ?? [])].join("\n");

@@ -26,7 +26,9 @@ function layOut(pen, width, room) {
   const top = diagram.axis + diagram.bands.reduce((most, band) => Math.max(most, band.track + 1), 0) * FAULT_ROW + 6;
   const tracks = diagram.tracks.length * TRACK_ROW + (diagram.tracks.length ? 3 : 0);
   diagram.gap = 0;
-  const perNode = (client) => (room - top - clients.length * client - (data.compared ? 34 : 24)) / Math.max(diagram.shownNodes.length, 1) - tracks;
+  // Below the lanes stand the lengths of gaps, and above those the end of the faults.
+  const foot = healsOf(data).length ? 26 : 14;
+  const perNode = (client) => (room - top - clients.length * client - foot - (data.compared ? 20 : 10)) / Math.max(diagram.shownNodes.length, 1) - tracks;
   const client = perNode(CLIENT_LANE) < 42 ? CLIENT_LEAST : head.servers && perNode(2 * CLIENT_LANE) > 80 ? 2 * CLIENT_LANE : CLIENT_LANE;
   const share = Math.min(Math.max(perNode(client), BAR_LEAST), view.down ? 240 : 120);
   // Tracks stay close to their own node, and the spare room goes between the nodes.
@@ -42,7 +44,18 @@ function layOut(pen, width, room) {
   y += clients.length ? 8 : 0;
   for (const lane of clients) { diagram.lanes[lane] = { top: y, y: y + client / 2, bar: client, height: client }; y += client; }
   diagram.top = top;
-  diagram.height = Math.max(y + 4, room);
+  diagram.height = Math.max(y + foot, room);
+}
+
+/** Returns whether the lanes take more room than the diagram has. */
+const hasLanesOutOfSight = () => diagram.height > byId("diagram")[view.down ? "clientWidth" : "clientHeight"] + 1;
+
+/** Scrolls a lane into the diagram's box. */
+function revealLane(lane) {
+  const box = byId("diagram"), place = diagram.lanes[lane];
+  if (!place) return;
+  const [scroll, room] = view.down ? ["scrollLeft", box.clientWidth] : ["scrollTop", box.clientHeight];
+  box[scroll] = Math.min(Math.max(box[scroll], place.top + place.height - room), place.top);
 }
 
 function drawDiagram() {
@@ -244,8 +257,8 @@ function drawGutter(pen) {
   pen.textAlign = "left";
 }
 
-/** Returns the last event at the cursor, or the selected event if the cursor is on it. */
+/** Returns the last event at the cursor, or the end of the selected event's step if the cursor is on that. */
 function rowAtCursor() {
   const { selected, cursor } = view;
-  return selected >= 0 && axis.places[selected] === cursor ? selected : rowAtPlace(cursor);
+  return selected >= 0 && axis.places[selected] === cursor ? stepEndOf(view.data, selected) : rowAtPlace(cursor);
 }

@@ -35,6 +35,7 @@ declare const GUTTER: number;
 declare function byId(id: string): HTMLElement;
 declare function element(name: string, className: string, text: string | null, ...children: Node[]): HTMLElement;
 declare function rowOf(data: Data, number: string): number;
+declare function rowOfStep(number: string): number;
 declare function kindIs(data: Data, row: number, ...names: string[]): boolean;
 declare function select(row: number): void;
 declare function eachMessage(visit: (index: number) => void): void;

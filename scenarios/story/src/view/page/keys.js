@@ -4,7 +4,7 @@ const HELP = [
   ["← →", "previous, next event in the lane"], ["Shift ← →", "previous, next event anywhere"], ["[ ]", "follow the message back, forward"], ["w", "why: go to the cause"],
   ["j k", "next, previous step of the story"], ["f", "go to the failure"], ["n N", "next, previous fault"], ["/", "search; Enter and Shift Enter step through the matches"], ["+ - 0", "zoom in, out, the whole run"],
   ["a d", "move the window"], ["e", "event axis or time axis"], ["space", "play or pause"], ["m", "measure: set the start, set the end, clear"], ["b B", "mark the event, go to the next mark; links keep them"], ["1 … 9", "follow one node: step along its lane"], ["p o", "show only the selection's past, future"], ["t", "horizontal or vertical axis (then ↑ ↓ step too)"], ["h", "heartbeats"], ["l", "show or hide the logs"], ["c", "client messages"], ["Esc", "cancel or deselect"], ["?", "this"],
-  ["drag, wheel", "move, zoom; on the strip above too"], ["Shift drag", "measure a range"],
+  ["drag, wheel", "move, zoom; on the strip above too"], ["Ctrl wheel", "zoom, where the wheel scrolls to more lanes"], ["Shift drag", "measure a range"],
 ];
 
 /** Returns the event, operation, message or fault under the mouse. */
@@ -89,8 +89,10 @@ function follow(number) {
   const { data } = view;
   const lane = number - 1;
   if (lane >= data.nodes) return;
-  let row = rowAt(data, view.cursor);
-  while (row >= 0 && !(data.lane[row] === lane && data.ranks[row] > 0)) row--;
+  const isOnLane = (row) => data.lane[row] === lane && data.ranks[row] > 0 && isSeen(row) && (!view.past || view.past[row]);
+  let row = rowAtPlace(view.cursor);
+  while (row >= 0 && !isOnLane(row)) row--;
+  if (row < 0) row = data.lane.findIndex((_, later) => isOnLane(later));
   if (row >= 0) select(row);
 }
 
@@ -114,6 +116,7 @@ function toggleFamily(id) {
 
 /** Escape cancels the innermost of: a field, the menu, playback, a range, the selection. */
 function letGo(target, isTyping) {
+  if (target === byId("search")) { target.value = ""; search(""); }
   if (isTyping) target.blur();
   else if (byId("shown").open) byId("shown").open = false;
   else if (playing) stopPlaying();

@@ -4,6 +4,8 @@ function linkNow() {
   const { data } = view;
   const parts = [];
   if (view.selected >= 0) parts.push(`e=${encodeURIComponent(numberOf(data, view.selected))}`);
+  // Without a selection, the cursor alone says which moment the states are of. Rounding up could pass an event.
+  else parts.push(`c=${axis.byEvents ? Math.floor(view.cursor * 100) / 100 : Math.floor(view.cursor)}`);
   parts.push(`w=${Math.round(view.from)}-${Math.round(view.to)}`);
   if (axis.byEvents) parts.push("x=events");
   const filters = [];
@@ -65,17 +67,15 @@ function loadLink() {
   axis.byEvents = window ? parts.get("x") === "events" : parts.get("x") === "events" || (data.passed ? false : toldTexts.size > 0 || isCrowded(data, ...firstTimes(data)));
   view.cone = "";
   view.past = null;
+  view.selected = -1;
   syncAxis();
   if (window) setWindow(Number(window[1]), Number(window[2])); else setTimes(...firstTimes(data));
   if (found) select(row, !window);
   else if (!window) select(data.focus >= 0 ? data.focus : firstStep(data), false);
-  if (!found && !view.cursor) view.cursor = view.to;
+  if (view.selected < 0) view.cursor = window && /^-?\d+(\.\d+)?$/.test(parts.get("c")) ? Number(parts.get("c")) : view.to;
   // The link's window refers to the axis after filtering.
   if (cone) { setCone(cone); syncAxis(); if (window) setWindow(Number(window[1]), Number(window[2])); }
-  if (parts.has("q")) {
-    const query = plainly(parts.get("q"));
-    byId("search").value = query;
-    search(query);
-  }
+  byId("search").value = plainly(parts.get("q") || "");
+  search(byId("search").value);
   return found || Boolean(window);
 }

@@ -13,20 +13,30 @@ function drawLives(pen) {
     if (!place) return;
     pen.fillStyle = colours.line;
     pen.fillRect(diagram.gutter, place.y - 0.5, diagram.width, 1);
+    const [since, until] = reachOfCone(data, node);
     let index = Math.max(lifeAt(life, rowAtPlace(view.from)), 0), slivers = [];
     const end = () => { drawSlivers(pen, place.y, slivers, life); slivers = []; };
     while (index < life.row.length) {
       let next = index + 1;
       const same = (at) => ["stand", "epoch", "word", "leads", "paused"].every((column) => life[column][at] === life[column][index]);
       while (next < life.row.length && same(next)) next++;
-      const from = axis.places[life.row[index]], to = next < life.row.length ? axis.places[life.row[next]] : endPlace(traceEnd(data, life.row[index]));
-      if (from > view.to) break;
-      if (xOf(to) - xOf(from) < SLIVER) slivers.push([from, to, index]);
+      const ends = next < life.row.length ? axis.places[life.row[next]] : endPlace(traceEnd(data, life.row[index]));
+      const from = Math.max(axis.places[life.row[index]], axis.places[since] ?? Infinity), to = Math.min(ends, axis.places[until] ?? Infinity);
+      if (from > view.to || life.row[index] > until) break;
+      if (to < from) end();
+      else if (xOf(to) - xOf(from) < SLIVER) slivers.push([from, to, index]);
       else { end(); drawStand(pen, place.y, from, to, life, index); }
       index = next;
     }
     end();
   });
+}
+
+/** Returns the first and the last row between which a node's states are in the selection's past or future. */
+function reachOfCone(data, node) {
+  if (!view.past) return [0, data.count];
+  const isInside = (inside, row) => inside === 1 && data.lane[row] === node && !kindIs(data, row, "drop");
+  return view.cone === "past" ? [0, view.past.findLastIndex(isInside)] : [view.past.findIndex(isInside), data.count];
 }
 
 function drawSlivers(pen, y, slivers, life) {

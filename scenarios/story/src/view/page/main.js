@@ -46,6 +46,7 @@ function watchButtons() {
   on("past", () => toggleCone("past"));
   on("future", () => toggleCone("future"));
   on("logs", toggleLogs);
+  document.addEventListener("pointerdown", (event) => { if (!byId("shown").contains(event.target)) byId("shown").open = false; });
   on("matrix-back", () => { view.logShift += 20; changed(); });
   on("matrix-on", () => { view.logShift -= 20; changed(); });
 }

@@ -16,7 +16,7 @@ function toggleMark() {
 
 /** Moves to the next or previous mark. */
 function toMark(by) {
-  const rows = [...marks.keys()].sort((a, b) => a - b), here = rowAtCursor();
+  const rows = [...marks.keys()].sort((a, b) => a - b), here = view.selected >= 0 ? view.selected : rowAtCursor();
   const row = by > 0 ? rows.find((one) => one > here) ?? rows[0] : rows.findLast((one) => one < here) ?? rows.at(-1);
   if (row !== undefined) select(row);
 }

@@ -63,6 +63,9 @@ function watchDiagram() {
   canvas.addEventListener("pointerleave", () => { hideTip(); if (view.hovered?.operation) { view.hovered = null; changed(); } });
   canvas.addEventListener("dblclick", (event) => zoom(0.4, placeOf(at(event)[0])));
   canvas.addEventListener("wheel", (event) => {
+    // While lanes are out of sight, the wheel scrolls to them, and zooms only with Ctrl.
+    const isAcross = view.down === (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY));
+    if (isAcross && !event.ctrlKey && hasLanesOutOfSight()) return;
     event.preventDefault();
     if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) { pan(((event.deltaX || event.deltaY) / diagram.width) * (view.to - view.from)); return; }
     zoom(event.deltaY > 0 ? 1.2 : 1 / 1.2, placeOf(at(event)[0]));

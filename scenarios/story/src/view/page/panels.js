@@ -7,7 +7,7 @@ function fillHead() {
   byId("signature").textContent = head.verdict === "PASS" ? head.scenario : head.signature;
   // Omit facts that the replay command already shows.
   const isNew = (text) => text && !(head.replay || "").includes(text);
-  const facts = [head.verdict !== "PASS" && isNew(head.scenario) ? head.scenario.slice(0, 60) : "", isNew(head.bug) ? `bug ${head.bug}` : "", isNew(head.seed) ? `seed ${head.seed}` : "", `digest ${head.digest.slice(0, 8)}`, `${view.data.total.toLocaleString("en")} trace lines`,
+  const facts = [head.verdict !== "PASS" && isNew(head.scenario) ? head.scenario.slice(0, 60) : "", isNew(head.bug) ? `bug ${head.bug}` : "", isNew(head.seed) ? `${head.shrunk ? "shrunk from " : ""}seed ${head.seed}` : "", `digest ${head.digest.slice(0, 8)}`, `${view.data.total.toLocaleString("en")} trace lines`,
     seconds(view.data.end, 1e10)];
   byId("facts").textContent = facts.filter(Boolean).join("  ·  ");
   byId("facts").title = `${head.tool}\ndigest ${head.digest}`;
@@ -15,6 +15,8 @@ function fillHead() {
   byId("replay").textContent = head.replay ?? "";
   byId("replay").title = head.replay ?? "";
   byId("copy-replay").hidden = !head.replay;
+  const origin = [head.shrunk, head.replay && head.has_relative_paths && "Run the command in the folder where Squall made this run."].filter(Boolean);
+  Object.assign(byId("origin"), { hidden: !origin.length, textContent: origin.join(" ") });
   if (head.compared) fillComparison();
   const notice = byId("notice");
   if (view.data.count < view.data.total) {
@@ -76,27 +78,41 @@ function rounded(ns) {
   return `${value.toFixed(value >= 100 || unit === 1 ? 0 : value >= 10 ? 1 : 2)} ${name}`;
 }
 
-/** The story's steps with their rows. Steps omitted from this page have no row. */
+/** The story's steps, each with the row of its `root` and the `row` that it tells of. Omitted steps have neither. */
 let steps = [];
+
+/** Returns the event that a step tells of. A real server acts on whatever wakes it, such as a packet without data. */
+function subjectOf(data, root, text) {
+  if (root < 0 || !head.servers || !kindIs(data, root, "timer", "deliver", "request", "response", "sync", "worked")) return root;
+  const members = membersOf(data, root), sends = members.filter((row) => toldTexts.has(data.seq[row]));
+  const call = kindIs(data, root, "timer") ? members.find((row) => kindIs(data, row, "invoke")) : undefined;
+  const quoted = sends.find((row) => text.includes(`\`${toldTexts.get(data.seq[row]).slice(0, 20)}`));
+  const sent = quoted ?? (/^(sends|answers) /.test(text) ? sends[0] : undefined);
+  return call ?? sent ?? members.find((row) => kindIs(data, row, "stand") || data.remarks[row]?.own) ?? root;
+}
+
+/** Returns the row to select for the step or event of this number. */
+const rowOfStep = (number) => steps.find(({ seq }) => String(seq) === number)?.row ?? rowOf(view.data, number);
 
 function fillStory() {
   const { data } = view;
   const isStory = Boolean(head.story?.length);
   // A comparison of two traces shows no highlights.
   steps = isStory ? head.story.map((step) => ({ ...step, row: rowOf(data, String(step.seq)) })) : data.passed && !data.compared ? momentsTold(data) : [];
+  steps = steps.map((step) => ({ ...step, root: step.row, row: isStory ? subjectOf(data, step.row, step.text) : step.row }));
   const panel = byId("story");
   panel.hidden = !steps.length;
   if (!steps.length) return;
-  // Times count down to the failure, which may come long after the last step. Without one in focus, they are absolute.
-  const end = isStory && !data.compared && data.focus >= 0 ? Math.max(steps.at(-1).t, data.t[data.focus]) : null;
   const left = Math.max(steps.length - (isStory ? Infinity : MOMENTS_MAX), 0);
   steps = steps.slice(0, steps.length - left);
-  const lines = steps.map((step) => {
+  const lines = steps.map((step, index) => {
     const line = element("button");
     line.type = "button";
     line.disabled = step.row < 0;
-    const before = end - step.t;
-    line.append(element("span", "when", end === null ? seconds(step.t, 1e10) : before === 0 ? "·" : `−${rounded(before)}`), element("span", "", null, element("span", "place", laneLabel(step.place)), `: ${step.text}`));
+    // Steps that are milliseconds apart may lie seconds from the start and from the failure, so each has its gap too.
+    const gap = index ? step.t - steps[index - 1].t : null;
+    const when = element("span", "when", null, element("span", "", `${(step.t / 1e9).toFixed(3)} s`), element("span", "gap", gap === null ? "" : gap ? `+${rounded(gap)}` : "at once"));
+    line.append(when, element("span", "", null, element("span", "seq", `#${step.seq} `), element("span", "place", laneLabel(step.place)), `: ${step.text}`));
     line.title = `#${step.seq} at ${seconds(step.t, 1)}`;
     line.addEventListener("click", () => select(step.row));
     // Hovering over a step circles it in the diagram.
@@ -112,7 +128,7 @@ function fillStory() {
 }
 
 /** Returns the last step that began at or before the selected event. */
-const stepAt = (row) => (row < 0 ? -1 : steps.findLastIndex((step) => step.row >= 0 && step.row <= row));
+const stepAt = (row) => (row < 0 ? -1 : steps.findLastIndex((step) => step.root >= 0 && step.root <= row));
 
 let told = null;
 function drawStory() {
@@ -137,7 +153,7 @@ function scrollWithin(panel, line) {
 
 /** Moves to the next or previous step of the story. */
 function tell(by) {
-  const at = stepAt(view.selected) + (by > 0 ? 1 : steps[stepAt(view.selected)]?.row === view.selected ? -1 : 0);
+  const at = stepAt(view.selected) + (by > 0 ? 1 : steps[stepAt(view.selected)]?.row >= view.selected ? -1 : 0);
   const step = steps[Math.min(Math.max(at, 0), steps.length - 1)];
   if (step?.row >= 0) select(step.row);
 }
@@ -232,8 +248,7 @@ function furtherBack(row, reference) {
 const listOf = (rows, reference) => element("ul", "chain", null, ...rows.map((row) => eventLine(view.data, row, reference)));
 
 function changeTable(life, row) {
-  const at = lifeAt(life, row), here = at >= 0 && life.row[at] === row;
-  const before = here ? at - 1 : at;
+  const before = lifeAt(life, row - 1), at = lifeAt(life, stepEndOf(view.data, row));
   const { tells } = view.data;
   const columns = [[tells.roles && !tells.words ? "role" : "status", "stand", true], ["epoch", "epoch", tells.epochs], ["term", "term", tells.roles], ["vote", "vote", tells.roles],
     ["commit", "commit", tells.log], ["applied", "applied", tells.log], ["last entry", "last", tells.log], ["snapshot", "snapshot", tells.log]].filter(([, , told]) => told);

@@ -10,6 +10,8 @@
  */
 
 const LABEL_HEIGHT = 15, LABEL_WIDTH_MAX = 230, LABELS_MAX = 24, GUTTER_MAX = 190, LEAD_RADIUS = 8;
+/** How far a label may stand from its line, in pixels. */
+const LABEL_DISTANCES = [6, 16, 30, 50, 80];
 
 /** The text of each message that the story quotes, by the number of its send. The most important come first. */
 const toldTexts = new Map(head.compared ? [] : head.servers?.messages);
@@ -108,7 +110,7 @@ function nameCut(label) {
 function fillLeads(panel) {
   if (!leads.length) return;
   const items = leads.map(({ seq, text }, index) => {
-    const row = rowOf(view.data, seq);
+    const row = rowOfStep(seq);
     const link = element("a", "", null, element("span", "number", String(index + 1)), element("span", "", text));
     link.setAttribute("href", `#e=${seq}`);
     link.addEventListener("click", (event) => { event.preventDefault(); select(row); });
@@ -145,9 +147,14 @@ function drawTold(pen) {
     const index = inSight.get(seq);
     if (index === undefined || !text || drawn.length === LABELS_MAX) continue;
     const label = fitted(pen, text, LABEL_WIDTH_MAX) + (data.messages.lost[index] ? " (lost)" : "");
-    const box = findRoom(lineOf(index), pen.measureText(label).width + 10, taken);
+    const others = [...inSight.values()].filter((other) => other !== index).map(lineOf);
+    const width = pen.measureText(label).width + 10;
+    // A label that hides other arrows is still better than none.
+    const box = findRoom(lineOf(index), width, taken, others) ?? findRoom(lineOf(index), width, taken, []);
     if (!box) continue;
-    taken.push(box);
+    const { x, y, pin = x } = box;
+    // Its stroke needs room too.
+    taken.push({ x: Math.min(x, pin), y, width: Math.max(x + width, pin) - Math.min(x, pin) });
     drawn.push(label);
     drawLabel(pen, label, box, data.messages.lost[index] ? colours.fail : colours.families[FAMILY.story]);
   }
@@ -192,20 +199,36 @@ function isFree({ x, y, width }, taken) {
 }
 
 /**
- * Returns a free place for a label beside a message's line, as near to its sender as possible, or null.
+ * Returns whether a line passes through a box.
+ * @param {number[]} line
+ * @param {Box} box
+ */
+function crosses([x0, y0, x1, y1], { x, y, width }) {
+  const top = Math.max(y - LABEL_HEIGHT / 2, Math.min(y0, y1));
+  const bottom = Math.min(y + LABEL_HEIGHT / 2, Math.max(y0, y1));
+  const ends = y0 === y1 ? [x0, x1] : [top, bottom].map((at) => x0 + ((x1 - x0) * (at - y0)) / (y1 - y0));
+  return top <= bottom && Math.max(...ends) > x - 2 && Math.min(...ends) < x + width + 2;
+}
+
+/**
+ * Returns a free place for a label, as near to a message's line and then to its sender as possible, or null.
  * @param {number[]} line
  * @param {number} width
  * @param {Box[]} taken
+ * @param {number[][]} others the lines that it must not hide
  * @returns {Box | null}
  */
-function findRoom([x0, y0, x1, y1], width, taken) {
+function findRoom([x0, y0, x1, y1], width, taken, others) {
   const length = Math.abs(y1 - y0);
-  for (let along = Math.min(LABEL_HEIGHT + 5, length / 2); along <= length - 8; along += LABEL_HEIGHT / 3) {
-    const y = y0 + Math.sign(y1 - y0) * along, onLine = x0 + ((x1 - x0) * along) / length;
-    if (diagram.lanes.some((lane) => lane && Math.abs(lane.y - y) < LABEL_HEIGHT + 2)) continue;
-    for (const x of [onLine, onLine - width]) {
-      const box = { x, y, width, pin: onLine };
-      if (isFree(box, taken) && x >= diagram.gutter && x + width <= diagram.width) return box;
+  for (const away of LABEL_DISTANCES) {
+    for (let along = Math.min(LABEL_HEIGHT + 5, length / 2); along <= length - 8; along += LABEL_HEIGHT / 3) {
+      const y = y0 + Math.sign(y1 - y0) * along, onLine = x0 + ((x1 - x0) * along) / length;
+      if (diagram.lanes.some((lane) => lane && Math.abs(lane.y - y) < LABEL_HEIGHT + 2)) continue;
+      for (const x of [onLine + away, onLine - away - width]) {
+        const box = { x, y, width, pin: onLine };
+        const isInside = x >= diagram.gutter && x + width <= diagram.width;
+        if (isInside && isFree(box, taken) && !others.some((other) => crosses(other, box))) return box;
+      }
     }
   }
   return null;
@@ -223,8 +246,10 @@ function drawLabel(pen, label, { x, y, width, pin = x }, colour) {
   pen.strokeStyle = colour;
   pen.lineWidth = 1;
   pen.strokeRect(x, y - LABEL_HEIGHT / 2, width, LABEL_HEIGHT);
-  // A label may cross other lines, so a dot marks its own.
+  // A label may stand beyond other lines, so a stroke leads to a dot on its own.
   pen.fillStyle = colour;
+  const edge = pin < x ? x : x + width;
+  pen.fillRect(Math.min(pin, edge), y - 0.5, Math.abs(pin - edge), 1);
   pen.beginPath();
   pen.arc(pin, y, 3, 0, 2 * Math.PI);
   pen.fill();

@@ -98,5 +98,7 @@ function drawToolbar() {
   byId("shown").firstElementChild.textContent = hidden ? `lanes −${hidden}` : "lanes";
   byId("all-lanes").hidden = !hidden || view.data.nodes <= FEW_NODES;
   const place = matches.indexOf(selected);
-  byId("matches").textContent = !query ? "" : matches.length === 0 ? "nothing found" : place >= 0 ? `${(place + 1).toLocaleString("en")} of ${matches.length.toLocaleString("en")}` : `${matches.length.toLocaleString("en")} found`;
+  const filtered = view.found.length - matches.length;
+  const counts = [matches.length && (place >= 0 ? `${(place + 1).toLocaleString("en")} of ${matches.length.toLocaleString("en")}` : `${matches.length.toLocaleString("en")} found`), filtered && `${filtered.toLocaleString("en")} hidden`];
+  byId("matches").textContent = query.trim() ? counts.filter(Boolean).join(", ") || "nothing found" : "";
 }

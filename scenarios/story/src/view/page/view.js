@@ -10,6 +10,8 @@ const view = {
   // Limits the view to the selection's causes (`past`) or effects (`future`), and caches those events.
   cone: "", past: null,
   query: "", matches: [], isMatch: null,
+  // All events that fit the query, and the filters with which `matches` was chosen from them.
+  found: [], matchedWith: null,
   logs: true, logShift: 0,
   // The tracks shown below node bars; see `tracks.js`.
   tracks: new Set(),
@@ -30,6 +32,7 @@ function changed() {
 function drawAll() {
   const start = performance.now();
   syncAxis();
+  syncMatches();
   for (const listener of listeners) listener();
   // Expose the last frame's drawing time to benchmarks, in milliseconds.
   document.documentElement.dataset.drawn = (performance.now() - start).toFixed(1);
@@ -78,7 +81,7 @@ function select(row, show = true) {
   view.past = coneOf(data, row);
   syncAxis();
   view.cursor = axis.places[row];
-  if (show) reveal(view.cursor);
+  if (show) { reveal(view.cursor); revealLane(data.lane[row]); }
   saveLink();
   changed();
 }
@@ -144,26 +147,54 @@ function search(query) {
   const { data } = view;
   view.query = query;
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
-  view.matches = [];
-  view.isMatch = null;
-  if (words.length) {
-    const tests = words.map(tester);
-    view.isMatch = new Uint8Array(data.count);
-    for (let row = 0; row < data.count; row++) {
-      if (isShown(row) && tests.every((test) => test(row))) { view.matches.push(row); view.isMatch[row] = 1; }
-    }
-  }
+  const tests = words.map(tester);
+  view.found = [];
+  for (let row = 0; row < data.count && tests.length; row++) if (tests.every((test) => test(row))) view.found.push(row);
+  view.matchedWith = null;
+  syncMatches();
   saveLink();
   changed();
+}
+
+/** Applies the filters to what the search has found, if they have changed. */
+function syncMatches() {
+  const lanes = [...view.hiddenLanes].join();
+  if (view.matchedWith?.lanes === lanes && view.matchedWith.past === view.past) return;
+  view.matchedWith = { lanes, past: view.past };
+  view.matches = view.found.filter(isShown);
+  view.isMatch = view.query.trim() ? new Uint8Array(view.data.count) : null;
+  for (const row of view.matches) view.isMatch[row] = 1;
+}
+
+/** Returns the page's own words for its events, by row: those of the story, the bars, the faults and the labels. */
+function wordsOnScreen(data) {
+  if (data.words) return data.words;
+  const words = data.words = new Map();
+  const add = (row, text) => words.set(row, `${words.get(row) ?? ""}\n${text.toLowerCase()}`);
+  for (const { row, text } of steps) add(row, text);
+  for (const { seq, text } of leads) add(rowOfStep(seq), text);
+  for (const [seq, text] of toldTexts) add(rowOf(data, String(seq)), text ?? "");
+  for (const operation of data.operations) add(operation.call, operationText(operation));
+  for (const band of data.bands) add(band.row, bandText(band));
+  for (const life of data.lives) {
+    const describe = (at) => `${standName(life, at)} ${markOf(data, life, at)}`;
+    life.row.forEach((row, at) => { if (describe(at) !== describe(at - 1)) add(row, `becomes ${describe(at)}`); });
+  }
+  for (const row of healsOf(data)) add(row, "faults end");
+  data.messages.ended.forEach((row, index) => { if (data.messages.lost[index]) add(row, "lost"); });
+  return words;
 }
 
 function tester(word) {
   const { data } = view;
   const [, field, value] = /^(kind|type|node|term|epoch|key):(.*)$/.exec(word) || [null, "", word];
   const named = (text) => { const fit = data.names.map((name) => name.toLowerCase().includes(text)); return (index) => index >= 0 && fit[index]; };
+  const labels = data.lanes.map((name) => laneLabel(name).toLowerCase().split(/[\s+(),]+/));
+  const isOnNode = (row, name) => Boolean(labels[data.lane[row]]?.includes(name));
+  if (/^#\d+′?$/.test(word)) { const wanted = rowOf(data, word.slice(1)); return (row) => row === wanted; }
   if (field === "kind") { const fits = named(value); return (row) => fits(data.kind[row]); }
   if (field === "type") { const fits = named(value); return (row) => fits(data.sort[row]); }
-  if (field === "node") return (row) => data.lane[row] >= 0 && data.lanes[data.lane[row]] === value;
+  if (field === "node") return (row) => isOnNode(row, value);
   if (field === "term" || field === "epoch") {
     const term = Number(value);
     return (row) => {
@@ -176,8 +207,9 @@ function tester(word) {
     const key = value.replace(/^k/, "");
     return (row) => [",", "}"].some((end) => detailOf(data, row).includes(`"key":${key}${end}`));
   }
-  const fits = named(word);
-  return (row) => fits(data.kind[row]) || fits(data.sort[row]) || detailOf(data, row).toLowerCase().includes(word) || remarksText(data, row).toLowerCase().includes(word);
+  const fits = named(word), words = wordsOnScreen(data), hasKey = /^k\d+$/.test(word) ? tester(`key:${word}`) : () => false;
+  return (row) => fits(data.kind[row]) || fits(data.sort[row]) || isOnNode(row, word) || words.get(row)?.includes(word) || hasKey(row) ||
+    detailOf(data, row).toLowerCase().includes(word) || remarksText(data, row).toLowerCase().includes(word);
 }
 
 /** Moves from the selection to the next or previous match. */
