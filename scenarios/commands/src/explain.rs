@@ -55,16 +55,16 @@ pub(crate) struct ExplainArgs {
     /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures
     #[arg(long, conflicts_with_all = ["at", "why", "columns"])]
     when: bool,
-    /// With --when: number of futures per moment
-    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
-    futures: u32,
+    /// With --when: number of futures per moment (default: 100; with a system file, 8 at the moment that is found)
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
+    futures: Option<u32>,
     /// With --when: stop starting futures after this long
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse::parse_time, requires = "when")]
     time: Duration,
     /// With --when: count a future's failure only up to this much simulated time after the original failure
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = parse::parse_time, requires = "when")]
     within: Duration,
-    /// With --when: number of threads (default: one per CPU)
+    /// With --when: number of threads (default: one per CPU; a system file uses one)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), requires = "when")]
     jobs: Option<u16>,
     /// Length of the story, in lines of a terminal with 100 columns; the steps that matter least are left out first
@@ -143,7 +143,7 @@ fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> D
     }
     check_still_fails(&fork_source, &chronicle.footer)?;
     let effort = ForkBudget {
-        futures: args.futures,
+        futures: args.futures.unwrap_or(if fork_source.repeats_runs() { 8 } else { 100 }),
         time: args.time,
         slack: u64::try_from(args.within.as_nanos()).unwrap_or(u64::MAX),
         jobs: args.jobs.map_or_else(processors, usize::from),

@@ -35,6 +35,7 @@ mod sweep;
 mod system_options;
 mod terminal;
 mod view;
+mod without;
 mod worker;
 
 use crate::bugs::BugsArgs;

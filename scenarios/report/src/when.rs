@@ -20,8 +20,10 @@ pub struct WhenResult {
     signature: String,
     /// The true time of the failure, in nanoseconds.
     failed_at: u64,
-    /// The true time at which a future that has not failed is abandoned, in nanoseconds.
-    until: u64,
+    /// The true time at which a future that has not failed is abandoned, in nanoseconds; null if none is.
+    until: Option<u64>,
+    #[serde(skip)]
+    are_faults_varied: bool,
     /// The results of each checkpoint, in time order.
     checkpoints: Vec<Checkpoint>,
     /// The first checkpoint from which every future had the same failure; null if there is none.
@@ -42,6 +44,7 @@ impl WhenResult {
             signature: chronicle.footer.verdict.clone(),
             failed_at,
             until: forks.until,
+            are_faults_varied: forks.are_faults_varied,
             checkpoints: forks.checkpoints,
             inevitable_from: forks.inevitable,
             avoidable_until: forks.avoidable,
@@ -59,7 +62,7 @@ impl WhenResult {
         let mut table = Table::new(0, ["from", "before the failure", "same", "of", "different"]);
         for one in &self.checkpoints {
             table.row([
-                seconds(one.t),
+                self.format_time(one.t),
                 span(self.failed_at - one.t),
                 one.same.to_string(),
                 one.futures.to_string(),
@@ -67,8 +70,13 @@ impl WhenResult {
             ]);
         }
         let mut text = format!(
-            "{DIM}Each row continues the run at random from one moment until {}.\nHow many of these futures fail with {}:{DIM:#}\n",
-            seconds(self.until),
+            "{DIM}Each row continues the run at random from one moment until {}.\n{}How many of these futures fail with {}:{DIM:#}\n",
+            self.until.map_or_else(|| "its end".to_owned(), |t| self.format_time(t)),
+            if self.are_faults_varied {
+                "Every other future has no further faults.\n"
+            } else {
+                ""
+            },
             self.signature
         );
         let bars = self
@@ -85,20 +93,29 @@ impl WhenResult {
                 let _ = writeln!(
                     text,
                     "Inevitable from {} on, {} before the failure; at {} it could still be avoided. In between:",
-                    seconds(high),
+                    self.format_time(high),
                     span(self.failed_at - high),
-                    seconds(low)
+                    self.format_time(low)
                 );
                 let between = fold_repeats(&self.between);
                 text += &render_sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
             }
+            (None, Some(high @ 1..)) => {
+                _ = writeln!(text, "Inevitable from {} on, or earlier.", self.format_time(high))
+            }
             (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
+            _ if self.incomplete => text += "Not inevitable at any checkpoint that was tried.\n",
             _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",
         }
         text
     }
-}
 
-fn seconds(t: u64) -> String {
-    format!("{}.{:06} s", t / 1_000_000_000, t % 1_000_000_000 / 1_000)
+    fn format_time(&self, t: u64) -> String {
+        // The checkpoints before and after a fault are one nanosecond apart.
+        if self.are_faults_varied {
+            format!("{}.{:09} s", t / 1_000_000_000, t % 1_000_000_000)
+        } else {
+            format!("{}.{:06} s", t / 1_000_000_000, t % 1_000_000_000 / 1_000)
+        }
+    }
 }

@@ -62,6 +62,7 @@ mod unused;
 mod variants;
 mod verdicts;
 mod warnings;
+mod without;
 #[cfg(target_os = "linux")]
 mod workflows;
 
