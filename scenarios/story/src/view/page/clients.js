@@ -5,7 +5,8 @@ const PART = { stuck: 1, core: 2, context: 3 };
 
 function operationsInSight() {
   return view.data.operations.filter((operation) => {
-    if (view.past && !view.past[operation.call] && !view.past[operation.back ?? operation.call]) return false;
+    // A request follows from the cause of its call, and not from the call.
+    if (view.past && ![view.data.cause[operation.call], operation.call, operation.back].some((row) => view.past[row])) return false;
     return diagram.lanes[operation.lane] && operation.x1 >= view.from && operation.x0 <= view.to && !isOperationOutsideStory(operation);
   });
 }

@@ -188,6 +188,8 @@ function drawInspector() {
   const peer = data.peer[selected];
   if (peer >= 0) where.splice(2, 0, kindIs(data, selected, "send") ? `to ${laneLabel(data.lanes[peer])}` : `from ${laneLabel(data.lanes[peer])}`);
   panel.append(element("div", "where", where.join("  ·  ")));
+  const quoted = toldTexts.get(data.seq[kindIs(data, selected, "deliver", "request", "response", "drop") ? data.cause[selected] : selected]);
+  if (quoted) panel.append(element("pre", "", quoted));
   // Differing traces have their divergence in focus, and the header's message is that of the first trace only.
   const isFailure = selected === data.focus && !data.compared?.differs;
   const message = traceOf(data, selected) ? fieldsOf(data, selected).message : head.message;
