@@ -10,7 +10,7 @@ use crate::test_programs::{Stage, Tests};
 use simulator::{ClientId, Duration, Endpoint, LocalTime, Time};
 use squall_fs::Volume;
 use squall_hosting::hosted::MachineContext;
-use squall_linux::Reading;
+use squall_linux::{Reading, SharedDisk};
 use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
 use squall_run::verdict::Failure;
@@ -67,9 +67,9 @@ impl ClientMachine {
     }
 
     /// See [`Machine::copy`].
-    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, links: &mut LinkCopies) -> io::Result<Self> {
+    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, shared: &SharedDisk, links: &mut LinkCopies) -> io::Result<Self> {
         Ok(Self {
-            machine: self.machine.copy(setup, &Volume::default(), links)?,
+            machine: self.machine.copy(setup, &Volume::default(), shared, links)?,
             driven: self.driven.as_ref().map(Driven::copy),
             tests: self.tests.clone(),
             lingers_until: None,

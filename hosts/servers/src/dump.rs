@@ -76,6 +76,7 @@ fn write(run: &dyn Dumped, folder: &Path) -> io::Result<String> {
     for (node, volume) in (0..).map(NodeId).zip(run.volumes()) {
         write_volume(volume, &folder_of(node.into()))?;
     }
+    write_mounted(run.setup().shared_disk.volume(), folder)?;
     let mut written = Ok(String::new());
     run.visit_machines(&mut |machine| {
         let own = folder_of(machine.me);
@@ -122,6 +123,18 @@ fn write_volume(volume: &Volume, folder: &Path) -> io::Result<()> {
         let target = folder.join(format!("image{number}"));
         fs::create_dir(&target)?;
         write_directory(&files, root, &target)?;
+    }
+    write_mounted(volume, folder)
+}
+
+/// Writes what `volumes` has mounted from one disk.
+fn write_mounted(disk: &Volume, folder: &Path) -> io::Result<()> {
+    for (name, root) in disk.list_volumes() {
+        // That of a real folder is a path, which may have `..` in it.
+        let name = name.replace(['{', '}'], "").replace('/', "%");
+        let target = folder.join("volumes").join(&name[..name.floor_char_boundary(255)]);
+        fs::create_dir_all(&target)?;
+        write_directory(&Files::new(disk), root, &target)?;
     }
     Ok(())
 }

@@ -24,6 +24,7 @@ mod section;
 mod situations;
 #[cfg(test)]
 pub(crate) mod tests;
+mod volumes;
 
 pub(crate) use after::Step;
 pub(crate) use braces::keep_as_text;
@@ -35,6 +36,7 @@ pub(crate) use process::{Process, Readiness, is_name_of_machine};
 pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
+pub(crate) use volumes::Volumes;
 
 use crate::protocols::Request;
 use simulator::NodeId;

@@ -7,7 +7,7 @@ mod output;
 
 use crate::disk::IdealDisk;
 use crate::drains::OpenRequests;
-use crate::file::{Command, Names, Process, Readiness};
+use crate::file::{Command, Process, Readiness};
 use crate::settings::is_durable;
 use crate::setup::Setup;
 use crate::{loops, races};
@@ -16,12 +16,12 @@ use simulator::internal::delays::Delays;
 use simulator::internal::volume::VOLUME_BYTES_MAX;
 use simulator::{Endpoint, LocalTime, Ratio, StopSignal, Stream, SyncToken};
 use squall_engine::internal::machine::Identity;
-use squall_fs::{Directory, FileError, Volume, VolumeCopy};
+use squall_fs::{FileError, Volume, VolumeCopy};
 use squall_hosting::endings::{Crash, JobEnd, describe_limit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::{self, Event, HostedKernel, Stop};
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
-use squall_linux::{Boot, JobId, Limit, PROVIDED_FILES, Reading, Rules};
+use squall_linux::{Boot, JobId, Limit, Reading, Rules, SharedDisk};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
 use squall_run::verdict::Failure;
@@ -103,25 +103,7 @@ impl Machine {
             setup.scenario.disk.model,
             Stream::new(start.seed, "server-disk", index),
         );
-        // The kernel keeps the folders of `/dev/shm` on the disk, but a real one starts empty. If a crash has damaged
-        // them so that some cannot be removed, the program meets what is left.
-        _ = disk.empty_folder("/dev/shm");
-        for root in start.volume.list_mounts() {
-            disk.root = root;
-            reset_container(&mut disk, commands);
-        }
-        if start.is_new {
-            // A wipe has left the files of a dependency, which may have changed them.
-            let new = commands.iter().filter(|command| boots == 1 || !command.is_spared);
-            put_files(
-                &mut disk,
-                &start.volume,
-                &new.copied().collect::<Vec<_>>(),
-                &setup.names_on(me),
-            );
-            // Those files are the user's configuration and scripts, and no data.
-            start.volume.let_new_files_decay();
-        }
+        disk.prepare(setup, me, boots, start.is_new, commands);
         let readable = commands.iter().flat_map(|command| command.readable.iter().cloned());
         let boot = Boot {
             node: number,
@@ -148,6 +130,9 @@ impl Machine {
         kernel.mount(Arc::clone(&setup.file.mounts));
         if setup.file.confines_reads {
             kernel.confine_reads();
+        }
+        if commands.iter().any(|command| !command.mounts.is_empty()) {
+            kernel.share_disk(&setup.shared_disk);
         }
         kernel.expect_loops(loops::list(&setup.scenario));
         Ok(Self {
@@ -203,11 +188,19 @@ impl Machine {
 
     /// Returns a copy for the run of `setup`, with `volume` as its disk. It must be [exposed](Self::expose) before it
     /// runs, since it has the original's network until then.
-    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, volume: &Volume, links: &mut LinkCopies) -> io::Result<Self> {
+    pub(crate) fn copy(
+        &mut self,
+        setup: &Rc<Setup>,
+        volume: &Volume,
+        shared: &SharedDisk,
+        links: &mut LinkCopies,
+    ) -> io::Result<Self> {
         Ok(Self {
             me: self.me,
             setup: Rc::clone(setup),
-            kernel: self.kernel.copy(&mut VolumeCopy::new(&self.volume, volume), links)?,
+            kernel: self
+                .kernel
+                .copy(&mut VolumeCopy::new(&self.volume, volume), Some(shared), links)?,
             volume: volume.clone(),
             seen: self.seen.clone(),
             sent: self.sent,
@@ -414,47 +407,4 @@ fn shift(reading: Reading, setup: &Setup) -> Reading {
         local: LocalTime(reading.local.0 + setup.head_start.get()),
         ..reading
     }
-}
-
-/// Takes from the root of an image what a container's runtime makes anew at each start.
-fn reset_container(disk: &mut IdealDisk, commands: &[&Command]) {
-    _ = disk.empty_folder("/dev/shm");
-    for name in PROVIDED_FILES {
-        let path = format!("/etc/{name}");
-        if commands
-            .iter()
-            .flat_map(|command| &command.files)
-            .all(|(own, _)| *own != path)
-        {
-            disk.remove_file(&path);
-        }
-    }
-}
-
-fn put_files(disk: &mut IdealDisk, volume: &Volume, commands: &[&Command], names: &Names<'_>) {
-    let find_root = |command: &Command| {
-        command
-            .image
-            .as_ref()
-            .map_or(Directory::ROOT, |it| volume.mount(&it.image.tree))
-    };
-    for command in commands {
-        disk.root = find_root(command);
-        for (path, text) in &command.files {
-            let put = disk.put_file(path, &names.fill(text), command.is_spared);
-            // Two paths can still collide through the links of an image. The program then misses its file.
-            assert!(
-                put.is_ok() || command.image.is_some(),
-                "the paths were checked when the system file was read"
-            );
-        }
-    }
-    // A job would create its directory too, but a crash could undo that. If a file is in the way, the job says so.
-    for command in commands {
-        disk.root = find_root(command);
-        if let Some(path) = command.find_own_directory(names) {
-            _ = disk.put_folder(&path, command.is_spared);
-        }
-    }
-    disk.sync_all();
 }

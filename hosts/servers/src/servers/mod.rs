@@ -35,7 +35,7 @@ use squall_fs::Volume;
 use squall_hosting::GRACE;
 use squall_hosting::endings::describe_exit;
 use squall_hosting::hosted::MachineContext;
-use squall_linux::{End, JobId};
+use squall_linux::{End, JobId, SharedDisk};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
 use squall_run::prelude::Obstacle;
@@ -114,9 +114,15 @@ impl Servers {
     }
 
     /// See [`Machine::copy`].
-    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, volume: &Volume, links: &mut LinkCopies) -> io::Result<Self> {
+    pub(crate) fn copy(
+        &mut self,
+        setup: &Rc<Setup>,
+        volume: &Volume,
+        shared: &SharedDisk,
+        links: &mut LinkCopies,
+    ) -> io::Result<Self> {
         Ok(Self {
-            machine: self.machine.copy(setup, volume, links)?,
+            machine: self.machine.copy(setup, volume, shared, links)?,
             slots: self.slots.clone(),
             moment: self.moment,
             was_suspended: self.was_suspended,

@@ -1,6 +1,6 @@
 //! The keys of the `[client]`, of an `[[effect]]`, and of the requests that both can have.
 
-use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
+use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
 use super::{Form, Key, optional, required};
 
 /// `url` can take its place.
@@ -38,6 +38,7 @@ pub(super) const CLIENT: &[Key] = &[
     VOLUMES,
     HOSTNAME,
     USER,
+    INIT,
 ];
 
 pub(super) const EFFECT: &[Key] = &[
@@ -62,6 +63,7 @@ pub(super) const EFFECT: &[Key] = &[
     VOLUMES,
     HOSTNAME,
     USER,
+    INIT,
     count("ok", "how often the effect must happen after a success; default 1"),
     count("refused", "how often it may happen after a refusal; default 0"),
     count(

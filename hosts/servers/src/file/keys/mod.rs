@@ -8,7 +8,7 @@ mod command;
 mod process;
 
 use client::{CLIENT, EFFECT};
-use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
+use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
 use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
 
@@ -171,6 +171,7 @@ const TEST: &[Key] = &[
     VOLUMES,
     HOSTNAME,
     USER,
+    INIT,
     AFTER,
     optional(
         "copies",

@@ -1,6 +1,6 @@
 //! The keys of a `[[process]]`.
 
-use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
+use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
 use super::{AFTER, Form, Key, optional, pattern, required};
 use squall_scenario::scenario::MAX_NODES;
 
@@ -43,6 +43,7 @@ pub(super) const PROCESS: &[Key] = &[
     VOLUMES,
     HOSTNAME,
     USER,
+    INIT,
     pattern(
         "ready",
         "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
