@@ -2,6 +2,7 @@
 
 use super::command::{Command, Names};
 use super::section::{Mistake, Result, Section, shown};
+use super::volumes::Volumes;
 use crate::protocols::{self, Answers, Filling, OBSERVE, Operation, Protocol, Request, Url, Yield};
 use serde_json::json;
 use squall_hosting::workload::effects::{Effect, EffectKeys};
@@ -272,6 +273,7 @@ fn fill_names(text: &str, choices: &str) -> String {
         here: "/",
         choices: &NamedChoices::default(),
         listed: choices,
+        volumes: &Volumes::default(),
     };
     names.fill(text)
 }

@@ -3,6 +3,7 @@
 use super::directory::OF_KERNEL;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
+use super::{Client, Observer};
 use super::{Command, File};
 use simulator::{ClientId, Endpoint};
 use squall_base::plain;
@@ -269,6 +270,7 @@ struct Volume {
 }
 
 /// All volumes of a system.
+#[derive(Default)]
 pub(crate) struct Volumes(Vec<Volume>);
 
 impl Volumes {
@@ -280,7 +282,9 @@ impl Volumes {
         }
         // Runs differ in their numbers of clients. Two are enough to tell what is shared.
         for client in [ClientId(0), ClientId(1)] {
-            users.extend(file.client.iter().map(|command| (client.into(), command)));
+            let of_client = file.client.iter().filter_map(Client::find_command);
+            let of_observers = file.observers.iter().filter_map(Observer::find_command);
+            users.extend(of_client.chain(of_observers).map(|command| (client.into(), command)));
         }
         users.extend(file.tests.iter().map(|test| (ClientId(0).into(), &test.command)));
 
