@@ -47,6 +47,7 @@ Examples:
   squall replay bug.capsule.json --expect pass         is it fixed?
   squall replay target/squall/failures/linearizable--kv/trace.jsonl.zst
   squall replay bug.capsule.json --break-at 57         stop in a debugger before event 57
+  squall replay bug.capsule.json --without 30          does it fail without the fault #30 of its story?
   squall replay 0x3f7 leader-isolation";
 
 /// Arguments of `squall replay`.
@@ -66,6 +67,9 @@ pub(crate) struct ReplayArgs {
     /// process, to this new directory
     #[arg(long, value_name = "DIR", requires = "break_at")]
     dump: Option<PathBuf>,
+    /// Leave out the faults that have these numbers in the story, and say whether the failure still happens
+    #[arg(long, value_name = "EVENT", value_delimiter = ',', value_parser = crate::without::parse_step)]
+    without: Vec<u64>,
     /// With a seed: a built-in scenario or a .toml file (default: that of the seed's open failure, or else storm)
     scenario: Option<String>,
     #[command(flatten)]
@@ -87,6 +91,11 @@ impl ReplayArgs {
 pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     if let Some(folder) = &args.dump {
         breakpoint::check_dump(folder, global.system())?;
+    }
+    if !args.without.is_empty() {
+        reject_overrides(args, "the file of --without")?;
+        let expected = args.expect.map(ExpectedOutcome::from);
+        return crate::without::replay_without(&args.what, &args.without, expected, &args.prepare_outputs(), global);
     }
     let path = Path::new(&args.what);
     // A file whose name is a seed is reached as `./NAME`.

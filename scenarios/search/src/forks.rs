@@ -4,6 +4,8 @@
 //! random choices, until slightly after the original failure. The fraction of futures that fail with the same
 //! *signature*, the name of a failure, measures how much was already decided at that checkpoint.
 
+mod repeated;
+
 use crate::subject::Subject;
 use serde::Serialize;
 use simulator::Time;
@@ -64,8 +66,10 @@ impl Checkpoint {
 /// What the futures of a run's checkpoints have shown. Times are true time in nanoseconds.
 #[derive(Debug)]
 pub struct Forks {
-    /// The time at which a future that had not failed was abandoned.
-    pub until: u64,
+    /// The time at which a future that had not failed was abandoned, unless each went on to its end.
+    pub until: Option<u64>,
+    /// Whether every other future had no further faults.
+    pub are_faults_varied: bool,
     /// The results of each checkpoint, in time order.
     pub checkpoints: Vec<Checkpoint>,
     /// The last checkpoint at which some future avoided the failure.
@@ -94,6 +98,11 @@ pub fn search_forks(
     interrupted: &AtomicBool,
     observer: &dyn ForkObserver,
 ) -> Forks {
+    if fork_source.repeats_runs()
+        && let Some(forks) = repeated::search(fork_source, signature, failed_at, budget, interrupted, observer)
+    {
+        return forks;
+    }
     let search = ForkSearch {
         fork_source,
         parameters: fork_source.parameters(),
@@ -130,7 +139,8 @@ pub fn search_forks(
         .iter()
         .any(|checkpoint| checkpoint.futures < u64::from(budget.futures));
     Forks {
-        until: search.until,
+        until: Some(search.until),
+        are_faults_varied: false,
         checkpoints,
         avoidable,
         inevitable,

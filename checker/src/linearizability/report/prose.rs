@@ -25,6 +25,9 @@ impl fmt::Display for Refusal {
     }
 }
 
+/// More lines of context than this follow the core, which they would otherwise hide.
+const CONTEXT_AMONG_CORE_MAX: usize = 4;
+
 impl Refusal {
     /// Formats the refusal for a terminal of `width` columns: the stuck operation, core and context, the reason, the
     /// nearest orders, and the time. Operation lines are never wrapped.
@@ -56,6 +59,9 @@ impl Refusal {
         let context = self.context.iter().map(|line| (line, "  (for context)"));
         let mut lines: Vec<(&OperationLine, &str)> = core.chain(context).collect();
         sort::by_key(&mut lines, |(line, _)| (line.call, line.id.index() as u64));
+        if self.context.len() > CONTEXT_AMONG_CORE_MAX {
+            sort::by_key(&mut lines, |(_, note)| u64::from(!note.is_empty()));
+        }
         push_lines(&mut text, &lines);
         if !self.disturbances.is_empty() {
             let told: Vec<String> = self.disturbances.iter().map(ToString::to_string).collect();

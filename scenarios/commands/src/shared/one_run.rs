@@ -248,7 +248,10 @@ pub(crate) fn replay_and_record(
         command: "squall replay",
         scenario: capsule.origin.qualified(&capsule.scenario.name),
         seed: capsule.origin.seed.clone(),
-        replay: squall_search::subject::format_command("replay", file),
+        replay: outputs
+            .replay
+            .clone()
+            .unwrap_or_else(|| squall_search::subject::format_command("replay", file)),
         time: None,
         reports: &outputs.reports,
     };
@@ -271,7 +274,8 @@ pub(crate) fn replay_and_record(
     if comparison.outcome == Outcome::Gone {
         result.deviations = Deviation::list_gone_strikes(&capsule.run_plan, &report.activity);
     }
-    if global.format == OutputFormat::Human {
+    // A capsule with a command of its own is not the one in the file, and its caller has compared the two.
+    if global.format == OutputFormat::Human && outputs.replay.is_none() {
         output::ahead(&headline(&comparison));
     }
     print_verdict(global, &result, trace.is_some() || history.is_some() || copy.is_some());

@@ -27,6 +27,7 @@ mod evidence;
 mod folded;
 mod ingredients;
 mod length;
+mod named_faults;
 mod narrative;
 mod novelty;
 mod origins;
@@ -56,6 +57,7 @@ pub use changes::Change;
 pub use columns::{Columns, Line};
 pub use folded::fold_repeats;
 pub use length::LINES;
+pub use named_faults::{FaultSource, NamedFault};
 pub use phrases::span;
 pub use render::render_sentences;
 pub use reported::{Reported, ReportedEvent, ReportedStep};
@@ -315,6 +317,9 @@ impl Chronicle {
         let steps = Steps::new(self);
         let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&self.events[*row].t);
         let mut told: Vec<Row> = columns::changes(self, &steps).into_iter().filter(inside).collect();
+        let faults = crate::timeline::faults::list_bands(self).into_iter();
+        told.extend(faults.map(|band| steps.root(band.row)).filter(inside));
+        told = checker::internal::sort::distinct(told.into_iter());
         if told.is_empty() {
             let begins = |row: &Row| self.events[*row].place().is_some() && steps.root(*row) == *row;
             told = (0..self.events.len()).filter(begins).filter(inside).collect();

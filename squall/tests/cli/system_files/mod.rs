@@ -16,6 +16,7 @@ mod crashes;
 mod definite_errors;
 mod dependencies;
 mod directory;
+mod dumps;
 mod excuses;
 mod ext4;
 mod failed_boots;
@@ -49,6 +50,7 @@ mod stories;
 mod survivors;
 mod test_programs;
 mod two_files;
+mod what_if;
 
 use crate::{CallExt, Called, command, folder, test_name, unsaved_command};
 use std::fs;
