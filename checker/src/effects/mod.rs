@@ -1,14 +1,14 @@
 //! "Exactly once, eventually": what must follow from requests that carry unique identifiers.
 //!
 //! A request is an `add` of its identifier, and a refused one has the answer `false`. An observation is a `read` whose
-//! key names an effect and its [`Rule`], and whose result has each identifier as often as the effect has happened.
+//! [`Key`] names an effect and its [`Rule`], and whose result has each identifier as often as the effect has happened.
 //!
 //! Too many is wrong in any observation. Too few is wrong only in one that is marked as final, and without that the
 //! verdict is unknown. When an observation may be final is for the recorder to say.
 
 mod rule;
 
-pub use rule::{Anomaly, Attempts, Count, CountError, Outcome, Rule};
+pub use rule::{Anomaly, Attempts, Count, CountError, Key, Outcome, Rule};
 
 use crate::findings::{Kind, Report, Tally};
 use crate::history::{Atom, History, Op, OperationId, Output, Value};
@@ -26,15 +26,6 @@ const UNEXPECTED: Kind = Kind::forbidden("unexpected", "identifiers that have an
 const LACKING: Kind = Kind::forbidden(MISSING, "identifiers whose effect has happened too seldom");
 const TOTALS: &[&str] = &["effects", "identifiers", "confirmed", "observations"];
 
-/// Narrows a check.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Scope<'a> {
-    /// The only effect to check.
-    pub effect: Option<&'a str>,
-    /// The effects of identifiers that were first sent until this time may be missing.
-    pub lost_until: Option<u64>,
-}
-
 /// The requests under one identifier.
 #[derive(Default)]
 struct Requests {
@@ -44,8 +35,7 @@ struct Requests {
 
 /// The observations of one effect that have a result, in the order of their calls.
 struct Observed<'h> {
-    name: &'h str,
-    rule: Rule,
+    key: Key<'h>,
     reads: Vec<OperationId>,
 }
 
@@ -54,13 +44,13 @@ pub fn is_of_effects(history: &History) -> bool {
     history.keys().iter().any(|key| read_key(history, *key).is_some())
 }
 
-/// Checks each effect against the rule in its key.
+/// Checks each effect against the rule in its key, or `only` the one of that name.
 ///
 /// # Errors
 /// If an operation is neither a request nor an observation.
-pub fn check(history: &History, scope: Scope<'_>) -> Result<Report, ModelMismatch> {
+pub fn check(history: &History, only: Option<&str>) -> Result<Report, ModelMismatch> {
     let (requests, mut effects) = sort_operations(history)?;
-    effects.retain(|effect| scope.effect.is_none_or(|name| name == effect.name));
+    effects.retain(|effect| only.is_none_or(|name| name == effect.key.name));
     let mut tally = Tally::new(MODEL, &[DUPLICATED, UNEXPECTED, LACKING], TOTALS);
     tally.add("effects", effects.len());
     tally.add("identifiers", requests.len());
@@ -87,18 +77,18 @@ pub fn check(history: &History, scope: Scope<'_>) -> Result<Report, ModelMismatc
         judge.find_excess(&peaks, &mut tally);
         let finals = &history.import().final_reads;
         match effect.reads.iter().rfind(|read| finals.contains(read)) {
-            Some(last) => judge.find_missing(*last, &peaks, scope.lost_until, &mut tally),
+            Some(last) => judge.find_missing(*last, &peaks, &mut tally),
             None => tally.doubt("observe it when its time is up, and mark that read as final", || {
-                format!("no final observation of `{}` has a result", effect.name)
+                format!("no final observation of `{}` has a result", effect.key.name)
             }),
         }
     }
     Ok(tally.finish())
 }
 
-fn read_key(history: &History, key: Atom) -> Option<(&str, Rule)> {
+fn read_key(history: &History, key: Atom) -> Option<Key<'_>> {
     match history.value(key) {
-        Value::Text(key) => Rule::from_key(key),
+        Value::Text(key) => Key::parse(key),
         _ => None,
     }
 }
@@ -124,12 +114,12 @@ fn sort_operations(history: &History) -> Result<(BTreeMap<Atom, Requests>, Vec<O
                     None => {}
                 }
             }
-            (Op::Read { .. }, Some((name, rule)), output @ (None | Some(Output::Value(Atom::List(_))))) => {
-                let known = effects.iter().position(|it| it.name == name && it.rule == rule);
+            (Op::Read { .. }, Some(key), output @ (None | Some(Output::Value(Atom::List(_))))) => {
+                let known = effects.iter().position(|it| it.key == key);
                 let place = known.unwrap_or(effects.len());
                 if known.is_none() {
                     let reads = Vec::new();
-                    effects.push(Observed { name, rule, reads });
+                    effects.push(Observed { key, reads });
                 }
                 effects[place].reads.extend(output.map(|_| id));
             }
@@ -180,7 +170,12 @@ impl Judge<'_> {
             let requests = self.requests.get(&identifier);
             // A request that began after the observation explains nothing in it.
             let requests = requests.filter(|it| Some(self.history.call(it.ids[0])) <= self.history.returned(read));
-            let kind = match self.effect.rule.judge(requests.map(|it| it.attempts.outcome()), times) {
+            let kind = match self
+                .effect
+                .key
+                .rule
+                .judge(requests.map(|it| it.attempts.outcome()), times)
+            {
                 Some(Anomaly::Duplicated) => DUPLICATED,
                 Some(Anomaly::Unexpected) => UNEXPECTED,
                 Some(Anomaly::Missing) | None => continue,
@@ -196,14 +191,8 @@ impl Judge<'_> {
         }
     }
 
-    fn find_missing(
-        &self,
-        last: OperationId,
-        peaks: &BTreeMap<Atom, Peak>,
-        lost_until: Option<u64>,
-        tally: &mut Tally,
-    ) {
-        let Observed { name, rule, .. } = self.effect;
+    fn find_missing(&self, last: OperationId, peaks: &BTreeMap<Atom, Peak>, tally: &mut Tally) {
+        let Key { name, rule, lost_until } = self.effect.key;
         let counts = self.count_identifiers(last);
         for (&identifier, requests) in self.requests {
             let began = self.history.call(requests.ids[0]);
@@ -247,7 +236,7 @@ impl Judge<'_> {
     fn describe_count(&self, identifier: Atom, times: u32, read: OperationId) -> String {
         format!(
             "`{}` has happened {} for {} by {}",
-            self.effect.name,
+            self.effect.key.name,
             describe_times(times),
             self.history.value(identifier),
             self.describe_end(read)
@@ -265,7 +254,7 @@ impl Judge<'_> {
             1 => String::new(),
             begun => format!(" after {begun} attempts"),
         };
-        let count = self.effect.rule.count(outcome).describe();
+        let count = self.effect.key.rule.count(outcome).describe();
         format!("Its request {ending}{repeats}, so that must happen {count}.")
     }
 }

@@ -168,26 +168,45 @@ impl Rule {
             Some(Anomaly::Duplicated)
         }
     }
+}
 
-    /// Returns the key under which a history has the observations of the effect `name`. It holds the rule, so that the
-    /// history can be checked without the system file.
-    pub fn to_key(self, name: &str) -> String {
-        format!(
-            "{name} ok={} refused={} unknown={}",
-            self.ok, self.refused, self.unknown
-        )
-    }
+/// The key under which a history has the observations of an effect, such as `shipped ok=1 refused=0 unknown=0..1`. It
+/// holds all that the check needs to know of the system file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Key<'a> {
+    /// The name of the effect.
+    pub name: &'a str,
+    /// How often it may happen.
+    pub rule: Rule,
+    /// A restart may have lost the effects of the identifiers that were first sent until this time.
+    pub lost_until: Option<u64>,
+}
 
-    /// Returns the name and the rule in such a key.
-    pub(super) fn from_key(key: &str) -> Option<(&str, Self)> {
-        let (name, counts) = key.split_once(" ok=")?;
-        let (ok, counts) = counts.split_once(" refused=")?;
-        let (refused, unknown) = counts.split_once(" unknown=")?;
-        let rule = Self {
+impl<'a> Key<'a> {
+    pub(super) fn parse(text: &'a str) -> Option<Self> {
+        let (name, rest) = text.split_once(" ok=")?;
+        let (ok, rest) = rest.split_once(" refused=")?;
+        let (refused, rest) = rest.split_once(" unknown=")?;
+        let (unknown, lost_until) = match rest.split_once(" lost-until=") {
+            Some((unknown, time)) => (unknown, Some(time.parse().ok()?)),
+            None => (rest, None),
+        };
+        let rule = Rule {
             ok: ok.parse().ok()?,
             refused: refused.parse().ok()?,
             unknown: unknown.parse().ok()?,
         };
-        Some((name, rule))
+        Some(Self { name, rule, lost_until })
+    }
+}
+
+impl fmt::Display for Key<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Rule { ok, refused, unknown } = self.rule;
+        write!(f, "{} ok={ok} refused={refused} unknown={unknown}", self.name)?;
+        match self.lost_until {
+            Some(time) => write!(f, " lost-until={time}"),
+            None => Ok(()),
+        }
     }
 }

@@ -67,7 +67,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         Service::UniqueIds => Vec::from_iter(find_repeated_id(&read_exchanges(records))),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
         Service::Kafka => judge_kafka(records, history),
-        Service::Effects => return effects::judge::judge(workload, records, history, None),
+        Service::Effects => return effects::judge::judge(workload, records, history),
         _ if workload.settings.has_current_reads => judge_current(service, records, history),
         _ => judge_eventual(service, records, history),
     };

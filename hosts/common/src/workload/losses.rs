@@ -13,6 +13,7 @@
 use super::judge::{DUPLICATED, STALE_READ};
 use super::refusals::{Item, list_seen, list_written, to_item};
 use super::{Durability, Service, Workload, effects, list_items, to_body, to_operation, to_reply, to_response};
+use checker::history::History;
 use serde_json::Value;
 use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, Time};
@@ -51,13 +52,11 @@ pub(super) fn excuse(
     {
         return None;
     }
-    let last_result = records.iter().filter_map(find_return).max()?;
-    let is_unclaimed = |restart: &&Restart| !workload.durability.survives(restart.shutdown);
-    let unclaimed = restarts.iter().filter(is_unclaimed);
-    let unclaimed: Vec<&Restart> = unclaimed.filter(|restart| restart.at <= last_result).collect();
+    let unclaimed = list_unclaimed(workload, records, restarts);
     let first = unclaimed.first()?;
     let unexplained = if service == Service::Effects {
-        check_effects(workload, records, &unclaimed)
+        let history = record_effects(workload, records, &unclaimed);
+        effects::judge::judge(workload, &Vec::from_iter(records), &history)
     } else {
         let other =
             find_invention(service, records, judge).or_else(|| check_lives(workload, records, &unclaimed, judge));
@@ -74,14 +73,25 @@ pub(super) fn excuse(
     })
 }
 
-/// Checks the effects again, and lets those be missing whose requests began before the last life.
+/// Returns the restarts that `system.durable` does not cover, and that a result can show.
+pub(super) fn list_unclaimed<'r>(
+    workload: &Workload,
+    records: &[OperationRecord],
+    restarts: &'r [Restart],
+) -> Vec<&'r Restart> {
+    let last_result = records.iter().filter_map(find_return).max();
+    let unclaimed = restarts
+        .iter()
+        .filter(|restart| !workload.durability.survives(restart.shutdown));
+    unclaimed.filter(|restart| Some(restart.at) <= last_result).collect()
+}
+
+/// Returns a history of effects in which those may be missing whose requests began before the last life.
 ///
 /// A duplicate is no loss, even if a lost key of idempotency has caused it.
-fn check_effects(workload: &Workload, records: &[OperationRecord], restarts: &[&Restart]) -> Option<Failure> {
-    let (lost_until, _) = list_lives(workload, restarts).pop()?;
-    let records: Vec<&OperationRecord> = records.iter().collect();
-    let history = effects::judge::record(&workload.settings, &records);
-    effects::judge::judge(workload, &records, &history, lost_until)
+pub(super) fn record_effects(workload: &Workload, records: &[OperationRecord], restarts: &[&Restart]) -> History {
+    let lost_until = list_lives(workload, restarts).pop().and_then(|(start, _)| start);
+    effects::judge::record(&workload.settings, &Vec::from_iter(records), lost_until)
 }
 
 /// Adds the duplicates of a set, which are among the findings of `failure`, to what else no loss explains.

@@ -196,7 +196,7 @@ impl OwnWorkload for Workload {
 
     fn record(&self, records: &[&OperationRecord]) -> History {
         match self.settings.service {
-            Service::Effects => effects::judge::record(&self.settings, records),
+            Service::Effects => effects::judge::record(&self.settings, records, None),
             _ => history::record(&self.settings, records),
         }
     }
@@ -213,6 +213,11 @@ impl OwnWorkload for Workload {
         judge: &dyn Fn(&[OperationRecord]) -> Option<Failure>,
     ) -> Option<Loss> {
         losses::excuse(self, failure, records, restarts, judge)
+    }
+
+    fn record_excused(&self, records: &[OperationRecord], restarts: &[Restart]) -> Option<History> {
+        let unclaimed = losses::list_unclaimed(self, records, restarts);
+        (self.settings.service == Service::Effects).then(|| losses::record_effects(self, records, &unclaimed))
     }
 
     fn explain_refusals(

@@ -16,8 +16,8 @@ use squall_scenario::parameters::Parameters;
 const SECOND: u64 = 1_000_000_000;
 const FAULTS_END: Time = Time(10 * SECOND);
 /// An identifier of the fault phase, and the first that is made after it.
-const EARLY: &str = "sq00n0001x";
-const LATE: &str = "sq00r0001x";
+const EARLY: &str = "sq00n00001x";
+const LATE: &str = "sq00n10001x";
 const OK: u64 = 0;
 const REFUSED: u64 = 11;
 const UNKNOWN: u64 = 13;
@@ -261,7 +261,7 @@ fn an_observer_without_a_final_answer_gives_no_verdict() {
 fn a_text_counts_for_the_one_identifier_in_it() {
     let finish = |texts: Value| Client::new().finish(OK, |_, _| json!({ "type": "observe_ok", "value": texts }));
     assert_eq!(finish(json!([format!("order:{LATE}|paid")])), Ok(None));
-    for stranger in ["ghost", "sq07n0001x", ""] {
+    for stranger in ["ghost", "sq07n00001x", ""] {
         let failure = finish(json!([LATE, stranger])).unwrap().unwrap();
         assert_eq!(failure.signature, "effect/shipped/unexpected");
         assert!(failure.message.contains("Nobody has asked"));

@@ -40,7 +40,7 @@ impl Question<'_> {
         }
         let model = match (self.model, &self.args.consistency) {
             (Some(effects::MODEL), _) => {
-                let report = effects::check(history, effects::Scope::default());
+                let report = effects::check(history, None);
                 return Ok(Answer::Findings(report.map_err(CheckError::from)?));
             }
             (Some(KAFKA), _) => {

@@ -322,12 +322,17 @@ impl<S: Runnable> Run<'_, S> {
         if let Some(failure) = failure.take_if(|_| is_abandoned) {
             return self.into_report(Some(*failure), History::new());
         }
-        let seen = self.collect_history();
+        let mut seen = self.collect_history();
         let known_end = failure.clone().filter(|failure| failure.is_known(scenario));
         let ended = failure.clone();
         failure = self.find_gravest(failure, &seen);
         let loss = failure.as_deref().and_then(|failure| self.find_loss(failure));
         let has_allowed_loss = matches!(loss, Some(Loss::Allowed));
+        if matches!(loss, Some(Loss::Allowed | Loss::Unexplained(_)))
+            && let Some(excused) = self.record_excused()
+        {
+            seen.history = excused;
+        }
         failure = match loss {
             None => failure,
             Some(Loss::Allowed) => ended,

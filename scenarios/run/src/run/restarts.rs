@@ -8,6 +8,7 @@ use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{Loss, OperationRecord, OwnWorkload};
 use crate::verdict::Failure;
 use crate::workloads::history;
+use checker::history::History;
 use checker::internal::sort;
 use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, FaultAction, FaultClass, NodeId, Target, Time};
@@ -71,6 +72,14 @@ impl<S: Runnable> Run<'_, S> {
             Loss::Unclaimed(_) if failure.is_known(self.scenario) => None,
             loss => Some(loss),
         }
+    }
+
+    /// Asks that workload for a history which `squall check` excuses as the run has.
+    pub(super) fn record_excused(&self) -> Option<History> {
+        let own = self.own_workload.as_deref()?;
+        let mut history = own.record_excused(&self.list_records(), &self.list_restarts())?;
+        history.set_simulated_clients(self.draw.clients);
+        Some(history)
     }
 
     fn list_restarts(&self) -> Vec<Restart> {

@@ -142,6 +142,11 @@ pub trait OwnWorkload: Send + Sync {
         None
     }
 
+    /// Returns the history of a run with a [loss](Self::excuse), if a history can say what the `restarts` excuse.
+    fn record_excused(&self, _records: &[OperationRecord], _restarts: &[Restart]) -> Option<History> {
+        None
+    }
+
     /// Returns whether `judge` may blame a correct system for a history that ends early, as by missing a last read.
     fn needs_whole_run(&self) -> bool {
         true

@@ -4,10 +4,10 @@
 use super::Effect;
 use crate::workload::history::{Exchange, to_owned};
 use crate::workload::judge::{Finding, combine, read_finding};
-use crate::workload::{Settings, Workload};
+use crate::workload::{Settings, Workload, list_items};
 use checker::findings::Verdict;
 use checker::history::{Clock, History, Op, Output, Value as Atom};
-use checker::internal::effects::{self, MISSING, Scope};
+use checker::internal::effects::{self, Key, MISSING};
 use simulator::Time;
 use squall_base::names::intern;
 use squall_run::system::own_workload::OperationRecord;
@@ -21,14 +21,19 @@ pub fn is_missing(failure: &Failure) -> bool {
     failure.property == PROPERTY && failure.rule().rsplit('/').next() == Some(MISSING)
 }
 
-/// Returns a history with one operation for each record.
-pub(in crate::workload) fn record(settings: &Settings, records: &[&OperationRecord]) -> History {
+/// Returns a history with one operation for each record. The effects of the requests that began until `lost_until`
+/// may be missing in it.
+pub(in crate::workload) fn record(
+    settings: &Settings,
+    records: &[&OperationRecord],
+    lost_until: Option<Time>,
+) -> History {
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     for record in records {
         let Exchange { request, response } = Exchange::read(record);
         let effect = settings.effects.iter().find(|it| request["effect"] == it.name);
-        let key = effect.map(|effect| effect.rule.to_key(&effect.name));
+        let key = effect.map(|effect| write_key(effect, lost_until));
         let identifier = to_owned(&request["id"]);
         let op = match &key {
             Some(key) => Op::read(key.as_str()),
@@ -49,25 +54,30 @@ pub(in crate::workload) fn record(settings: &Settings, records: &[&OperationReco
     history
 }
 
-/// Checks each effect. Those of the requests that began until `lost_until` may be missing.
+fn write_key(effect: &Effect, lost_until: Option<Time>) -> String {
+    let key = Key {
+        name: &effect.name,
+        rule: effect.rule,
+        lost_until: lost_until.map(|time| time.0),
+    };
+    key.to_string()
+}
+
+/// Checks each effect.
 pub(in crate::workload) fn judge(
     workload: &Workload,
     records: &[&OperationRecord],
     history: &History,
-    lost_until: Option<Time>,
 ) -> Option<Failure> {
     let mut findings = Vec::new();
     for effect in workload.settings.effects {
-        let scope = Scope {
-            effect: Some(&effect.name),
-            lost_until: lost_until.map(|time| time.0),
-        };
-        let report = effects::check(history, scope).expect("the history has only requests and observations");
+        let report =
+            effects::check(history, Some(&effect.name)).expect("the history has only requests and observations");
         if let Verdict::Unknown { reason, .. } = &report.verdict {
             findings.push(describe_unobserved(workload, effect, reason));
         }
         for found in report.findings {
-            let hint = choose_hint(effect, found.name, history);
+            let hint = choose_hint(effect, found.name, records);
             let mut finding = read_finding(found);
             finding.details += &hint;
             finding.rule = intern(&format!("{}/{}", effect.name, finding.rule));
@@ -94,12 +104,10 @@ fn describe_unobserved(workload: &Workload, effect: &Effect, reason: &str) -> Fi
 }
 
 /// Returns the line that names what else would cause a finding, apart from a bug.
-fn choose_hint(effect: &Effect, finding: &str, history: &History) -> String {
-    let Effect { name, rule, within } = effect;
-    let key = history.atom(Atom::Text(&rule.to_key(name)));
-    let mut observations = history.operations().filter(|operation| Some(operation.op.key()) == key);
-    let has_any =
-        observations.any(|it| matches!(it.output, Some(Output::Value(list)) if !history.items(list).is_empty()));
+fn choose_hint(effect: &Effect, finding: &str, records: &[&OperationRecord]) -> String {
+    let Effect { name, within, .. } = effect;
+    let mut exchanges = records.iter().map(|record| Exchange::read(record));
+    let has_any = exchanges.any(|it| it.request["effect"] == *name && !list_items(&it.response["value"]).is_empty());
     match finding {
         MISSING if !has_any => {
             format!("`{name}` has not happened for any identifier. Does its observer look in the right place?\n")

@@ -62,7 +62,10 @@ impl<'s> Identifiers<'s> {
             return Vec::new();
         };
         // Among several jobs, as in a list of all or a batch, nothing says which receipt is whose.
-        if names_other(exchange, name) {
+        let alike = words
+            .iter()
+            .filter(|word| **word != name && word.len() == name.len() && is_identifier(word));
+        if names_other(exchange, name) || sort::distinct(alike).len() > RECEIPTS_MAX {
             return Vec::new();
         }
         let mut near = Vec::from_iter((0..words.len()).filter(|place| place.abs_diff(at) <= RECEIPT_DISTANCE_MAX));
