@@ -105,8 +105,12 @@ impl Log for Bridge {
     }
 
     fn log(&self, record: &Record<'_>) {
-        // The host of programs runs on wasmtime, whose records say nothing of the program.
-        if let Some(held) = find_current().filter(|_| !record.target().starts_with("wasmtime")) {
+        // The host of programs runs on wasmtime, whose records say nothing of the program. The built-in client of HTTP
+        // runs on ureq_proto, which logs every byte, credentials included.
+        let is_of_host = ["wasmtime", "ureq_proto"]
+            .iter()
+            .any(|name| record.target().starts_with(name));
+        if let Some(held) = find_current().filter(|_| !is_of_host) {
             let level = match record.level() {
                 Level::Error => LogLevel::Error,
                 Level::Warn => LogLevel::Warn,

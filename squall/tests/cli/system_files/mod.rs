@@ -17,6 +17,7 @@ mod definite_errors;
 mod dependencies;
 mod directory;
 mod dumps;
+mod effects;
 mod excuses;
 mod ext4;
 mod failed_boots;
