@@ -126,7 +126,7 @@ drill-server: ## kill, pause and restart real servers for half a minute, and che
 test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
 
-server-outputs: ## rewrite the output of real servers in README and the guide (needs redis-server and python3-redis)
+server-outputs: ## rewrite the output of real servers in README and the guide (needs redis-server)
 	SNAPSHOTS=overwrite $(TEST) --test guide -- --ignored --exact readme servers
 
 test-guide: ## test README and the pages of the guide that need Redis, jq, python3, or the program of examples/my-store

@@ -59,14 +59,17 @@ fn redis_does_what_the_guide_says() {
     let lab = Lab::new("");
     let read = |name: &str| fs::read_to_string(format!("{ROOT}/docs/guide/files/{name}")).unwrap();
     lab.write("redis_client.py", &read("redis_client.py"));
-    lab.write("system.toml", &read("redis.toml"));
-    let sweep = "sweep crashes -j1 --verify-determinism off";
-    lab.squall_unsaved(sweep).assert_ends(100, &[]);
-    let sweep = format!("{sweep} --set disk.safe_append=true");
-    lab.squall_unsaved(&sweep).assert_ends(100, &["g-set/lost"]);
-    let mended = read("redis.toml").replace("--appendonly yes", "--appendonly yes --appendfsync always");
-    lab.write("system.toml", &mended);
-    lab.squall(&format!("{sweep} --seeds 0..1")).assert_ends(0, &["PASS"]);
+    let builtin = read("redis.toml");
+    let (servers, _) = builtin.split_once("url = ").unwrap();
+    let with_program = format!("{servers}command = '/usr/bin/python3 {{here}}/redis_client.py'");
+    for file in [&builtin, &with_program] {
+        lab.write("system.toml", file);
+        let sweep = "sweep crashes -j1 --verify-determinism off --shrink off --set disk.safe_append=true";
+        lab.squall_unsaved(sweep).assert_ends(100, &["g-set/lost"]);
+        let mended = file.replace("--appendonly yes", "--appendonly yes --appendfsync always");
+        lab.write("system.toml", &mended);
+        lab.squall(&format!("{sweep} --seeds 0..1")).assert_ends(0, &["PASS"]);
+    }
 }
 
 #[test]

@@ -23,6 +23,11 @@ pub(super) fn make(client: u16, phase: Phase, number: u32) -> String {
     format!("{START}{client:02}{MIDDLE}{digit}{number:04}{END}")
 }
 
+/// Returns whether a text has an identifier of the workload in it.
+pub fn has_identifier(text: &str) -> bool {
+    find_all(text).next().is_some()
+}
+
 /// Lists the identifiers in a text.
 pub(super) fn find_all(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices(START).filter_map(|(start, _)| {

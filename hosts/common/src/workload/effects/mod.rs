@@ -14,6 +14,7 @@ mod script;
 mod watch;
 
 pub use checker::internal::effects::{Count, CountError, Rule};
+pub use identifier::has_identifier;
 pub use judge::is_missing;
 pub(super) use script::Script;
 
