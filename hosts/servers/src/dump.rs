@@ -116,8 +116,7 @@ fn write(run: &dyn Dumped, folder: &Path) -> io::Result<String> {
 fn write_volume(volume: &Volume, folder: &Path) -> io::Result<()> {
     let files = Files::new(volume);
     let target = folder.join("files");
-    // The other users of this machine must neither read a node's secrets nor write to its world-writable directories.
-    fs::DirBuilder::new().recursive(true).mode(OWNER_ALL).create(&target)?;
+    create_private(&target)?;
     write_directory(&files, Directory::ROOT, &target)?;
     // The root does not list this, unless a program has made its own.
     if let Ok(Entry::Directory(tmp)) = files.find(Directory::ROOT, "tmp", false)
@@ -134,13 +133,19 @@ fn write_volume(volume: &Volume, folder: &Path) -> io::Result<()> {
     write_mounted(volume, folder)
 }
 
+/// Creates a directory with its parents, which stay closed to the other users of this machine. They must neither read a
+/// node's secrets nor write to its world-writable directories.
+fn create_private(path: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(OWNER_ALL).create(path)
+}
+
 /// Writes what `volumes` has mounted from one disk.
 fn write_mounted(disk: &Volume, folder: &Path) -> io::Result<()> {
     for (name, root) in disk.list_volumes() {
         // That of a real folder is a path, which may have `..` in it.
         let name = name.replace(['{', '}'], "").replace('/', "%");
         let target = folder.join("volumes").join(&name[..name.floor_char_boundary(255)]);
-        fs::create_dir_all(&target)?;
+        create_private(&target)?;
         write_directory(&Files::new(disk), root, &target)?;
     }
     Ok(())
