@@ -8,7 +8,7 @@
 //! the one that the failure needs. The moments tried first are those around the faults, so none falls into the tests
 //! at the end unless the failure could still be avoided when the faults were over.
 
-use super::{Checkpoint, ForkBudget, ForkObserver, ForkSource, Forks, NEAREST, find_turning_point};
+use super::{Checkpoint, ForkBudget, ForkObserver, ForkSource, Forks, NEAREST};
 use simulator::{FaultAction, Time};
 use squall_base::clock::Stopwatch;
 use squall_engine::checker::internal::sort;
@@ -146,10 +146,24 @@ pub(super) fn search(
     })
 }
 
+/// Returns the last checkpoint at which the failure was avoidable, and the one after it. A later fault may end a
+/// future with another failure before this one shows, and has then avoided nothing.
+fn find_turning_point(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
+    let is_avoidable = |it: &Checkpoint| it.same == 0 || it.same + it.otherwise < it.futures;
+    let next = checkpoints.iter().rposition(is_avoidable).map_or(0, |last| last + 1);
+    let (before, after) = checkpoints.split_at(next);
+    (before.last().map(|it| it.t), after.first().map(|it| it.t))
+}
+
 /// Returns the moment from which to follow one more future, or `None` if the search is over. `last` is the latest
 /// moment to try, and `futures` how many must fail from the one that is reported.
 fn choose_moment(checkpoints: &[Checkpoint], landmarks: &[u64], last: u64, futures: u64) -> Option<u64> {
     let (low, high) = find_turning_point(checkpoints);
+    let count_futures = |t| checkpoints.iter().find(|it| Some(it.t) == t).map_or(0, |it| it.futures);
+    // A way out that took several futures to find is rare. Later moments need as many, or the search would creep on.
+    if high.is_some() && count_futures(high) < count_futures(low) {
+        return high;
+    }
     let first = landmarks.partition_point(|it| low.is_some_and(|low| *it <= low));
     let end = landmarks.partition_point(|it| high.is_none_or(|high| *it < high));
     if first < end {
@@ -161,8 +175,7 @@ fn choose_moment(checkpoints: &[Checkpoint], landmarks: &[u64], last: u64, futur
     if let Some(low) = low.filter(|low| high - low > RESOLUTION) {
         return Some(low.midpoint(high));
     }
-    let is_confirmed = checkpoints.iter().any(|it| it.t == high && it.futures >= futures);
-    (!is_confirmed).then_some(high)
+    (count_futures(Some(high)) < futures).then_some(high)
 }
 
 #[cfg(test)]
@@ -208,6 +221,18 @@ mod tests {
     fn a_future_that_fails_by_chance_does_not_end_the_search() {
         let tried = search(|t, number| t >= 5 * SECOND || t >= SECOND && number < 3);
         assert_eq!(find_turning_point(&tried), (Some(5 * SECOND - 1), Some(5 * SECOND)));
+        assert!(tried.iter().map(|it| it.futures).sum::<u64>() <= 30, "{tried:?}");
+    }
+
+    #[test]
+    fn another_failure_is_a_way_out_only_if_no_future_has_this_one() {
+        let tried = [(1, 0), (2, 1)].map(|(t, same)| Checkpoint {
+            t,
+            futures: same + 1,
+            same,
+            otherwise: 1,
+        });
+        assert_eq!(find_turning_point(&tried), (Some(1), Some(2)));
     }
 
     #[test]
