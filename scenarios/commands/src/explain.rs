@@ -9,6 +9,7 @@ use crate::terminal::output::{self, layout};
 use crate::terminal::progress;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 use indicatif::ProgressBar;
 use serde::Serialize;
 use simulator::trace::format::TraceFooter;
@@ -35,6 +36,7 @@ Examples:
   squall explain trace.jsonl --lines 300       a longer story
   squall explain trace.jsonl --at 4182         explain a different moment
   squall explain trace.jsonl --why 4182        the messages and timers that set off one event
+  squall explain trace.jsonl --follow ord-17   all that has this word, in all services
   squall explain trace.jsonl --columns --legend --last 20
   squall explain trace.jsonl --when            when the failure became inevitable";
 
@@ -52,19 +54,22 @@ pub(crate) struct ExplainArgs {
     /// nodes got their state
     #[arg(long, value_name = "SEQ", conflicts_with_all = ["at", "columns"])]
     why: Option<u64>,
+    /// Tell every operation, request, answer, line of a log and file that has this word
+    #[arg(long, value_name = "WORD", value_parser = NonEmptyStringValueParser::new(), conflicts_with_all = ["at", "why", "when", "columns", "lines"])]
+    follow: Option<String>,
     /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures
     #[arg(long, conflicts_with_all = ["at", "why", "columns"])]
     when: bool,
-    /// With --when: number of futures per moment
-    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
-    futures: u32,
+    /// With --when: number of futures per moment (default: 100; with a system file, 8 at the moment that is found)
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
+    futures: Option<u32>,
     /// With --when: stop starting futures after this long
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse::parse_time, requires = "when")]
     time: Duration,
     /// With --when: count a future's failure only up to this much simulated time after the original failure
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = parse::parse_time, requires = "when")]
     within: Duration,
-    /// With --when: number of threads (default: one per CPU)
+    /// With --when: number of threads (default: one per CPU; a system file uses one)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), requires = "when")]
     jobs: Option<u16>,
     /// Length of the story, in lines of a terminal with 100 columns; the steps that matter least are left out first
@@ -86,6 +91,15 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
     let chronicle = read_chronicle(&args.trace, global)?;
     if args.when {
         return explain_when(args, &chronicle, global);
+    }
+    if let Some(word) = &args.follow {
+        let followed = FollowResult {
+            schema: "squall-follow/1",
+            word,
+            story: chronicle.follow(word),
+        };
+        output::result(global, &followed, || followed.text(&chronicle, layout()))?;
+        return Ok(exit::PASSED);
     }
     if let Some(seq) = args.why {
         let (chain, more) = chronicle.why(seq).map_err(|error| refuse_event("--why", &error))?;
@@ -143,7 +157,7 @@ fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> D
     }
     check_still_fails(&fork_source, &chronicle.footer)?;
     let effort = ForkBudget {
-        futures: args.futures,
+        futures: args.futures.unwrap_or(if fork_source.repeats_runs() { 8 } else { 100 }),
         time: args.time,
         slack: u64::try_from(args.within.as_nanos()).unwrap_or(u64::MAX),
         jobs: args.jobs.map_or_else(processors, usize::from),
@@ -203,6 +217,26 @@ struct ExplainResult<'e> {
     /// A warning that the run is not the one that the capsule recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     stale: Option<&'e str>,
+}
+
+/// The JSON output of `squall explain --follow`.
+#[derive(Debug, Serialize)]
+struct FollowResult<'w> {
+    /// `squall-follow/1`.
+    schema: &'static str,
+    word: &'w str,
+    /// The steps that have the word, in order.
+    story: Vec<Sentence>,
+}
+
+impl FollowResult<'_> {
+    fn text(&self, chronicle: &Chronicle, layout: Layout) -> String {
+        if self.story.is_empty() {
+            let word = squall_base::plain::line(self.word);
+            return format!("Nothing in this run has `{word}` as a whole word, in these very letters.\n");
+        }
+        render_named(&self.story, chronicle, layout)
+    }
 }
 
 /// The JSON output of `squall explain --why`.

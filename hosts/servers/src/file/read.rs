@@ -4,8 +4,9 @@ use super::braces::find_strays;
 use super::command::{Command, check_names};
 use super::keys::{Form, RESERVED, SCHEMA, TOP};
 use super::layout::Layout;
+use super::placement::Placement;
 use super::section::{Mistake, Result, Section, shown};
-use super::{File, Phase, Test, after, process};
+use super::{Client, File, Observer, ObserverCommand, Phase, Test, after, client, process};
 use simulator::NodeId;
 use squall_scenario::scenario::{SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use std::collections::BTreeMap;
@@ -52,7 +53,18 @@ pub(crate) fn read_with(path: &str, text: &str, overrides: &[(String, String)]) 
             section.insert(key.to_owned(), value.parse().unwrap_or_else(|_| value.as_str().into()));
         }
     }
-    read_top(&table, path, text).map_err(
+    let read = read_top(&table, path, text).and_then(|file| {
+        // The same override would give the scenario another size than the file has.
+        if overrides.iter().any(|(key, _)| key == "cluster.nodes") && file.processes.iter().any(|it| it.has_replicas) {
+            return Err(Mistake {
+                path: "cluster.nodes".to_owned(),
+                what: "the size of this system follows from its `replicas`".to_owned(),
+                remedy: "change those in the file".to_owned(),
+            });
+        }
+        Ok(file)
+    });
+    read.map_err(
         |mistake| match overrides.iter().rfind(|(key, _)| *key == mistake.path) {
             Some((key, value)) => format!("--set {key}={}: {}\n  {}", shown(value), mistake.what, mistake.remedy),
             None => locate(mistake),
@@ -63,7 +75,8 @@ pub(crate) fn read_with(path: &str, text: &str, overrides: &[(String, String)]) 
 fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
     check_kind(table)?;
     let top = &Section::top(table)?;
-    let nodes = top.find_section("cluster").map_or(1, |cluster| cluster.count("nodes"));
+    let mut placement = Placement::new(top)?;
+    let nodes = placement.total;
     let mut layout = Layout::new(path, table);
     let mut file = File {
         path: path.to_owned(),
@@ -76,14 +89,16 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         readable: layout.list_readable(),
         confines_reads: top.table.get("confine_reads") != Some(&Value::Boolean(false)),
         nodes,
-        defaults: read_defaults(top)?,
+        defaults: read_defaults(top, nodes)?,
         processes: Vec::new(),
         client: None,
+        effects: Vec::new(),
+        observers: Vec::new(),
         tests: Vec::new(),
         strays: Vec::new(),
     };
     for section in top.list_sections("process") {
-        let process = process::read(&section, &file, &mut layout)?;
+        let process = process::read(&section, &file, &mut placement, &mut layout)?;
         file.processes.push(process);
         note_strays(&section, &mut file);
     }
@@ -95,14 +110,10 @@ fn read_top(table: &Table, path: &str, text: &str) -> Result<File> {
         return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
     }
     if let Some(section) = top.find_section("client") {
-        file.client = Some(read_command(
-            &section,
-            "command",
-            &file,
-            &mut layout,
-            std::iter::empty(),
-        )?);
-        note_strays(&section, &mut file);
+        read_client(&section, &mut file, &mut layout)?;
+    }
+    for section in top.list_sections("effect") {
+        read_effect(&section, &mut file, &mut layout)?;
     }
     for section in top.list_sections("test") {
         let test = read_test(&section, &file, &mut layout)?;
@@ -152,7 +163,7 @@ fn check_kind(table: &Table) -> Result<()> {
 }
 
 /// Only collects them. The reader of scenarios checks them, once the system is registered.
-fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
+fn read_defaults(top: &Section<'_>, nodes: u16) -> Result<Vec<(String, Value)>> {
     let mut defaults = Vec::new();
     let of_scenario = TOP.iter().filter(|key| matches!(key.form, Form::OfScenario(_)));
     for name in of_scenario.map(|key| key.name) {
@@ -167,8 +178,10 @@ fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
             defaults.push((path, value.clone()));
         }
     }
-    if defaults.iter().all(|(path, _)| path != "cluster.nodes") {
-        defaults.push(("cluster.nodes".to_owned(), 1.into()));
+    // A scenario counts the nodes of `replicas` too.
+    match defaults.iter_mut().find(|(path, _)| path == "cluster.nodes") {
+        Some((_, stated)) => *stated = i64::from(nodes).into(),
+        None => defaults.push(("cluster.nodes".to_owned(), i64::from(nodes).into())),
     }
     Ok(defaults)
 }
@@ -219,6 +232,40 @@ pub(super) fn read_command<'a>(
 fn note_strays(section: &Section<'_>, file: &mut File) {
     let strays = find_strays(section, file.find_choices());
     file.strays.extend(strays);
+}
+
+fn read_client(section: &Section<'_>, file: &mut File, layout: &mut Layout) -> Result<()> {
+    if !client::is_builtin(section, "requests")? {
+        let command = read_command(section, "command", file, layout, std::iter::empty())?;
+        file.client = Some(Client::Program(Box::new(command)));
+        note_strays(section, file);
+        return Ok(());
+    }
+    let client = client::read_requests(section, file.find_choices())?;
+    let is_of_keys = file.find_default("system.workload") == Some(&"lin-kv".into());
+    if is_of_keys && client.find_request("cas").is_none() && file.find_default("system.cas").is_none() {
+        file.defaults.push(("system.cas".to_owned(), false.into()));
+    }
+    file.client = Some(client);
+    Ok(())
+}
+
+fn read_effect(section: &Section<'_>, file: &mut File, layout: &mut Layout) -> Result<()> {
+    file.effects.push(client::read_effect(section, &file.effects)?);
+    let observer = if client::is_builtin(section, "request")? {
+        client::read_observer(section, file.find_choices())?
+    } else {
+        let command = read_command(section, "command", file, layout, file.list_commands_of_clients())?;
+        note_strays(section, file);
+        let key = section.path_of(if section.table.contains_key("command") {
+            "command"
+        } else {
+            "image"
+        });
+        Observer::Command(Box::new(ObserverCommand { key, command }))
+    };
+    file.observers.push(observer);
+    Ok(())
 }
 
 fn read_test(section: &Section<'_>, file: &File, layout: &mut Layout) -> Result<Test> {

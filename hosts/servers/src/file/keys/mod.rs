@@ -7,8 +7,8 @@ mod client;
 mod command;
 mod process;
 
-use client::CLIENT;
-use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, USER, VOLUMES};
+use client::{CLIENT, EFFECT};
+use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
 use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
 
@@ -54,8 +54,8 @@ pub(super) enum Form {
     Name,
     /// A regular expression.
     Pattern,
-    /// A regular expression, or a table with these keys.
-    PatternOr(&'static [Key]),
+    /// A text, or a table with these keys.
+    TextOr(&'static [Key]),
     /// A text, or a number or a flag that stands for its spelling.
     Variable,
     /// The text of a file.
@@ -66,8 +66,10 @@ pub(super) enum Form {
     Count(u16),
     /// A list of the names of nodes, which is not empty.
     Nodes,
-    /// A list of the names of processes and tests.
-    Steps,
+    /// A list of names, as of processes or of hosts.
+    Names,
+    /// A list of a server's answers, each a text or a number.
+    Answers,
     /// A table whose keys the user names. Each is like this key.
     Entries(&'static Key),
     /// A `[section]` with these keys.
@@ -108,7 +110,13 @@ pub(super) const TOP: &[Key] = &[
         "client",
         Form::Section(CLIENT),
         r#"{ command = "python3 {here}/client.py" }"#,
-        "the program that carries out each request of `system.workload`",
+        "the built-in client or the program that carries out each request of `system.workload`",
+    ),
+    optional(
+        "effect",
+        Form::Sections(EFFECT),
+        r#"[{ name = "shipped", url = "redis://queue", request = "LRANGE shipped 0 -1" }]"#,
+        "what must follow from a request of the workload `effects`, and how to observe it",
     ),
     optional(
         "test",
@@ -139,7 +147,7 @@ const CLUSTER: &[Key] = &[optional(
     "nodes",
     Form::Count(MAX_NODES as u16),
     "3",
-    "the number of nodes, whose host names are n0, n1 and so on",
+    "the number of nodes, whose host names are n0, n1 and so on; those of `replicas` are added",
 )];
 
 const TEST: &[Key] = &[
@@ -163,6 +171,7 @@ const TEST: &[Key] = &[
     VOLUMES,
     HOSTNAME,
     USER,
+    INIT,
     AFTER,
     optional(
         "copies",
@@ -180,7 +189,7 @@ const TEST: &[Key] = &[
 
 const AFTER: Key = optional(
     "after",
-    Form::Steps,
+    Form::Names,
     r#"["db", "migrate"]"#,
     "the processes that must be ready, and the tests of `setup` that must have passed, before its first start",
 );
