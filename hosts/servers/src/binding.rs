@@ -21,6 +21,7 @@ pub(crate) fn bind(file: &'static File, scenario: &mut Scenario, origin: Origin)
     file.check_workload()?;
     check_fit(file, scenario, origin)?;
     loops::check(file, scenario)?;
+    crate::calls::check_follow_up(file, scenario)?;
     let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
     system_text::replace_by_hash(scenario);
     let recorded = scenario.setting(&FILE);

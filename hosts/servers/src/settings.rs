@@ -62,7 +62,7 @@ pub(crate) const HOLDS: Setting = Setting::flag(
 .noise()
 .fixed();
 
-const OF_MACHINES: [Setting; 16] = [
+const OF_MACHINES: [Setting; 17] = [
     FILE,
     IMAGES,
     OVERRIDES,
@@ -72,6 +72,7 @@ const OF_MACHINES: [Setting; 16] = [
     FIRST_BOOT_FAULTS,
     HOLDS,
     squall_run::watchdog::LOOPS,
+    squall_run::follow_up::FOLLOW_UP,
     PARTIAL_IO,
     RESETS,
     ACCEPT_ERRORS,

@@ -94,6 +94,7 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.default_runs = Some(RUNS);
     traits.has_real_servers = true;
     traits.early_scenarios = plan::choose_opening(file);
+    traits.unfollowed_scenarios = plan::UNFOLLOWED;
     // The file states its election timeout, and each probe of real servers would take many seconds.
     traits.is_pace_probed = false;
     traits.is_in_rust = false;

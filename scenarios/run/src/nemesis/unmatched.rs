@@ -3,13 +3,14 @@
 use crate::activity::{Activity, Counter};
 use checker::internal::sort;
 use squall_base::plain;
-use squall_scenario::scenario::FaultKind;
+use squall_scenario::scenario::{Fault, FaultKind, When};
 use std::cmp::Reverse;
 
 const NEAREST_MAX: usize = 3;
 
 /// Describes a fault `call` that has struck none of the calls in `counts`. Returns `None` for any other kind.
-pub fn explain_unmatched(kind: &FaultKind, counts: &Activity) -> Option<String> {
+/// `has_waited` is `false` if the fault is known never to have begun waiting for a call.
+pub fn explain_unmatched(fault: &Fault, has_waited: bool, counts: &Activity) -> Option<String> {
     let FaultKind::Call {
         from,
         to,
@@ -17,10 +18,19 @@ pub fn explain_unmatched(kind: &FaultKind, counts: &Activity) -> Option<String> 
         text,
         effect,
         ..
-    } = *kind
+    } = fault.kind
     else {
         return None;
     };
+    if !has_waited {
+        let When::Reached(trigger) = fault.when else {
+            return None;
+        };
+        let situation = trigger.situation;
+        return Some(format!(
+            "when = {situation:?} never fired during the faults, so it never waited for a call"
+        ));
+    }
     let mut names = Vec::from_iter(Counter::CallMade.list(counts).map(|(name, _)| name));
     if names.is_empty() {
         return Some("no program used a file or a connection during the faults".to_owned());

@@ -25,6 +25,7 @@ mod failed_boots;
 mod failpoints;
 mod failures;
 mod fixtures;
+mod follow_ups;
 mod images;
 mod isolation;
 mod kinds;

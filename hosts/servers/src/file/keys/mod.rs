@@ -23,11 +23,12 @@ pub(crate) const SECTIONS_MAX: usize = 64;
 pub(super) const SITUATIONS_MAX: usize = 24;
 
 /// The keys of a scenario that Squall fills in itself, or that no real servers can have.
-pub(super) const RESERVED: [&str; 5] = [
+pub(super) const RESERVED: [&str; 6] = [
     "system.name",
     "system.file",
     "system.images",
     "system.overrides",
+    "system.follow_up",
     "cluster.spares",
 ];
 

@@ -26,20 +26,11 @@ use fields::declare_fields;
 use schedule::{BLANK_AT, BLANK_EVERY, BLANK_WHEN, declare_ending, declare_schedule};
 
 /// The keys that are never called unknown, and that an error leaves out when it lists the keys of a kind.
-const UNLISTED: [&str; 8] = [
-    "when",
-    "probability",
-    "after",
-    "limit",
-    "fires",
-    "until",
-    "linger",
-    "stream",
-];
+const UNLISTED: [&str; 6] = ["probability", "after", "limit", "until", "linger", "stream"];
 
 /// Returns whether a key says which fault fires, or when it fires or ends, rather than what it does.
 pub(crate) fn is_common(key: &str) -> bool {
-    UNLISTED.contains(&key) || ["kind", "at", "every", "exclusive", "until_on_target"].contains(&key)
+    UNLISTED.contains(&key) || ["kind", "at", "every", "when", "fires", "exclusive", "until_on_target"].contains(&key)
 }
 
 /// Declares all keys of a fault. It must be able to fire before `end_ns`.

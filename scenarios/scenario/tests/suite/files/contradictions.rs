@@ -15,7 +15,7 @@ mine.toml:7:1: `drift` does not belong to a fault of kind "crash"
   |
 7 | drift = "1%"
   | ^^^^^
-  = it belongs to clock-drift; the keys of "crash" are kind, at, target, for, max_down, until_on_target, every
+  = it belongs to clock-drift; the keys of "crash" are kind, at, target, for, max_down, fires, until_on_target, every, when
 "#,
     );
     says(
@@ -25,7 +25,7 @@ mine.toml:7:1: the 1st [[fault]] has no key `form`
   |
 7 | form = "1s"
   | ^^^^
-  = did you mean `for`? the keys here are kind, at, target, for, max_down, until_on_target, every
+  = did you mean `for`? the keys here are kind, at, target, for, max_down, fires, until_on_target, every, when
 "#,
     );
 }

@@ -7,8 +7,9 @@
 use crate::explain::past::Past;
 use crate::explain::word::has_word;
 use crate::lookup::LookupMap;
-use crate::timeline::Row;
+use crate::timeline::{Row, strikes};
 use checker::internal::sort;
+use simulator::internal::call::CallEffect;
 
 /// A connection is a stream if at least so many of its packets are out of turn, and they are this share of all.
 const OUT_OF_TURN_MIN: usize = 3;
@@ -192,11 +193,14 @@ impl Connection {
         if steps.of_kind(row, "waits-for-earlier-bytes").next().is_some() {
             return;
         }
-        let is_rejected = steps.of_kind(row, "send").any(|reply| {
-            let fields = past.event(reply).fields.unpack();
-            fields.text("type").is_some_and(|it| it == "reset")
-                && fields.value("message").is_some_and(|it| it["tcp"].as_u64() == id)
-        });
+        // A reset in place of the reply comes after the receiver has read the request.
+        let loses_reply = |it| strikes::read_effect(past.event(it)) == Some(CallEffect::LoseReply);
+        let is_rejected = !steps.rows(row).any(loses_reply)
+            && steps.of_kind(row, "send").any(|reply| {
+                let fields = past.event(reply).fields.unpack();
+                fields.text("type").is_some_and(|it| it == "reset")
+                    && fields.value("message").is_some_and(|it| it["tcp"].as_u64() == id)
+            });
         // Bytes of TCP arrive in order, so those that were sent before this packet are there too.
         let from = past.scene.timeline.lane_of(past.event(send));
         for index in std::mem::take(&mut self.underway) {
