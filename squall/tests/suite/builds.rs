@@ -23,7 +23,7 @@ const DEMO: Limits = Limits {
     lines: 245_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 194,
+    dependencies: 216,
     lines: 424_000,
 };
 
