@@ -5,9 +5,11 @@
 //! requests are open, nothing says which of them is answered, so those packets are exchanges by themselves too.
 
 use crate::explain::past::Past;
+use crate::explain::word::has_word;
 use crate::lookup::LookupMap;
-use crate::timeline::Row;
+use crate::timeline::{Row, strikes};
 use checker::internal::sort;
+use simulator::internal::call::CallEffect;
 
 /// A connection is a stream if at least so many of its packets are out of turn, and they are this share of all.
 const OUT_OF_TURN_MIN: usize = 3;
@@ -31,6 +33,8 @@ pub(super) struct Message {
     pub to: usize,
     /// One line for each command or reply. It is empty if the bytes cannot be read.
     pub text: String,
+    /// The headers of a message of HTTP, each as `Name: value`.
+    pub headers: Vec<String>,
     /// Why it has not arrived at its first try, as the trace says it.
     pub loss: Option<String>,
     /// When it has reached the other machine, with all bytes before it.
@@ -43,6 +47,15 @@ pub(super) struct Message {
 }
 
 impl Message {
+    /// Returns its text, and each header.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        [&self.text].into_iter().chain(&self.headers).map(String::as_str)
+    }
+
+    pub(super) fn has_word(&self, word: &str) -> bool {
+        self.texts().any(|text| has_word(text, word))
+    }
+
     pub(super) fn is_disturbed(&self) -> bool {
         self.loss.is_some() || self.is_rejected
     }
@@ -152,6 +165,7 @@ fn take_send(past: Past<'_>, row: Row, connections: &mut LookupMap<Option<u64>, 
             from,
             to,
             text: text.to_owned(),
+            headers: serde_json::from_value(packet["headers"].clone()).unwrap_or_default(),
             is_large: text.len() >= LARGE_TEXT && text.contains(" … ")
                 || packet["bytes"].as_u64() >= Some(LARGE_BINARY),
             loss: None,
@@ -179,11 +193,14 @@ impl Connection {
         if steps.of_kind(row, "waits-for-earlier-bytes").next().is_some() {
             return;
         }
-        let is_rejected = steps.of_kind(row, "send").any(|reply| {
-            let fields = past.event(reply).fields.unpack();
-            fields.text("type").is_some_and(|it| it == "reset")
-                && fields.value("message").is_some_and(|it| it["tcp"].as_u64() == id)
-        });
+        // A reset in place of the reply comes after the receiver has read the request.
+        let loses_reply = |it| strikes::read_effect(past.event(it)) == Some(CallEffect::LoseReply);
+        let is_rejected = !steps.rows(row).any(loses_reply)
+            && steps.of_kind(row, "send").any(|reply| {
+                let fields = past.event(reply).fields.unpack();
+                fields.text("type").is_some_and(|it| it == "reset")
+                    && fields.value("message").is_some_and(|it| it["tcp"].as_u64() == id)
+            });
         // Bytes of TCP arrive in order, so those that were sent before this packet are there too.
         let from = past.scene.timeline.lane_of(past.event(send));
         for index in std::mem::take(&mut self.underway) {
