@@ -42,7 +42,11 @@ impl Kernel {
             .list()
             .filter(|process| process.program.content.is_some())
         {
-            let name = format!("core.{}.{}", process.name(), process.pid.number);
+            let mut name = format!("core.{}.{}", process.name(), process.pid.number);
+            // Each container has the same numbers.
+            if let Some(job) = process.job.filter(|_| process.pid.is_in_container()) {
+                name = format!("{name}.job{job}");
+            }
             self.write_core(process, &File::create_new(folder.join(&name))?)?;
             written.push((name, process.program.path.clone()));
         }

@@ -58,7 +58,7 @@ impl Root {
         fs::set_permissions(self.prepare(path), fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    fn add_program(&self, real: &Path, path: &str) {
+    pub(super) fn add_program(&self, real: &Path, path: &str) {
         fs::copy(real, self.prepare(path)).unwrap();
         for library in list_libraries(real).iter().filter(|it| !self.prepare(it).exists()) {
             fs::copy(library, self.prepare(library)).unwrap();
@@ -102,14 +102,14 @@ fn list_libraries(program: &Path) -> Vec<String> {
     paths.map(str::to_owned).collect()
 }
 
-fn lab_with_image(text: &str) -> Lab {
+pub(super) fn lab_with_image(text: &str) -> Lab {
     let lab = Lab::new(text);
     Root::new(&lab).save(&lab, "image", &json!({}));
     lab
 }
 
 /// Returns a test in the image that passes if each line of `script` does.
-fn test(name: &str, script: &str, keys: &str) -> String {
+pub(super) fn test(name: &str, script: &str, keys: &str) -> String {
     format!("[[test]]\nname = '{name}'\nphase = 'end'\nimage = 'image'\ncommand = '''sh -exc '{script}' '''\n{keys}\n")
 }
 

@@ -41,6 +41,7 @@ mod overrides;
 mod packages;
 mod panics;
 mod portable;
+mod process_one;
 mod processes;
 mod races;
 mod requests;
@@ -53,6 +54,7 @@ mod stories;
 mod survivors;
 mod test_programs;
 mod two_files;
+mod volumes;
 mod what_if;
 
 use crate::{CallExt, Called, command, folder, test_name, unsaved_command};
