@@ -1,7 +1,8 @@
 //! Reads the JSON of `docker compose config`. Compose has resolved anchors, variables and short forms by then.
 
 use serde_json::{Map, Value};
-use squall_base::plain;
+use squall_base::{plain, quantity};
+use std::time::Duration;
 
 const MAKE_JSON: &str = "make it with `docker compose config --format json > compose.json`";
 
@@ -9,7 +10,8 @@ pub(super) struct Project {
     /// It begins the names of the images that Compose builds.
     pub name: String,
     pub services: Vec<Service>,
-    pub configs: Value,
+    /// The whole document, with the definitions of volumes, configs and secrets.
+    pub top: Value,
 }
 
 pub(super) struct Service {
@@ -22,8 +24,9 @@ pub(super) struct Service {
     pub variables: Vec<(String, Option<String>)>,
     pub needs: Vec<(String, Condition)>,
     pub replicas: u64,
-    /// The command of its health check.
+    /// The command of its health check. It is empty if the service turns off that of its image.
     pub health_check: Option<Vec<String>>,
+    pub stop_grace: Option<Duration>,
 }
 
 /// What a service waits for in another.
@@ -43,6 +46,10 @@ pub(super) fn to_text(value: &Value) -> Option<String> {
     }
 }
 
+pub(super) fn is_true(value: &Value) -> bool {
+    *value == true || value == "true"
+}
+
 pub(super) fn read(json: &str) -> Result<Project, String> {
     let top: Value = serde_json::from_str(json).map_err(|error| format!("it is not JSON ({error}): {MAKE_JSON}"))?;
     let Some(entries) = top["services"].as_object().filter(|it| !it.is_empty()) else {
@@ -58,7 +65,7 @@ pub(super) fn read(json: &str) -> Result<Project, String> {
     Ok(Project {
         name: to_text(&top["name"]).unwrap_or_default(),
         services,
-        configs: top["configs"].clone(),
+        top,
     })
 }
 
@@ -66,7 +73,8 @@ impl Service {
     fn read(name: &str, keys: &Value) -> Result<Self, String> {
         let mut keys = keys.as_object().ok_or("is no object")?.clone();
         keys.retain(|_, value| !value.is_null());
-        if !keys.get("image").is_some_and(Value::is_string) && !keys.contains_key("build") {
+        let has_image = keys.get("image").is_some_and(Value::is_string) || keys.contains_key("build");
+        if !has_image && !keys.contains_key("provider") {
             return Err("has neither `image` nor `build`".to_owned());
         } else if has_zero_byte(&Value::Object(keys.clone())) {
             return Err("has a zero byte, which no program can be given".to_owned());
@@ -77,10 +85,12 @@ impl Service {
                 .map(|it| read_words(it).ok_or_else(|| invalid(key)))
                 .transpose()
         };
-        let of_health = keys
-            .get("healthcheck")
-            .filter(|it| it["disable"] != true)
-            .map(|it| &it["test"]);
+        let check = keys.get("healthcheck").unwrap_or(&Value::Null);
+        let health_check = match &check["test"] {
+            _ if is_true(&check["disable"]) => Some(Vec::new()),
+            Value::Null => None,
+            test => Some(read_health_check(test).ok_or_else(|| invalid("healthcheck"))?),
+        };
         Ok(Self {
             name: name.to_owned(),
             entrypoint: words("entrypoint")?,
@@ -94,7 +104,11 @@ impl Service {
                 .map_or(Some(Vec::new()), read_needs)
                 .ok_or_else(|| invalid("depends_on"))?,
             replicas: read_replicas(&keys).ok_or_else(|| invalid("replicas"))?,
-            health_check: of_health.and_then(read_health_check),
+            health_check,
+            stop_grace: keys
+                .get("stop_grace_period")
+                .map(|it| read_duration(it).ok_or_else(|| invalid("stop_grace_period")))
+                .transpose()?,
             keys,
         })
     }
@@ -117,19 +131,19 @@ impl Service {
         self.get("networks").as_object().into_iter().flat_map(Map::values)
     }
 
-    /// Returns the names by which others reach it, beginning with its own.
-    pub(super) fn list_host_names(&self) -> Vec<String> {
-        let aliases = self.list_networks().filter_map(|it| it["aliases"].as_array()).flatten();
-        let others = [self.get("container_name"), self.get("hostname")]
-            .into_iter()
-            .chain(aliases);
-        let mut names = vec![self.name.clone()];
-        for name in others.filter_map(to_text) {
-            if !names.contains(&name) {
-                names.push(name);
-            }
-        }
-        names
+    /// Returns the texts of a key that is a list, or one text.
+    pub(super) fn list_texts(&self, key: &str) -> Vec<String> {
+        self.list(key).iter().chain([self.get(key)]).filter_map(to_text).collect()
+    }
+
+    /// Returns whether Compose starts a container for it. A `provider` is a program that Compose calls instead.
+    pub(super) fn has_container(&self) -> bool {
+        self.replicas > 0 && !self.keys.contains_key("provider")
+    }
+
+    /// Returns the service whose network it joins, as a sidecar does.
+    pub(super) fn find_network_owner(&self) -> Option<&str> {
+        self.get("network_mode").as_str()?.strip_prefix("service:")
     }
 
     /// Returns whether its command or its variables have a host name as a whole word.
@@ -203,13 +217,29 @@ fn read_needs(value: &Value) -> Option<Vec<(String, Condition)>> {
 }
 
 fn read_health_check(test: &Value) -> Option<Vec<String>> {
-    let in_shell = |script: String| vec!["sh".to_owned(), "-c".to_owned(), script];
+    let in_shell = |script: String| vec!["/bin/sh".to_owned(), "-c".to_owned(), script];
     if test.is_string() {
         return to_text(test).map(in_shell);
     }
     match read_words(test)?.split_first()? {
+        (kind, _) if kind == "NONE" => Some(Vec::new()),
         (kind, words @ [_, ..]) if kind == "CMD" => Some(words.to_vec()),
         (kind, words @ [_, ..]) if kind == "CMD-SHELL" => Some(in_shell(words.join(" "))),
         _ => None,
     }
+}
+
+/// Reads a duration as Go writes it, such as `1m30.5s`.
+fn read_duration(value: &Value) -> Option<Duration> {
+    let text = to_text(value).filter(|it| !it.is_empty())?;
+    let mut rest = &*text;
+    let mut sum = Duration::ZERO;
+    while !rest.is_empty() {
+        let unit = rest.find(char::is_alphabetic)?;
+        let length = rest[unit..].find(|it: char| it.is_ascii_digit());
+        let (part, others) = rest.split_at(length.map_or(rest.len(), |it| unit + it));
+        sum = sum.checked_add(quantity::parse_duration(part).ok()?)?;
+        rest = others;
+    }
+    Some(sum)
 }

@@ -21,13 +21,14 @@ impl Section {
         _ = writeln!(self.0, "{key} = {}", value.into());
     }
 
-    /// Sets an entry of `env` or `files`.
+    /// Sets an entry of `env` or `files`, whose program gets `text` as it is.
     pub(super) fn set_entry(&mut self, table: &str, name: &str, text: &str) {
-        let is_bare = name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
-        // A string of JSON is one of TOML too, but for this character. It stays on one line, as a key must.
-        let quoted = serde_json::Value::from(name).to_string().replace('\x7f', "\\u007f");
-        let key = format!("{table}.{}", if is_bare { name } else { &quoted });
-        self.set(&key, keep_as_text(text));
+        self.set(&entry_key(table, name), keep_as_text(text));
+    }
+
+    /// Adds a line that the user can make valid by removing its `#`.
+    pub(super) fn suggest(&mut self, key: &str, text: &str) {
+        _ = writeln!(self.0, "#   {key} = {}", quote(text));
     }
 
     pub(super) fn comment(&mut self, words: &str) {
@@ -40,6 +41,20 @@ impl Section {
     pub(super) fn todo(&mut self, words: &str) {
         self.comment(&format!("TODO: {words}"));
     }
+}
+
+/// Returns the dotted key of an entry in a table.
+pub(super) fn entry_key(table: &str, name: &str) -> String {
+    if !name.is_empty() && name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it)) {
+        format!("{table}.{name}")
+    } else {
+        format!("{table}.{}", quote(name))
+    }
+}
+
+/// A string of JSON is one of TOML too, but for one character. It stays on one line, as a key or a comment must.
+fn quote(text: &str) -> String {
+    serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
 }
 
 /// Returns a command line that splits into these words.

@@ -1,130 +1,213 @@
-//! Carries the volumes and configs of a service over. A small mounted text becomes one of `files`.
+//! Carries the volumes, configs and secrets of a service over. A real file is mounted where it lies, and never copied:
+//! the system file is meant to be committed.
 
-use super::project::{Project, Service, to_text};
-use super::section::Section;
+use super::names::Names;
+use super::plan::Plans;
+use super::project::{Service, is_true, to_text};
+use super::section::{Section, entry_key};
 use serde_json::Value;
-use squall_base::regular_file;
-use std::io::Read;
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
 
-/// How much of a system file the mounted files may take, and how many one mount may have.
-pub(super) const COPIED_BYTES_MAX: usize = 24 << 10;
-const COPIED_FILES_MAX: usize = 32;
+/// The system file's folder is made in the current one.
+const PROJECT: &str = "{here}/..";
 
-/// `room` is how many bytes may still be copied.
-pub(super) fn write(section: &mut Section, service: &Service, project: &Project, room: &mut usize) {
-    let mut targets = Vec::new();
-    for volume in service.list("volumes") {
-        let source = to_text(&volume["source"]).unwrap_or_default();
-        let target = to_text(&volume["target"]).unwrap_or_default();
-        match volume["type"].as_str() {
-            Some("bind") => write_files(
-                section,
-                read_mount(&source, &target, room),
-                &source,
-                &target,
-                &mut targets,
-            ),
-            Some("volume") if is_shared(&source, service, project) => section.todo(&format!(
-                "another service has the volume {source} too, but each image has its own files. Exchange what is in \
-                 {target} over the network, or run both programs from one image on one node."
-            )),
-            // The node's disk keeps all of an image's files.
-            Some("volume") => {}
-            Some("tmpfs") => section.todo(&format!(
-                "{target} is no tmpfs here. Empty it in the command, if that matters."
-            )),
-            _ => section.todo(&format!(
-                "the volume {volume} is left out. Put its files into `files`, or into the image."
-            )),
+/// Gives each volume one name in all sections.
+pub(super) struct Mounts<'a> {
+    plans: &'a Plans<'a>,
+    names: Names,
+    named: BTreeMap<Volume, String>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Volume {
+    Named(String),
+    /// The service and the path of one that has no name.
+    Anonymous(String, String),
+    /// A folder of the project that holds nothing yet.
+    Folder(String),
+}
+
+/// What a service has at one path.
+enum Source {
+    Volume(Volume),
+    /// A file or a folder, by its path in the project.
+    Real(String),
+    Text(String),
+    Tmpfs,
+    /// A socket of the real machine, such as Docker's.
+    Socket(String),
+    /// Something that the user must supply, with its description.
+    Absent(String),
+    /// The same for a config or a secret, which is a short text.
+    Unknown(String),
+}
+
+impl<'a> Mounts<'a> {
+    pub(super) fn new(plans: &'a Plans<'a>) -> Self {
+        Self {
+            plans,
+            names: Names::default(),
+            named: BTreeMap::new(),
         }
     }
-    for config in service.list("configs") {
-        let name = to_text(&config["source"]).or(to_text(config)).unwrap_or_default();
-        let target = to_text(&config["target"]).unwrap_or_else(|| format!("/{name}"));
-        let definition = &project.configs[&name];
-        let files = match (to_text(&definition["content"]), to_text(&definition["file"])) {
-            (Some(text), _) => Some(vec![(target.clone(), text)]),
-            (None, Some(path)) => read_mount(&path, &target, room),
-            (None, None) => None,
-        };
-        write_files(section, files, &format!("the config {name}"), &target, &mut targets);
-    }
-    for secret in service.list("secrets") {
-        let name = to_text(&secret["source"]).or(to_text(secret)).unwrap_or_default();
-        let target = to_text(&secret["target"]).unwrap_or_else(|| name.clone());
-        let path = Path::new("/run/secrets").join(target);
-        section.todo(&format!(
-            "the secret {name} is not copied. Give it a value for tests: files.\"{}\" = \"…\"",
-            path.display()
-        ));
-    }
-}
 
-fn is_shared(volume: &str, service: &Service, project: &Project) -> bool {
-    let mut others = project.services.iter().filter(|other| other.name != service.name);
-    let has_volume = |it: &Value| to_text(&it["source"]).is_some_and(|source| source == volume);
-    !volume.is_empty() && others.any(|other| other.list("volumes").iter().any(has_volume))
-}
-
-/// `written` has the paths that the section has already.
-fn write_files(
-    section: &mut Section,
-    files: Option<Vec<(String, String)>>,
-    source: &str,
-    target: &str,
-    written: &mut Vec<String>,
-) {
-    let is_fit = |(path, text): &(String, String)| {
-        path.starts_with('/') && !path.contains(['{', '\0']) && !text.contains('\0') && !written.contains(path)
-    };
-    let Some(files) = files.filter(|files| files.iter().all(is_fit)) else {
-        return section.todo(&format!(
-            "{source} is not mounted at {target}. Data needs no mount. Put other files into the image, or into \
-             `files`, or beside this file, where a command that names {{here}} can read them."
-        ));
-    };
-    for (path, text) in files {
-        section.set_entry("files", &path, &text);
-        written.push(path);
-    }
-}
-
-/// Returns the texts of a mounted file or folder, if they are few, small and below the current directory. A Compose
-/// file may mount anything, such as a key in the home folder, and the system file is meant to be committed.
-fn read_mount(source: &str, target: &str, room: &mut usize) -> Option<Vec<(String, String)>> {
-    let current = std::env::current_dir().ok()?.canonicalize().ok()?;
-    let mut files = Vec::new();
-    let mut left = *room;
-    let mut pending = vec![(Path::new(source).to_owned(), target.trim_end_matches('/').to_owned())];
-    for _ in 0..COPIED_FILES_MAX {
-        let Some((path, target)) = pending.pop() else {
-            files.sort();
-            *room = left;
-            // An empty folder is for data.
-            return Some(files);
-        };
-        let path = path.canonicalize().ok()?;
-        let below = path.strip_prefix(&current).ok()?;
-        if current.parent().is_none() || below.iter().any(|name| name.as_encoded_bytes().starts_with(b".")) {
-            return None;
-        } else if path.is_dir() {
-            for entry in path.read_dir().ok()?.take(COPIED_FILES_MAX) {
-                let entry = entry.ok()?;
-                pending.push((entry.path(), format!("{target}/{}", entry.file_name().to_str()?)));
+    pub(super) fn write(&mut self, section: &mut Section, service: &Service) {
+        let mut sources = self.collect_volumes(section, service);
+        for path in service.list_texts("tmpfs") {
+            // Its options follow a colon.
+            sources.insert(from_root(path.split(':').next().unwrap_or_default()), Source::Tmpfs);
+        }
+        for (key, kind, folder) in [("configs", "config", "/"), ("secrets", "secret", "/run/secrets")] {
+            for entry in service.list(key) {
+                let name = to_text(&entry["source"]).or(to_text(entry)).unwrap_or_default();
+                let target = Path::new(folder).join(to_text(&entry["target"]).unwrap_or_else(|| name.clone()));
+                let definition = &self.plans.project.top[key][&name];
+                let file = to_text(&definition["file"]).and_then(|it| find_in_project(&it));
+                let source = match (to_text(&definition["content"]), file) {
+                    (Some(text), _) if kind == "config" => Source::Text(text),
+                    (_, Some(path)) if Path::new(&path).exists() => Source::Real(path),
+                    _ => Source::Unknown(format!("the {kind} {name}")),
+                };
+                sources.insert(from_root(&target.to_string_lossy()), source);
             }
-        } else {
-            let mut text = String::new();
-            regular_file::open(&path)
-                .ok()??
-                .take(left as u64 + 1)
-                .read_to_string(&mut text)
-                .ok()?;
-            left = left
-                .checked_sub(text.len())
-                .filter(|_| !text.contains("PRIVATE KEY-----"))?;
-            files.push((target, text));
+        }
+        for (target, source) in &sources {
+            let is_nested = sources.keys().any(|it| it != target && Path::new(target).starts_with(it));
+            if matches!(source, Source::Volume(Volume::Anonymous(owner, _)) if *owner == service.name)
+                && service.replicas > 1
+            {
+                // A name would make the replicas share it. Unless a mount hides it, the image's folder will do.
+                if !is_nested {
+                    section.comment(&format!("Each replica keeps its own {target}, which needs no volume."));
+                    continue;
+                }
+                section.comment(&format!("Unlike in Compose, the replicas share {target}."));
+            }
+            self.write_source(section, target, source);
         }
     }
-    None
+
+    /// Returns its `volumes` by their paths, with those of the services in `volumes_from`.
+    fn collect_volumes(&self, section: &mut Section, service: &Service) -> BTreeMap<String, Source> {
+        let mut owners = vec![service];
+        let mut sources = BTreeMap::new();
+        let mut next = 0;
+        while let Some(owner) = owners.get(next).copied() {
+            next += 1;
+            for volume in owner.list("volumes") {
+                match to_text(volume.get("target").unwrap_or(&Value::Null)).map(|it| from_root(&it)) {
+                    Some(target) => {
+                        let source = read_source(volume, &owner.name, &target);
+                        sources.entry(target).or_insert(source);
+                    }
+                    None => section.todo(&format!(
+                        "the volume {volume} is left out. Convert the output of `docker compose config`, which has \
+                         its long form."
+                    )),
+                }
+            }
+            for entry in owner.list_texts("volumes_from") {
+                let name = entry.trim_start_matches("service:").split(':').next();
+                let other = self.plans.project.services.iter().find(|it| Some(&*it.name) == name);
+                owners.extend(other.filter(|it| owners.iter().all(|known| known.name != it.name)));
+                section.todo(&format!(
+                    "`volumes_from: {entry}` gives it only the volumes that the Compose file names. To share another \
+                     folder, give it one name under `volumes` in both sections."
+                ));
+            }
+        }
+        sources
+    }
+
+    fn write_source(&mut self, section: &mut Section, target: &str, source: &Source) {
+        let key = entry_key("volumes", target);
+        let last = target.rsplit('/').next().unwrap_or_default();
+        match source {
+            Source::Volume(volume) => {
+                let wanted = match volume {
+                    Volume::Named(name) => name.clone(),
+                    Volume::Anonymous(service, _) => format!("{service}-{last}"),
+                    Volume::Folder(path) => {
+                        section.comment(&format!("./{path} is empty or missing, so a volume stands for it."));
+                        path.clone()
+                    }
+                };
+                let name = self.named.entry(volume.clone());
+                section.set(&key, name.or_insert_with(|| self.names.claim(&wanted)).clone());
+            }
+            Source::Real(path) => section.set(&key, format!("{PROJECT}/{path}").trim_end_matches("/.")),
+            Source::Text(text) => section.set_entry("files", target, text),
+            Source::Tmpfs => section.todo("tmpfs"),
+            Source::Socket(path) => section.todo(&format!(
+                "{path} is not mounted, since no run can reach a real socket. Configure the service to do without it."
+            )),
+            Source::Absent(what) => {
+                section.todo(&format!(
+                    "{what} is not mounted. If it only takes new data, nothing is needed. Otherwise put a copy beside \
+                     this file, and add:"
+                ));
+                section.suggest(&key, &format!("{{here}}/{last}"));
+            }
+            Source::Unknown(what) => {
+                section.todo(&format!("{what} is no file of the project. Give it a value for tests:"));
+                section.suggest(&entry_key("files", target), "");
+            }
+        }
+    }
+}
+
+fn read_source(volume: &Value, service: &str, target: &str) -> Source {
+    let source = to_text(&volume["source"]).unwrap_or_default();
+    match volume["type"].as_str().unwrap_or("volume") {
+        "volume" if source.is_empty() => Source::Volume(Volume::Anonymous(service.to_owned(), target.to_owned())),
+        "volume" => Source::Volume(Volume::Named(source)),
+        "tmpfs" => Source::Tmpfs,
+        "bind" if source.ends_with(".sock") => Source::Socket(source),
+        "bind" => match find_in_project(&source) {
+            Some(path) if is_for_data(&path, is_true(&volume["read_only"])) => Source::Volume(Volume::Folder(path)),
+            Some(path) => Source::Real(path),
+            None => Source::Absent(format!("{source} is outside the project, so it")),
+        },
+        kind => Source::Absent(format!("the {kind} {source}")),
+    }
+}
+
+/// Returns whether a service would fill a folder. Docker creates one that is missing.
+fn is_for_data(path: &str, is_read_only: bool) -> bool {
+    match Path::new(path).read_dir() {
+        Ok(mut entries) => !is_read_only && entries.next().is_none(),
+        Err(_) => !Path::new(path).exists(),
+    }
+}
+
+/// Returns the path of a source from the current folder, if it lies in there. A Compose file may mount anything, such
+/// as a key in the home folder, and what a program reads can end up in a trace.
+fn find_in_project(source: &str) -> Option<String> {
+    let current = std::env::current_dir().ok()?.canonicalize().ok()?;
+    let absolute = current.join(source);
+    // What does not exist has no canonical path, but one of the folders above it has.
+    let existing = absolute.ancestors().find(|it| it.exists())?;
+    let mut path = existing.canonicalize().ok()?;
+    path.extend(absolute.strip_prefix(existing).ok()?);
+    let below = path.strip_prefix(&current).ok()?.to_str()?;
+    let has_home = current.parent().is_none() || std::env::home_dir().is_some_and(|home| home.starts_with(&current));
+    let is_hidden = below.split('/').any(|name| name.starts_with('.'));
+    if below.split('/').any(|name| name == "..") || below.contains('{') || has_home && (is_hidden || below.is_empty()) {
+        return None;
+    }
+    Some(if below.is_empty() { "." } else { below }.to_owned())
+}
+
+/// Returns a path in one spelling, so that no two entries name one place.
+fn from_root(path: &str) -> String {
+    let mut clean = PathBuf::from("/");
+    for part in Path::new(path).components() {
+        match part {
+            Component::Normal(name) => clean.push(name),
+            Component::ParentDir => _ = clean.pop(),
+            _ => {}
+        }
+    }
+    clean.to_string_lossy().into_owned()
 }

@@ -116,14 +116,6 @@ fn slowly_the_default_sweep_of_nats_finds_a_lost_write() {
 }
 
 #[test]
-#[ignore = "needs what shop.toml names"]
-fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
-    sweep_example("shop", &["crashes", "--seeds", "0..1"]).assert_ends(0, &["test audit 1 of 1"]);
-    let unsynced = sweep_example("shop", &["--tag", "crash", "--set", "system.choices=commit=off"]);
-    unsynced.assert_ends(100, &["test/audit", "were confirmed, and are gone"]);
-}
-
-#[test]
 #[ignore = "needs what payments/system.toml names"]
 fn the_default_sweep_of_the_payments_finds_their_mistake_and_the_mended_job_passes() {
     let cheaply = ["-j1", "--verify-determinism", "off", "--shrink", "off"];

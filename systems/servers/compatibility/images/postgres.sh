@@ -20,7 +20,8 @@ if [[ ! -s $PGDATA/PG_VERSION ]]; then
     database=${POSTGRES_DB:-$user}
     method=${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}
     [[ $method == trust ]] || : "${POSTGRES_PASSWORD:?it is needed, unless POSTGRES_HOST_AUTH_METHOD is trust}"
-    initdb --username "$user" --pwfile <(echo "${POSTGRES_PASSWORD:-unused}")
+    read -ra options <<<"${POSTGRES_INITDB_ARGS:-}"
+    initdb --username "$user" --pwfile <(echo "${POSTGRES_PASSWORD:-unused}") "${options[@]}"
     echo "host all all all $method" >>"$PGDATA/pg_hba.conf"
     echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
 
