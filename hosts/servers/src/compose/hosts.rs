@@ -3,28 +3,27 @@
 use super::plan::{Place, Plan, Plans};
 use super::project::{Service, to_text};
 use super::section::Section;
-use crate::file::is_name_of_machine;
+use crate::file::{is_host_name, is_name_of_machine};
 use serde_json::Value;
 
 /// Writes the key `hosts`.
 pub(super) fn write_own(section: &mut Section, plan: &Plan<'_>, plans: &Plans<'_>) {
     let mut hosts = Vec::new();
     for host in list_names(plan.service, plans) {
-        let owner = find_owner(&host, plans).map_or(&plan.name, |it| &it.name);
-        if host.eq_ignore_ascii_case(&plan.name) {
-            continue;
-        } else if is_host_name(&host) && *owner == plan.name {
-            hosts.push(host);
-        } else {
-            let why = if *owner == plan.name {
-                "is not allowed".to_owned()
-            } else {
-                format!("leads only to {owner}")
-            };
+        if let Some(other) = list_owners(&host, plans).find(|it| it.name != plan.name) {
             section.todo(&format!(
-                "the host name {host} {why}. Where it should lead here, replace it by {}.",
+                "the host name {host} also leads to {}, for all callers. If some must reach only this process, give \
+                 them the name {}, and remove that one from `hosts`.",
+                other.name, plan.name
+            ));
+        }
+        if is_name_of_machine(&host) || !is_host_name(&host) {
+            section.todo(&format!(
+                "{host} cannot be its host name. Replace it by {} wherever it is used.",
                 plan.name
             ));
+        } else if !host.eq_ignore_ascii_case(&plan.name) {
+            hosts.push(host);
         }
     }
     if !hosts.is_empty() {
@@ -37,7 +36,7 @@ pub(super) fn write_foreign(section: &mut Section, service: &Service, plans: &Pl
     let extra = list_extra_hosts(service).into_iter().map(|(name, _)| name);
     let links = ["links", "external_links"].map(|key| list_links(service, key));
     for host in extra.chain(links.into_iter().flatten().map(|(name, _)| name)) {
-        if find_owner(&host, plans).is_none() {
+        if list_owners(&host, plans).next().is_none() {
             section.todo(&format!(
                 "{host} is outside the project, so it does not resolve. If it is needed, add a mock of it: a \
                  [[process]] with `replicas = 1`, `fixture = true` and that name in `hosts`."
@@ -56,15 +55,11 @@ pub(super) fn is_called(service: &Service, plans: &Plans<'_>) -> bool {
     })
 }
 
-/// Returns the process that gets a host name: the one that is called so, or else the first that asks for it.
-fn find_owner<'p, 'a>(host: &str, plans: &'p Plans<'a>) -> Option<&'p Plan<'a>> {
-    let mut processes = plans.all.iter().filter(|it| it.place != Place::Job);
-    let named = processes.clone().find(|it| it.name.eq_ignore_ascii_case(host));
-    named.or_else(|| {
-        processes.find(|it| {
-            let names = list_names(it.service, plans);
-            names.iter().any(|name| name.eq_ignore_ascii_case(host))
-        })
+/// Returns the processes that have a host name.
+fn list_owners<'p, 'a>(host: &str, plans: &'p Plans<'a>) -> impl Iterator<Item = &'p Plan<'a>> {
+    plans.all.iter().filter(move |plan| {
+        let names = list_names(plan.service, plans);
+        plan.place != Place::Job && names.iter().any(|name| name.eq_ignore_ascii_case(host))
     })
 }
 
@@ -75,7 +70,9 @@ fn list_names(service: &Service, plans: &Plans<'_>) -> Vec<String> {
     names.extend(service.text("hostname"));
     let aliases = service.list_networks().filter_map(|it| it["aliases"].as_array());
     names.extend(aliases.flatten().filter_map(to_text));
-    let addresses = service.list_networks().flat_map(|it| [&it["ipv4_address"], &it["ipv6_address"]]);
+    let addresses = service
+        .list_networks()
+        .flat_map(|it| [&it["ipv4_address"], &it["ipv6_address"]]);
     let addresses: Vec<String> = addresses.filter_map(to_text).collect();
     // The name that Compose gives a container is rarely used, and would only clutter the file.
     let container = format!("{}-{}-1", plans.project.name, service.name);
@@ -122,8 +119,4 @@ fn list_extra_hosts(service: &Service) -> Vec<(String, String)> {
         hosts.push((name.to_owned(), address.to_owned()));
     }
     hosts
-}
-
-fn is_host_name(name: &str) -> bool {
-    !is_name_of_machine(name) && name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_.".contains(&it))
 }

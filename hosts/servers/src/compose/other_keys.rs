@@ -106,7 +106,7 @@ const OF_SERVICE: &[Rule] = &[
 /// These come first for a service that runs once. Nothing can call, stop or restart a test.
 const OF_JOB: &[Rule] = &[
     (
-        "container_name networks.*.aliases healthcheck stop_signal stop_grace_period init",
+        "container_name networks.*.aliases healthcheck stop_signal stop_grace_period",
         Fate::NoEffect,
     ),
     (

@@ -133,7 +133,11 @@ impl Service {
 
     /// Returns the texts of a key that is a list, or one text.
     pub(super) fn list_texts(&self, key: &str) -> Vec<String> {
-        self.list(key).iter().chain([self.get(key)]).filter_map(to_text).collect()
+        self.list(key)
+            .iter()
+            .chain([self.get(key)])
+            .filter_map(to_text)
+            .collect()
     }
 
     /// Returns whether Compose starts a container for it. A `provider` is a program that Compose calls instead.

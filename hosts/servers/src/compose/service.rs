@@ -27,6 +27,9 @@ pub(super) fn write(plan: &Plan<'_>, plans: &Plans<'_>, mounts: &mut Mounts<'_>)
     if let Some(user) = service.text("user").filter(|it| !it.is_empty()) {
         section.set("user", user);
     }
+    if is_true(service.get("init")) {
+        section.set("init", true);
+    }
     write_order(&mut section, plan, plans);
     if !is_job {
         hosts::write_own(&mut section, plan, plans);
@@ -89,7 +92,7 @@ fn write_readiness(section: &mut Section, service: &Service, plans: &Plans<'_>) 
         section.suggest("ready", "");
     } else {
         section.comment(
-            "It seems to be no server. If it is one, remove `ready`. If it ends by itself, make it a [[test]] with \
+            "It seems to be no server. If it is one, or its image has a health check, remove `ready`. If it ends by itself, make it a [[test]] with \
              phase = \"setup\", and remove `replicas` and `ready`.",
         );
         section.set("ready", "");
@@ -123,9 +126,6 @@ fn write_ending(section: &mut Section, service: &Service) {
             _ => format!("{}ms", grace.as_millis()),
         };
         section.set("stop_grace", text);
-    }
-    if is_true(service.get("init")) {
-        section.todo("init");
     }
 }
 

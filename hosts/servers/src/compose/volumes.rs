@@ -11,6 +11,8 @@ use std::path::{Component, Path, PathBuf};
 
 /// The system file's folder is made in the current one.
 const PROJECT: &str = "{here}/..";
+/// No volume can have this name, which asks for a folder that is empty at each start.
+const TMPFS: &str = "tmpfs";
 
 /// Gives each volume one name in all sections.
 pub(super) struct Mounts<'a> {
@@ -45,9 +47,11 @@ enum Source {
 
 impl<'a> Mounts<'a> {
     pub(super) fn new(plans: &'a Plans<'a>) -> Self {
+        let mut names = Names::default();
+        names.claim(TMPFS);
         Self {
             plans,
-            names: Names::default(),
+            names,
             named: BTreeMap::new(),
         }
     }
@@ -73,18 +77,14 @@ impl<'a> Mounts<'a> {
             }
         }
         for (target, source) in &sources {
-            let is_nested = sources.keys().any(|it| it != target && Path::new(target).starts_with(it));
-            if matches!(source, Source::Volume(Volume::Anonymous(owner, _)) if *owner == service.name)
-                && service.replicas > 1
-            {
-                // A name would make the replicas share it. Unless a mount hides it, the image's folder will do.
-                if !is_nested {
-                    section.comment(&format!("Each replica keeps its own {target}, which needs no volume."));
-                    continue;
-                }
-                section.comment(&format!("Unlike in Compose, the replicas share {target}."));
+            let top = target.split('/').nth(1).unwrap_or_default();
+            if ["", "dev", "proc", "sys"].contains(&top) || target.contains('{') {
+                section.comment(&format!(
+                    "Nothing can be mounted at {target}. Squall has its own /dev, /dev/shm, /proc and /sys."
+                ));
+            } else {
+                self.write_source(section, target, source);
             }
-            self.write_source(section, target, source);
         }
     }
 
@@ -134,11 +134,18 @@ impl<'a> Mounts<'a> {
                     }
                 };
                 let name = self.named.entry(volume.clone());
-                section.set(&key, name.or_insert_with(|| self.names.claim(&wanted)).clone());
+                let mut name = name.or_insert_with(|| self.names.claim(&wanted)).clone();
+                // Each replica has its own volume without a name.
+                if let Volume::Anonymous(owner, _) = volume
+                    && self.plans.find(owner).is_some_and(|it| it.service.replicas > 1)
+                {
+                    name += "-{node}";
+                }
+                section.set(&key, name);
             }
             Source::Real(path) => section.set(&key, format!("{PROJECT}/{path}").trim_end_matches("/.")),
             Source::Text(text) => section.set_entry("files", target, text),
-            Source::Tmpfs => section.todo("tmpfs"),
+            Source::Tmpfs => section.set(&key, TMPFS),
             Source::Socket(path) => section.todo(&format!(
                 "{path} is not mounted, since no run can reach a real socket. Configure the service to do without it."
             )),

@@ -99,7 +99,7 @@ pub(super) fn read_hosts(section: &Section<'_>) -> Result<Vec<String>> {
             let what = format!("\"{name}\" is the name of a machine already");
             return section.refuse("hosts", what, "remove it");
         }
-        if host.len() > HOST_BYTES_MAX || !host.split('.').all(is_label) || host.parse::<IpAddr>().is_ok() {
+        if !is_host_name(&host) {
             let what = format!("\"{}\" cannot be a host name", shown(name));
             let remedy = "write a name such as \"api.pay.example\", and no address, scheme, port or `*`";
             return section.refuse("hosts", what, remedy);
@@ -110,6 +110,10 @@ pub(super) fn read_hosts(section: &Section<'_>) -> Result<Vec<String>> {
         }
     }
     Ok(hosts.split_off(1))
+}
+
+pub(crate) fn is_host_name(host: &str) -> bool {
+    host.len() <= HOST_BYTES_MAX && host.split('.').all(is_label) && host.parse::<IpAddr>().is_err()
 }
 
 /// Docker allows `_` too, and Compose's own names have it.

@@ -2,7 +2,9 @@
 
 use super::Lab;
 use super::images::Root;
+use crate::Called;
 use serde_json::{Value, json};
+use std::fs;
 
 /// Returns the text of the system file.
 fn convert(lab: &Lab, services: &Value) -> String {
@@ -15,50 +17,166 @@ fn convert(lab: &Lab, services: &Value) -> String {
     lab.read("made/system.toml")
 }
 
-fn parse(text: &str) -> Value {
+pub(super) fn parse(text: &str) -> Value {
     serde_json::to_value(text.parse::<toml::Table>().unwrap()).unwrap()
+}
+
+/// Converts services whose image is `store:1`, and saves that.
+fn convert_with_image(lab: &Lab, project: &Value) -> String {
+    lab.write("compose.json", &project.to_string());
+    let saved = ["docker save -o made/store-1.tar store:1"];
+    lab.call("new server made --from compose.json").assert_ends(0, &saved);
+    let root = Root::new(lab);
+    root.add_program("/bin/bash".as_ref(), "/bin/bash");
+    root.add_program("/usr/bin/getent".as_ref(), "/bin/getent");
+    root.save(lab, "made/store-1.tar", &json!({}));
+    lab.read("made/system.toml")
+}
+
+fn run_calm(lab: &Lab) -> Called {
+    lab.call("run calm --seed 0 --system made/system.toml")
+}
+
+/// Returns the entry point of a service that ends unless each line of a script succeeds, and then serves.
+fn serve_after(script: &str) -> Value {
+    json!([
+        "bash",
+        "-exc",
+        format!("{script}\nexec store serve sync").replace('$', "$$")
+    ])
 }
 
 #[test]
 fn a_converted_project_runs_without_an_edit() {
     let lab = Lab::new("");
-    lab.write("init.sql", "mounted");
-    let script = "[ \"$$1|$$ODD|$$(cat /init/a.sql)\" = \"it's #1; |\\\"$${0%sh}\\$$x\n\\\\|mounted\" ]";
+    fs::create_dir(lab.0.join("conf")).unwrap();
+    lab.write("conf/site", "mounted");
+    lab.write("key", "of the real file");
+    let shared = json!({ "type": "volume", "source": "shared.files", "target": "/shared" });
+    let script = "[ \"$$1|$$ODD\" = \"it's #1; |\\\"\\$$x\n\\\\\" ] && echo filled >/shared/note";
     let services = json!({
-        "db": { "image": "store:1", "restart": "always", "healthcheck": { "test": ["CMD", "probe", "localhost"] } },
+        "db": {
+            "image": "store:1", "restart": "always", "container_name": "shop_db", "stop_signal": "SIGINT",
+            "stop_grace_period": "1m30s", "networks": { "default": { "aliases": ["db.example"] } },
+            "entrypoint": serve_after("[ $$ = 1 ]; : >/own"), "healthcheck": { "test": ["CMD-SHELL", "[ -e /own ]"] },
+        },
+        "sidecar": {
+            "image": "store:1", "network_mode": "service:db", "init": true, "depends_on": { "db": {} },
+            "entrypoint": ["bash", "-exc", "[ $$$$ != 1 ]; [ $$HOSTNAME = n0 ]; sleep 999"],
+        },
         "migrate": {
             "image": "store:1", "entrypoint": ["sh", "-xc"], "command": [script, "sh", "it's #1; "],
-            "environment": { "ODD": "\"$$x\n\\" },
-            "volumes": [{ "type": "bind", "source": lab.0.join("init.sql"), "target": "/init/a.sql" }],
+            "environment": { "ODD": "\"$$x\n\\" }, "volumes": [shared],
             "depends_on": { "db": { "condition": "service_healthy" } },
         },
         "web": {
-            "build": { "context": "." }, "command": ["store", "serve", "sync"], "deploy": { "replicas": 2 },
+            "image": "store:1", "deploy": { "replicas": 2 }, "expose": ["80"], "hostname": "web-a", "user": "store",
+            "links": ["db:linked"], "tmpfs": ["/opt/scratch:size=1m", "/dev/shm"],
+            "configs": [{ "source": "motto" }], "secrets": [{ "source": "key" }],
+            "volumes": [
+                shared, { "type": "bind", "source": lab.0.join("conf"), "target": "/etc/app" },
+                { "type": "volume", "target": "/own" },
+            ],
             "depends_on": { "migrate": { "condition": "service_completed_successfully" } },
+            "entrypoint": serve_after(
+                r#"[ "$(ls /etc/app) $(cat /etc/app/site) $(cat /shared/note)" = 'site mounted filled' ]
+                [ "$(cat /motto) $(cat /run/secrets/key)" = 'words of the real file' ]
+                [ "$(cat /proc/sys/kernel/hostname) $(id -un)" = 'web-a store' ]
+                : >/opt/scratch/file; mkdir /own/once
+                for name in db shop_db db.example linked web-a; do getent ahostsv4 $name; done"#
+            ),
         },
     });
-    lab.write(
-        "compose.json",
-        &json!({ "name": "shop", "services": services }).to_string(),
-    );
-    let saves = [
-        "docker save -o made/store-1.tar store:1",
-        "docker save -o made/shop-web.tar shop-web:latest",
-    ];
-    lab.call("new server made --from compose.json").assert_ends(0, &saves);
-    let file = parse(&lab.read("made/system.toml"));
-    assert_eq!(file["process"][0]["supervised"], true);
-    assert_eq!(file["process"][1]["nodes"], json!(["n1", "n2"]));
-    assert_eq!(file["process"][1]["after"], json!(["migrate"]));
-    assert_eq!(file["test"][2]["after"], json!(["db-healthy"]));
+    let project = json!({
+        "name": "shop", "services": services, "configs": { "motto": { "content": "words" } },
+        "secrets": { "key": { "file": lab.0.join("key") } },
+    });
+    let text = convert_with_image(&lab, &project);
+    assert_eq!(text.matches("TODO").count(), 1, "{text}");
+    assert!(!text.contains("of the real file\""), "{text}");
+    assert_eq!(parse(&text)["process"][0]["stop_grace"], "90s");
+    run_calm(&lab).assert_ends(0, &["4 nodes", "migrate 1 of 1"]);
+}
 
-    let root = Root::new(&lab);
-    root.write("/bin/probe", "#!/bin/sh\n[ $1 = db ]\n");
-    for name in ["made/store-1.tar", "made/shop-web.tar"] {
-        root.save(&lab, name, &json!({}));
-    }
-    let called = lab.call("run calm --seed 0 --system made/system.toml");
-    called.assert_ends(0, &["db-recovers 1 of 1"]);
+#[test]
+fn the_lines_that_comments_suggest_work() {
+    let lab = Lab::new("");
+    let script = r#"[ "$(cat /etc/zone) ${UNSET-absent}" = 'copied ' ]; [ -f /run/secrets/token ]; [ -f /far ]"#;
+    let services = json!({
+        "quiet": { "image": "store:1", "entrypoint": ["sleep", "999"] },
+        "web": {
+            "image": "store:1", "expose": ["80"], "depends_on": { "quiet": {} }, "entrypoint": serve_after(script),
+            "environment": { "UNSET": null }, "secrets": [{ "source": "token" }], "configs": [{ "source": "far" }],
+            "volumes": [{ "type": "bind", "source": "/etc/passwd", "target": "/etc/zone" }],
+        },
+    });
+    let project = json!({
+        "services": services, "secrets": { "token": { "environment": "TOKEN" } },
+        "configs": { "far": { "external": true } },
+    });
+    let text = convert_with_image(&lab, &project);
+    assert_eq!(text.matches("\n#   ").count(), 5, "{text}");
+    run_calm(&lab).assert_ends(3, &["quiet"]);
+    lab.write("made/zone", "copied");
+    lab.write("made/system.toml", &text.replace("\n#   ", "\n"));
+    run_calm(&lab).assert_ends(0, &["PASS"]);
+}
+
+#[test]
+fn the_advice_on_jobs_hooks_limits_and_foreign_hosts_works() {
+    let lab = Lab::new("");
+    let volumes = json!([{ "type": "volume", "source": "data", "target": "/shared" }]);
+    let script = "[ -e /shared/step ]; getent ahostsv4 pay.example; [ $(umask) = 0077 ]; [ $(ulimit -n) = 99 ]";
+    let services = json!({
+        "seed": { "image": "store:1", "entrypoint": ["sh", "-c", ":"], "depends_on": { "web": {} } },
+        "web": {
+            "image": "store:1", "entrypoint": serve_after(script), "expose": ["80"], "volumes": volumes,
+            "extra_hosts": ["pay.example=192.0.2.1"], "pre_start": [{ "command": ["cp", "/bin/sh", "/shared/step"] }],
+            "umask": "0077", "ulimits": { "nofile": 99 },
+        },
+    });
+    let mut text = convert_with_image(&lab, &json!({ "services": services }));
+    run_calm(&lab).assert_ends(3, &["web"]);
+    let image = "image = '{here}/store-1.tar'";
+    let mock = format!("[[process]]\nname = 'pay'\n{image}\nreplicas = 1\nfixture = true\nhosts = ['pay.example']\n");
+    let step = format!(
+        "[[test]]\nname = 'step'\nphase = 'setup'\nafter = []\n{image}\ncommand = 'cp /bin/sh /shared/step'\n\
+         volumes.'/shared' = 'data'\n"
+    );
+    let limits = "command = \"/limits bash";
+    let script = "files.'/limits' = \"#!/bin/sh\\numask 0077; ulimit -n 99; exec \\\"$@\\\"\"";
+    let mut follow = |advice: &str, old: &str, new: &str| {
+        assert!(
+            text.replace("\n# ", " ").contains(advice) && text.contains(old),
+            "{advice}\n{text}"
+        );
+        text = text.replacen(old, new, 1);
+    };
+    let seed = "[[process]]\nname = \"seed\"\nreplicas = 1";
+    follow(
+        "make it a [[test]] with phase",
+        seed,
+        "[[test]]\nname = 'seed'\nphase = 'setup'",
+    );
+    follow("remove `replicas` and `ready`", "ready = \"\"\n", "");
+    follow("add a mock of it", "# TODO: say", &format!("{mock}# TODO: say"));
+    follow(
+        "Make each step a [[test]]",
+        "# TODO: say",
+        &format!("{step}# TODO: say"),
+    );
+    follow(
+        "name it in this `after`",
+        "name = \"web\"",
+        "name = 'web'\nafter = ['step']",
+    );
+    follow(
+        "let a script call `ulimit`",
+        "command = \"bash",
+        &format!("{script}\n{limits}"),
+    );
+    lab.write("made/system.toml", &text);
+    run_calm(&lab).assert_ends(0, &["seed 1 of 1", "step 1 of 1"]);
 }
 
 #[test]
@@ -76,22 +194,17 @@ fn values_stay_text_and_add_no_key() {
         file["process"][0]["env"],
         json!({ odd: odd, "PORT": "010", "ON": "true", "BRACES": "{{}node}" })
     );
-    assert_eq!(file["process"][0].as_object().unwrap().len(), 4, "{text}");
+    let keys: Vec<&String> = file["process"][0].as_object().unwrap().keys().collect();
+    assert_eq!(keys.len(), 6, "{text}");
+    assert_eq!(file["process"][0]["user"], odd);
     assert_eq!(file.get("test"), None);
-    for todo in [
-        "TODO: the variable UNSET had no value",
-        "TODO: `user:",
-        "its health check",
-    ] {
-        assert!(text.contains(todo), "{text}");
-    }
+    assert!(text.contains("TODO: the variable UNSET had no value"), "{text}");
 }
 
 #[test]
 fn a_program_gets_the_braces_of_its_compose_file() {
     let lab = Lab::new("");
     let braces = "{node} {here} {adress} {ip} {{}node} {{node}}";
-    lab.write("mounted", braces);
     // Without its braces, no name can be replaced in what is expected.
     let script = "for got in \"$$1\" \"$$BRACES\" \"$$(cat /mounted)\"; do
         IFS='{}'; set -- $$got; IFS=.; [ \"$$*\" = '.node. .here. .adress. .ip. ...node. ..node.' ] || exit 1
@@ -100,56 +213,68 @@ fn a_program_gets_the_braces_of_its_compose_file() {
         "check": {
             "image": "store:1", "entrypoint": ["sh", "-xc", script, "sh", braces], "working_dir": "/{node}",
             "environment": { "BRACES": braces },
-            "volumes": [{ "type": "bind", "source": lab.0.join("mounted"), "target": "/mounted" }],
+            "configs": [{ "source": "mounted" }],
         },
         "web": {
-            "image": "store:1", "command": ["store", "serve", "sync"], "healthcheck": { "test": ["CMD", "probe", "localhost"] },
+            "image": "store:1", "command": ["store", "serve", "sync"],
+            "healthcheck": { "test": ["CMD", "sh", "-xc", "[ $$0 = {'node'} ]", "{node}"] },
             "depends_on": { "check": { "condition": "service_completed_successfully" } },
         },
     });
-    convert(&lab, &services);
-    let root = Root::new(&lab);
-    root.write("/bin/probe", "#!/bin/sh\n");
-    root.save(&lab, "made/store-1.tar", &json!({}));
-    let called = lab.call("run calm --seed 0 --system made/system.toml");
+    let configs = json!({ "mounted": { "content": braces } });
+    convert_with_image(&lab, &json!({ "services": services, "configs": configs }));
+    let called = run_calm(&lab);
     called.assert_ends(0, &["check 1 of 1"]);
     assert!(!called.err.contains("nothing replaces"), "{}", called.err);
 }
 
 #[test]
-fn a_process_gets_the_name_that_others_use() {
+fn a_process_gets_each_name_that_leads_to_it() {
     let lab = Lab::new("");
+    let networks = json!({ "net": { "ipv4_address": "192.0.2.7", "aliases": ["pool"] } });
     let services = json!({
-        "a": { "image": "a", "container_name": "shop-db", "hostname": "other", "network_mode": "service:n1" },
-        "n1": { "image": "a", "environment": { "URL": "pg://shop-db:5432/x", "ALSO": "other,n1" } },
+        "a.b": { "image": "a", "networks": networks },
+        "n1": { "image": "a", "hostname": "pool", "extra_hosts": ["fixed=192.0.2.7"], "command": ["shop-a.b-1:80"] },
     });
     let text = convert(&lab, &services);
     let file = parse(&text);
+    assert_eq!(file["process"][0]["name"], "a-b");
     assert_eq!(
-        [&file["process"][0]["name"], &file["process"][1]["name"]],
-        ["shop-db", "service-n1"]
+        file["process"][0]["hosts"],
+        json!(["a.b", "pool", "fixed", "shop-a.b-1"])
     );
-    assert_eq!(file["cluster"]["nodes"], 1);
-    assert!(text.contains("other does not resolve. Replace it by shop-db"), "{text}");
-    assert!(text.contains("n1 does not resolve. Replace it by service-n1"), "{text}");
+    assert_eq!(file["process"][1]["hosts"], json!(["pool"]));
+    assert!(text.contains("pool also leads to a-b"), "{text}");
+    assert!(
+        text.contains("n1 cannot be its host name. Replace it by service-n1"),
+        "{text}"
+    );
 }
 
 #[test]
-fn a_mounted_file_is_copied_only_from_the_project() {
+fn only_files_of_the_project_are_mounted() {
     let lab = Lab::new("");
     let outside = lab.0.with_file_name("outside");
-    std::fs::write(&outside, "private").unwrap();
+    fs::write(&outside, "private").unwrap();
     std::os::unix::fs::symlink(&outside, lab.0.join("link")).unwrap();
-    lab.write(".env", "private");
-    let sources = [outside, lab.0.join("link"), lab.0.join(".env"), lab.0.join("store")];
-    let volumes = sources.map(|source| json!({ "type": "bind", "source": source, "target": "/file" }));
+    fs::create_dir(lab.0.join("empty")).unwrap();
+    let sources = [
+        outside.to_str().unwrap(),
+        "link",
+        "../outside",
+        "new/../../outside",
+        ".",
+        "empty",
+        "./new",
+    ];
+    let volumes: Vec<Value> = (0..)
+        .zip(sources)
+        .map(|(number, source)| json!({ "type": "bind", "source": source, "target": format!("/{number}") }))
+        .collect();
     let text = convert(&lab, &json!({ "a": { "image": "a", "volumes": volumes } }));
-    assert_eq!(parse(&text)["process"][0].get("files"), None, "{text}");
-    assert_eq!(
-        text.matches("TODO: /").count() + text.matches("TODO:\n").count(),
-        4,
-        "{text}"
-    );
+    let mounted = json!({ "/4": "{here}/..", "/5": "empty", "/6": "new" });
+    assert_eq!(parse(&text)["process"][0]["volumes"], mounted, "{text}");
+    assert_eq!(text.matches("\n#   volumes.").count(), 4, "{text}");
 }
 
 #[test]
@@ -168,6 +293,14 @@ fn other_input_is_refused_and_nothing_is_overwritten() {
         ),
         (r#"{"services": {"db": {"image": "a; rm x"}}}"#, "cannot be the image"),
         (r#"{"services": {"db": {"image": "a", "scale": "x"}}}"#, "`replicas`"),
+        (
+            r#"{"services": {"db": {"image": "a", "stop_grace_period": "1m30"}}}"#,
+            "`stop_grace_period`",
+        ),
+        (
+            r#"{"services": {"db": {"image": "a", "healthcheck": {"test": ["probe"]}}}}"#,
+            "`healthcheck`",
+        ),
         (
             r#"{"services": {"db": {"image": "a", "scale": 65}}}"#,
             "more containers",

@@ -5,8 +5,17 @@ use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
 
-/// Compose replaces these by what they stand for.
-const RESOLVED: [&str; 5] = ["env_file", "extends", "label_file", "/include", "/version"];
+/// Compose 5.5 replaces these by what they stand for, or drops them.
+const NOT_PRINTED: [&str; 6] = [
+    "env_file",
+    "extends",
+    "label_file",
+    "pull_refresh_after",
+    "/include",
+    "/version",
+];
+/// These are in the specification, but newer than that version.
+const TOO_NEW: [&str; 3] = ["networks.net.use_service_name_alias", "umask", "/jobs.nightly"];
 
 /// A project with one key, and what its conversion must say.
 struct Case {
@@ -29,7 +38,9 @@ fn list_cases() -> Vec<Case> {
             continue;
         }
         let mut project = make_project(&base);
-        let whole = path.strip_prefix('/').map_or(format!("services.it.{path}"), str::to_owned);
+        let whole = path
+            .strip_prefix('/')
+            .map_or(format!("services.it.{path}"), str::to_owned);
         let mut place = &mut project;
         for key in whole.split('.') {
             place = if key == "0" { &mut place[0] } else { &mut place[key] };
@@ -83,12 +94,24 @@ fn check(lab: &Lab, case: &Case) -> Option<String> {
 
 /// Returns whether a comment names a key or one above it: in backticks, or in the list of those without effect.
 fn names_key(text: &str, path: &str) -> bool {
-    let keys: Vec<&str> = path.trim_start_matches('/').split('.').filter(|it| *it != "0").collect();
+    let keys: Vec<&str> = path
+        .trim_start_matches('/')
+        .split('.')
+        .filter(|it| *it != "0")
+        .collect();
     let lists = text.split("Without effect here: ").skip(1);
     let listed = lists.flat_map(|it| it.lines().next().unwrap().split(". ").next().unwrap().split(", "));
-    let quoted = text.split("TODO: ").filter_map(|it| it.split('`').nth(1).filter(|_| it.contains("is left out")));
+    let quoted = text
+        .split("TODO: ")
+        .filter_map(|it| it.split('`').nth(1).filter(|_| it.contains("is left out")));
     listed.chain(quoted).any(|named| {
-        let parts: Vec<&str> = named.split(':').next().unwrap().trim_end_matches('.').split('.').collect();
+        let parts: Vec<&str> = named
+            .split(':')
+            .next()
+            .unwrap()
+            .trim_end_matches('.')
+            .split('.')
+            .collect();
         parts.len() <= keys.len() && parts.iter().zip(&keys).all(|(part, key)| *part == "*" || part == key)
     })
 }
@@ -121,7 +144,8 @@ pub(super) fn call_compose(lab: &Lab, file: &str, options: &[&str]) -> Result<St
 fn slowly_each_key_is_also_accounted_for_as_the_real_compose_prints_it() {
     let lab = make_lab();
     let mut complaints = Vec::new();
-    for case in list_cases().iter().filter(|it| !RESOLVED.contains(&it.path)) {
+    let is_printed = |case: &&Case| !NOT_PRINTED.contains(&case.path) && !TOO_NEW.contains(&case.path);
+    for case in list_cases().iter().filter(is_printed) {
         lab.write("given.json", &case.project.to_string());
         match call_compose(&lab, "given.json", &[]) {
             Ok(json) => {

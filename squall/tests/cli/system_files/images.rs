@@ -58,7 +58,7 @@ impl Root {
         fs::set_permissions(self.prepare(path), fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    fn add_program(&self, real: &Path, path: &str) {
+    pub(super) fn add_program(&self, real: &Path, path: &str) {
         fs::copy(real, self.prepare(path)).unwrap();
         for library in list_libraries(real).iter().filter(|it| !self.prepare(it).exists()) {
             fs::copy(library, self.prepare(library)).unwrap();
