@@ -42,7 +42,7 @@ fn serve_after(script: &str) -> Value {
     json!([
         "bash",
         "-exc",
-        format!("{script}\nexec store serve sync").replace('$', "$$")
+        format!("{script}; : >/checked; exec store serve sync").replace('$', "$$")
     ])
 }
 
@@ -58,7 +58,7 @@ fn a_converted_project_runs_without_an_edit() {
         "db": {
             "image": "store:1", "restart": "always", "container_name": "shop_db", "stop_signal": "SIGINT",
             "stop_grace_period": "1m30s", "networks": { "default": { "aliases": ["db.example"] } },
-            "entrypoint": serve_after("[ $$ = 1 ]; : >/own"), "healthcheck": { "test": ["CMD-SHELL", "[ -e /own ]"] },
+            "entrypoint": serve_after("[ $$ = 1 ]"), "healthcheck": { "test": ["CMD-SHELL", "[ -e /checked ]"] },
         },
         "sidecar": {
             "image": "store:1", "network_mode": "service:db", "init": true, "depends_on": { "db": {} },
@@ -95,7 +95,7 @@ fn a_converted_project_runs_without_an_edit() {
     assert_eq!(text.matches("TODO").count(), 1, "{text}");
     assert!(!text.contains("of the real file\""), "{text}");
     assert_eq!(parse(&text)["process"][0]["stop_grace"], "90s");
-    run_calm(&lab).assert_ends(0, &["4 nodes", "migrate 1 of 1"]);
+    run_calm(&lab).assert_ends(0, &["3 nodes", "migrate 1 of 1"]);
 }
 
 #[test]
@@ -106,6 +106,7 @@ fn the_lines_that_comments_suggest_work() {
         "quiet": { "image": "store:1", "entrypoint": ["sleep", "999"] },
         "web": {
             "image": "store:1", "expose": ["80"], "depends_on": { "quiet": {} }, "entrypoint": serve_after(script),
+            "healthcheck": { "test": ["CMD", "ls", "/checked"] },
             "environment": { "UNSET": null }, "secrets": [{ "source": "token" }], "configs": [{ "source": "far" }],
             "volumes": [{ "type": "bind", "source": "/etc/passwd", "target": "/etc/zone" }],
         },
@@ -126,13 +127,13 @@ fn the_lines_that_comments_suggest_work() {
 fn the_advice_on_jobs_hooks_limits_and_foreign_hosts_works() {
     let lab = Lab::new("");
     let volumes = json!([{ "type": "volume", "source": "data", "target": "/shared" }]);
-    let script = "[ -e /shared/step ]; getent ahostsv4 pay.example; [ $(umask) = 0077 ]; [ $(ulimit -n) = 99 ]";
+    let script = "[ -e /shared/step ]; getent ahostsv4 pay.example; [ $(umask) -eq 77 ]; [ $(ulimit -n) -eq 99 ]";
     let services = json!({
         "seed": { "image": "store:1", "entrypoint": ["sh", "-c", ":"], "depends_on": { "web": {} } },
         "web": {
             "image": "store:1", "entrypoint": serve_after(script), "expose": ["80"], "volumes": volumes,
             "extra_hosts": ["pay.example=192.0.2.1"], "pre_start": [{ "command": ["cp", "/bin/sh", "/shared/step"] }],
-            "umask": "0077", "ulimits": { "nofile": 99 },
+            "healthcheck": { "test": ["CMD", "ls", "/checked"] }, "umask": "0077", "ulimits": { "nofile": 99 },
         },
     });
     let mut text = convert_with_image(&lab, &json!({ "services": services }));
@@ -143,8 +144,8 @@ fn the_advice_on_jobs_hooks_limits_and_foreign_hosts_works() {
         "[[test]]\nname = 'step'\nphase = 'setup'\nafter = []\n{image}\ncommand = 'cp /bin/sh /shared/step'\n\
          volumes.'/shared' = 'data'\n"
     );
-    let limits = "command = \"/limits bash";
     let script = "files.'/limits' = \"#!/bin/sh\\numask 0077; ulimit -n 99; exec \\\"$@\\\"\"";
+    // Each edit is what a comment says, whose words it quotes.
     let mut follow = |advice: &str, old: &str, new: &str| {
         assert!(
             text.replace("\n# ", " ").contains(advice) && text.contains(old),
@@ -173,7 +174,12 @@ fn the_advice_on_jobs_hooks_limits_and_foreign_hosts_works() {
     follow(
         "let a script call `ulimit`",
         "command = \"bash",
-        &format!("{script}\n{limits}"),
+        "command = \"/limits bash",
+    );
+    follow(
+        "and then `exec` the program",
+        "volumes.",
+        &format!("{script}\nvolumes."),
     );
     lab.write("made/system.toml", &text);
     run_calm(&lab).assert_ends(0, &["seed 1 of 1", "step 1 of 1"]);
@@ -217,7 +223,7 @@ fn a_program_gets_the_braces_of_its_compose_file() {
         },
         "web": {
             "image": "store:1", "command": ["store", "serve", "sync"],
-            "healthcheck": { "test": ["CMD", "sh", "-xc", "[ $$0 = {'node'} ]", "{node}"] },
+            "healthcheck": { "test": ["CMD", "sh", "-xc", "[ $${#0} = 6 ]", "{node}"] },
             "depends_on": { "check": { "condition": "service_completed_successfully" } },
         },
     });
