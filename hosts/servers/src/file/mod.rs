@@ -32,6 +32,7 @@ pub(crate) use client::{Client, Observer, ObserverCommand};
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
 pub(crate) use lifecycle::{GRACE_PERIOD, Lifecycle};
+pub(crate) use placement::is_host_name;
 pub(crate) use process::{Process, Readiness, is_name_of_machine};
 pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
