@@ -19,13 +19,16 @@ pub fn refuse() -> Option<ExitCode> {
 }
 
 fn find_option(arguments: &[String]) -> Option<&str> {
+    if arguments.get(1).is_some_and(|command| command == "debug") {
+        return Some("`squall debug`");
+    }
     for (index, argument) in arguments.iter().enumerate() {
         let (option, value) = match argument.split_once('=') {
             Some((option, value)) => (option, Some(value)),
             None => (argument.as_str(), arguments.get(index + 1).map(String::as_str)),
         };
         let is_missing = match option {
-            "--program" | "--bin" | "--native" | "--unconfined" => true,
+            "--program" | "--bin" | "--native" | "--unconfined" | "--exec" => true,
             // Any other name gets the parser's own error, which lists the systems.
             "--system" => value.is_some_and(|system| system == "program" || is_file(system)),
             _ => false,

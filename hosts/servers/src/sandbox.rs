@@ -5,13 +5,14 @@
 
 use crate::boot::cache;
 use crate::boot::progress::Progress;
-use crate::{dump, loops};
+use crate::{dump, loops, visit};
 use simulator::internal::pulse::Pulse;
 use simulator::trace::TraceSink;
 use squall_base::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
 use squall_engine::internal::real_files::{self, FilesRead};
 use squall_linux::with_shared_traps;
 use squall_run::run::Steering;
+use squall_run::run::inspection::Inspect;
 use squall_run::run::sandbox::{Job, JobResult, Sandbox};
 use squall_run::watchdog;
 use std::path::Path;
@@ -68,6 +69,10 @@ impl Sandbox for OnLastingThread {
 
     fn find_dumper(&self) -> Option<fn(&Path)> {
         Some(dump::request)
+    }
+
+    fn find_inspector(&self) -> Option<&'static dyn Inspect> {
+        Some(&visit::Inspector)
     }
 
     fn keeps_boots(&self) -> bool {

@@ -13,7 +13,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
         "Run",
         &["run", "sweep", "campaign", "fleet", "merge", "replay", "explore"],
     ),
-    ("Understand", &["explain", "view", "diff", "export"]),
+    ("Understand", &["explain", "debug", "view", "diff", "export"]),
     ("Keep", &["shrink", "corpus"]),
     ("Check a history", &["check"]),
     (

@@ -1,36 +1,31 @@
 //! `squall replay`: reruns a recorded run and checks whether it is the same.
 
 use crate::error::{CliError, Done};
-use crate::shared::args::{self, Changes};
 use crate::shared::breakpoint::{self, Breakpoint};
-use crate::shared::memory_cap;
+use crate::shared::inspect;
 use crate::shared::one_run::{self, Outputs};
 use crate::shared::publish::publish;
+use crate::shared::repeat::{Recorded, RunToRepeat};
 use crate::terminal::options::Global;
 use crate::terminal::output::{layout, notice};
-use checker::internal::sort;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
-use squall_base::seed::{format_seed, parse_seed};
+use simulator::trace::format::{TraceFooter, TraceHeader};
+use squall_base::program;
+use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::BAD;
-use squall_base::{plain, program};
 use squall_engine::internal::capsule::{Capsule, Comparison, Outcome, Size, is_same_digest};
 use squall_engine::internal::judge::{Evidence, Policy, judge};
 use squall_engine::internal::real_files::{self, Differences};
 use squall_report::ci::Suite;
 use squall_report::expected::{self, ExpectedOutcome};
 use squall_report::run::{ReplayComparison, RunResult};
-use squall_run::run::registry;
+use squall_run::run::inspection::Moment;
 use squall_search::code::Code;
-use squall_search::findings::{Findings, StoredFinding};
-use squall_search::store::files;
-use squall_search::store::rerun::{find_difference, open_run, read_embedded_capsule, read_subject};
-use squall_search::store::trace::TraceReader;
+use squall_search::store::rerun::find_difference;
 use squall_search::subject::{self, Subject};
-use squall_search::sweep::isolate::GivenLimits;
 use std::fmt::Write as _;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -47,15 +42,17 @@ Examples:
   squall replay bug.capsule.json --expect pass         is it fixed?
   squall replay target/squall/failures/linearizable--kv/trace.jsonl.zst
   squall replay bug.capsule.json --break-at 57         stop in a debugger before event 57
+  squall replay bug.capsule.json --system shop.toml --at 2.5s --exec sh
   squall replay 0x3f7 leader-isolation";
+
+const NO_MACHINES: &str = "--exec is for the machines of a system file: give it with --system FILE";
 
 /// Arguments of `squall replay`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ReplayArgs {
-    /// A capsule, a trace, a failure directory from a sweep, or a seed
-    #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = args::parse_or_seed)]
-    what: String,
+    #[command(flatten)]
+    run: RunToRepeat,
     /// How a capsule's run must end (default: as recorded in the capsule)
     #[arg(long, value_enum, value_name = "HOW")]
     expect: Option<Expect>,
@@ -66,12 +63,19 @@ pub(crate) struct ReplayArgs {
     /// process, to this new directory
     #[arg(long, value_name = "DIR", requires = "break_at")]
     dump: Option<PathBuf>,
-    /// With a seed: a built-in scenario or a .toml file (default: that of the seed's open failure, or else storm)
-    scenario: Option<String>,
+    /// With a system file: run this command inside the replay, with your input, output and exit code. No further fault
+    /// begins, and no file is stored
+    #[arg(long, value_name = "COMMAND")]
+    #[arg(conflicts_with_all = ["expect", "break_at", "trace", "history", "capsule", "junit", "markdown"])]
+    exec: Option<String>,
+    /// With --exec: run it before this event, or at this time, as in 57 or 2.5s (default: just before the failure)
+    #[arg(long, value_name = "MOMENT", requires = "exec", value_parser = inspect::parse_moment)]
+    at: Option<Moment>,
+    /// With --exec: run it on this node, or beside this process, and in its image (default: on the tests' machine)
+    #[arg(long, value_name = "NODE", requires = "exec")]
+    node: Option<String>,
     #[command(flatten)]
     outputs: Outputs,
-    #[command(flatten)]
-    changes: Changes,
 }
 
 impl ReplayArgs {
@@ -88,36 +92,34 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     if let Some(folder) = &args.dump {
         breakpoint::check_dump(folder, global.system())?;
     }
-    let path = Path::new(&args.what);
-    // A file whose name is a seed is reached as `./NAME`.
-    let is_file = parse_seed(&args.what).is_err() && path.exists();
-    let input = is_file.then(|| open_run(path)).transpose()?;
-    if args.expect.is_some() && !input.as_ref().is_some_and(files::is_capsule) {
+    let recorded = args.run.load(global)?;
+    if let Some(command) = &args.exec {
+        let (inspector, visit) = inspect::open(recorded, args.at, args.node.clone(), global, NO_MACHINES)?;
+        return inspector.exec(&visit, command).map_err(CliError::Usage);
+    }
+    if args.expect.is_some() && !matches!(recorded, Recorded::Capsule { is_in_trace: false, .. }) {
         return Err(CliError::Usage(
             "--expect is for capsules: a trace or a seed has no expected outcome".to_owned(),
         ));
     }
-    if let Ok(seed) = parse_seed(&args.what) {
-        let subject = choose_subject(args, seed, global)?;
-        return one_run::run_seed(&subject, seed, &args.prepare_outputs(), global);
+    match recorded {
+        Recorded::Capsule { capsule, .. } => replay_capsule(&capsule, &args.run.what, args, global),
+        Recorded::Seed { subject, seed, trace } => match trace {
+            Some(ends) => replay_trace(&subject, seed, *ends, args, global),
+            None => one_run::run_seed(&subject, seed, &args.prepare_outputs(), global),
+        },
     }
-    let Some(input) = input else {
-        let seed = parse_seed(&args.what).expect_err("it is not a seed");
-        return Err(CliError::Usage(format!(
-            "`{}` is neither a file nor a seed: {seed}",
-            args.what
-        )));
-    };
-    if files::is_capsule(&input) {
-        reject_overrides(args, "a capsule")?;
-        return replay_capsule(&files::parse_capsule(input)?, &args.what, args, global);
-    }
-    reject_overrides(args, "a trace")?;
-    let (header, footer) = TraceReader::new(input)?.ends()?;
-    if let Some(embedded) = read_embedded_capsule(path, &header)? {
-        return replay_capsule(&embedded, &args.what, args, global);
-    }
-    let (subject, seed) = read_subject(path, &header, global.system())?;
+}
+
+/// Runs the seed of a trace, and compares the run with that.
+fn replay_trace(
+    subject: &Subject,
+    seed: u64,
+    (header, footer): (TraceHeader, TraceFooter),
+    args: &ReplayArgs,
+    global: &Global,
+) -> Done {
+    let path = Path::new(&args.run.what);
     notice(
         global,
         &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
@@ -125,10 +127,12 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts(global);
     let outputs = Outputs {
         // The trace has its own scenario. Today its name may stand for another, or its seed may draw another.
-        replay: path.is_file().then(|| subject::format_command("replay", &args.what)),
+        replay: path
+            .is_file()
+            .then(|| subject::format_command("replay", &args.run.what)),
         ..args.prepare_outputs()
     };
-    let (report, mut result) = one_run::run_and_record(&subject, seed, &outputs, global)?;
+    let (report, mut result) = one_run::run_and_record(subject, seed, &outputs, global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
     if footer.verdict == "run/unfinished" {
         notice(
@@ -144,82 +148,15 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
             first_difference: if same {
                 None
             } else {
-                find_difference(path, &subject, report.seed)?
+                find_difference(path, subject, report.seed)?
             },
         });
     }
-    let suite = result.suite(program::named("squall replay"), &subject);
+    let suite = result.suite(program::named("squall replay"), subject);
     publish(global, drafts, &result, &suite, || {
         result.rest(global.verbose, layout())
     });
     Ok(result.judge().exit_code())
-}
-
-/// Returns what to run a seed with. A seed on its own stands for the open failure that it has had, if there is one.
-fn choose_subject(args: &ReplayArgs, seed: u64, global: &Global) -> Result<Subject, CliError> {
-    let out = args::find_usual_out();
-    let mut failed = Findings::at(&out, global).list_open().unwrap_or_default();
-    // A capsule on its own does not say how to run its seed.
-    failed.retain(|finding| finding.record.seed() == seed && !finding.record.is_capsule_only);
-    // The user has chosen a system, so a failure of another is not meant.
-    if global.system().name != registry::default().name {
-        failed.retain(|finding| finding.record.run.system.as_deref() == Some(global.system().name));
-    }
-    sort::by_any_key(&mut failed, |finding| {
-        fs::metadata(&finding.path).and_then(|file| file.modified()).ok()
-    });
-    let is_bare = args.scenario.is_none() && args.changes.is_empty();
-    let chosen = failed.pop_if(|_| is_bare);
-    if let Some(limits) = chosen.as_ref().and_then(|finding| finding.record.limits) {
-        memory_cap::enter(limits)?;
-    }
-    for other in &failed {
-        // With a scenario the user has said what to run, and needs no other suggestion.
-        if args.scenario.is_none()
-            && let Ok(subject) = other.record.load_subject(global.system())
-        {
-            let signature = plain::line(&other.record.signature);
-            let replay = subject.replay_line(seed);
-            notice(
-                global,
-                &format_args!("this seed has failed as {signature} in: {replay}"),
-            );
-        }
-    }
-    let Some(StoredFinding { record, .. }) = chosen else {
-        let name = args.scenario.as_deref().unwrap_or(subject::DEFAULT);
-        return Ok(args.changes.loader(global).load(name)?);
-    };
-    let signature = plain::line(&record.signature);
-    notice(
-        global,
-        &format_args!(
-            "this seed has failed as {signature} in {}, and runs as it did there",
-            out.display()
-        ),
-    );
-    let mut subject = record.load_subject(global.system())?;
-    let current = record.run.load(global.system());
-    if !current.is_ok_and(|current| !record.differs_from(&current.scenario)) {
-        let name = plain::line(&subject.name);
-        notice(
-            global,
-            &format_args!("{name} has changed or is gone since, so only this command repeats the run"),
-        );
-    }
-    record.restore_limits(&mut subject, GivenLimits::default());
-    squall_run::watchdog::set_limit(subject.stuck_after);
-    Ok(subject)
-}
-
-/// Rejects a scenario, `--set` or `--bug` for an input that already defines its run.
-fn reject_overrides(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
-    if args.scenario.is_some() || !args.changes.is_empty() {
-        return Err(CliError::Usage(format!(
-            "{what} already defines its run: omit the scenario, --skip-property, --set and --bug, or give its seed instead"
-        )));
-    }
-    Ok(())
 }
 
 /// Replays a capsule and reports the outcome.

@@ -138,6 +138,11 @@ impl<H: HostedSystem> HostHooks<NodeOf<H>> for Adapter<H> {
         }
     }
 
+    fn show_world<C: ClientOf<NodeOf<H>>>(&self, world: &mut World<NodeOf<H>, C>) -> Result<(), Box<Failure>> {
+        let cluster = std::rc::Rc::clone(&world.node_config(NodeId(0)).cluster);
+        cluster.show_world(world)
+    }
+
     fn soak(&self, scenario: &Scenario) -> Duration {
         Duration(read_number(scenario, &SOAK))
     }

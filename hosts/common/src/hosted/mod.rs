@@ -8,14 +8,17 @@
 //! | `adapter` | the engine's `Runnable`, with its inspector and its hooks |
 //! | `node`, `client` | the simulator's process and the engine's client, which pass each event on |
 //! | `context` | what a machine can do in the simulator during one event |
+//! | `paused` | what a user who looks into a replay can do between two events |
 
 mod adapter;
 mod client;
 mod context;
 mod node;
+mod paused;
 
 pub use adapter::register;
 pub use context::{ClientMachineContext, MachineContext, Mask, NodeMachineContext};
+pub use paused::PausedWorld;
 
 use crate::network::Network;
 use serde_json::Value;
@@ -155,6 +158,12 @@ pub trait HostedCluster: 'static {
 
     /// Returns the error with which a client's latest calls have ended, if several in a row have failed.
     fn find_lasting_error(&self, client: ClientId) -> Option<String>;
+
+    /// Shows the world to a user who looks into the run, between two steps.
+    ///
+    /// # Errors
+    /// Returns the end of a run that the user has left.
+    fn show_world(&self, world: &mut dyn PausedWorld) -> Result<(), Box<Failure>>;
 
     /// Returns what ends the run at once, if anything does. It is asked before and after each event.
     fn take_halt(&self) -> Option<Failure>;

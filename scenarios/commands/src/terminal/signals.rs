@@ -34,6 +34,9 @@ const ECHO: Duration = Duration::from_millis(100);
 /// Whether a signal leaves the runs under way unnamed.
 static IS_SILENT: AtomicBool = AtomicBool::new(false);
 
+/// Whether a child has the terminal, and Ctrl-C is meant for that.
+static IS_CTRL_C_OF_CHILD: AtomicBool = AtomicBool::new(false);
+
 /// Returns a flag that the first signal sets.
 pub(crate) fn interruption() -> Arc<AtomicBool> {
     Arc::clone(FLAG.get_or_init(Arc::default))
@@ -73,8 +76,16 @@ pub(crate) fn keep_silent() {
     IS_SILENT.store(true, Ordering::Relaxed);
 }
 
+/// Ignores Ctrl-C, which the terminal also sends to a child such as GDB, or heeds it again.
+pub(crate) fn leave_ctrl_c_to_child(is_left: bool) {
+    IS_CTRL_C_OF_CHILD.store(is_left, Ordering::Relaxed);
+}
+
 /// Handles a signal.
 fn handle_signal(signal: i32) {
+    if signal == signal_hook::consts::SIGINT && IS_CTRL_C_OF_CHILD.load(Ordering::Relaxed) {
+        return;
+    }
     let number = u8::try_from(signal).unwrap_or(2);
     let is_echo = SINCE.get_or_init(WallWatch::start).elapsed() < ECHO;
     let is_first = FIRST

@@ -10,6 +10,7 @@ use squall_engine::internal::judge::Judgement;
 use squall_report::headline::headline;
 use squall_run::watchdog;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::Builder;
 use std::time::Duration;
 
@@ -19,6 +20,13 @@ const TICK: Duration = Duration::from_millis(100);
 const RUN_GRACE: Duration = Duration::from_millis(1500);
 /// How long after a signal it ends in any case. Until then it is left to write its reports, however slow the machine.
 const LAST_GRACE: Duration = Duration::from_secs(10);
+
+static OVERLOOKS_STUCK_RUNS: AtomicBool = AtomicBool::new(false);
+
+/// Lets a run stand still for any time from now on.
+pub(crate) fn overlook_stuck_runs() {
+    OVERLOOKS_STUCK_RUNS.store(true, Relaxed);
+}
 
 /// Starts the thread that watches.
 ///
@@ -42,7 +50,7 @@ fn look() {
             let text = format!("{BAD}INTERRUPTED{BAD:#} without waiting for {}", name_run(run));
             exit_saying(text, signals::exit_code());
         }
-        if run.position.still >= limit {
+        if run.position.still >= limit && !OVERLOOKS_STUCK_RUNS.load(Relaxed) {
             let failure = run.position.to_failure(limit);
             let judgement = Judgement::of_run(Some(failure.kind));
             let text = format!(

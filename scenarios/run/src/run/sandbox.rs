@@ -1,5 +1,6 @@
 //! Runs of a system whose nodes are ordinary programs, with statics and thread-locals. This is no stable interface.
 
+use super::inspection::Inspect;
 use super::runner::Runner;
 use super::{Deviation, RunInputs, RunReport, Steering};
 use crate::panics;
@@ -25,6 +26,11 @@ pub trait Sandbox: Sync {
     /// Returns the function that writes the state of all nodes to a folder, if there is one. Call that on the thread
     /// of a run, while the run lasts.
     fn find_dumper(&self) -> Option<fn(&Path)> {
+        None
+    }
+
+    /// Returns what runs commands and debuggers inside its runs, if anything can.
+    fn find_inspector(&self) -> Option<&'static dyn Inspect> {
         None
     }
 

@@ -7,6 +7,7 @@ use super::prepare::is_listed;
 use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
 use crate::panics;
 use crate::situations::Connectivity;
+use crate::system::hooks::HostHooks;
 use crate::system::own_workload::OwnWorkload;
 use crate::system::{Broken, Inspector, Moment, NodeStatus, PlantedBug, Runnable};
 use crate::verdict::{Failure, FailureKind};
@@ -44,7 +45,8 @@ impl<S: Runnable> Run<'_, S> {
         if self.catch_up.is_some() {
             self.hold_to_catching_up(step)?;
         }
-        self.check_progress(step)
+        self.check_progress(step)?;
+        self.system.host_hooks().show_world(&mut self.world)
     }
 
     /// Enables a gated bug on all nodes that are up, once its situations have been reached.

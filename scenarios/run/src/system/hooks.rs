@@ -32,6 +32,15 @@ pub trait HostHooks<P: Process> {
     /// Brings the nodes up, if that takes a time of its own. The world has been built, and has handled no event yet.
     fn boot_cluster<C: ClientOf<P>>(&self, _world: &mut World<P, C>) {}
 
+    /// Shows the world to a user who looks into the run: before the first step, and after the checks of each.
+    ///
+    /// # Errors
+    /// Returns the end of a run that the user has left.
+    #[inline(always)]
+    fn show_world<C: ClientOf<P>>(&self, _world: &mut World<P, C>) -> Result<(), Box<Failure>> {
+        Ok(())
+    }
+
     /// Returns the test that directs the run in which a node boots with this configuration, if one does.
     fn test_script(&self, _config: &P::Config) -> Option<Arc<dyn TestScript>> {
         None

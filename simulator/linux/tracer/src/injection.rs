@@ -158,6 +158,7 @@ impl Tracee {
         child.wait()?;
         child.load_registers()?;
         child.syscall_at = self.syscall_at;
+        child.moved.clone_from(&self.moved);
         child.has_fixed_layout = self.has_fixed_layout;
         child.has_fixed_processor = self.has_fixed_processor;
         Ok(child)

@@ -14,6 +14,7 @@
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
 //! | `breakpoint` | changing code, and single steps |
+//! | `observer` | the breakpoints, watchpoints and steps of a debugger |
 //! | `copy` | copying a stopped process with its threads |
 //! | `affinity`, `traps` | cheap switches between the tracer and its threads |
 //! | `guest` | what the code in a copy can do |
@@ -36,6 +37,7 @@ mod injection;
 mod layout;
 mod memory;
 mod needs;
+mod observer;
 mod processor;
 mod spinning;
 mod template;
@@ -53,6 +55,7 @@ pub use injection::SIGNAL_INFO_BYTES;
 pub use layout::chooses_addresses;
 pub use memory::Memory;
 pub use needs::{Missing, Need};
+pub use observer::{Observer, Point, Traps, VECTOR_BYTES, WATCHPOINTS_MAX, Watchpoint, observe, read_vector_registers};
 pub use processor::hides_processor;
 pub use template::{Copy, Template};
 pub use tracee::{Call, Stop, Tracee};

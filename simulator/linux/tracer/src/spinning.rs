@@ -142,6 +142,7 @@ impl Tracee {
     /// Runs one instruction, for which the registers must have been loaded. Returns the status if the thread has
     /// stopped for another reason.
     pub(crate) fn step(&mut self) -> io::Result<Option<c_int>> {
+        self.pause_if_wanted()?;
         let saves_flags = self.is_at_pushf();
         loop {
             let status = self.run(libc::PTRACE_SINGLESTEP, 0)?;
@@ -157,6 +158,7 @@ impl Tracee {
             }
         }
         self.load_registers()?;
+        self.note_fired()?;
         if saves_flags {
             self.clear_saved_trap_flag()?;
         }

@@ -2,6 +2,7 @@
 
 use crate::layout::Moved;
 use crate::memory::Memory;
+use crate::observer::{self, DebugRegisters};
 use crate::spinning::{TICK, Watched};
 use crate::{check, guest, processor, traps};
 use libc::{c_int, c_uint, pid_t, user_regs_struct};
@@ -78,8 +79,9 @@ pub struct Tracee {
     pub(crate) has_fixed_processor: bool,
     /// Whether the tracer chooses the addresses of its process.
     pub(crate) has_fixed_layout: bool,
-    /// What was moved for that, if this thread has started the program.
+    /// What was moved for that, when its program was started.
     pub(crate) moved: Vec<Moved>,
+    pub(crate) debug_registers: DebugRegisters,
 }
 
 impl Tracee {
@@ -97,6 +99,7 @@ impl Tracee {
             has_fixed_processor: false,
             has_fixed_layout: false,
             moved: Vec::new(),
+            debug_registers: DebugRegisters::default(),
         }
     }
 
@@ -161,7 +164,7 @@ impl Tracee {
     pub fn resume(&mut self) -> io::Result<Stop> {
         self.finish_mapping_call()?;
         loop {
-            let mut status = self.run(libc::PTRACE_CONT, 0)?;
+            let mut status = self.run_code()?;
             // The signal of the timer is never delivered: the next restart of the thread drops it.
             if libc::WIFSTOPPED(status) && status >> 8 == TICK {
                 self.ticks += 1;
@@ -170,6 +173,8 @@ impl Tracee {
                         self.ticks = 0;
                         return Ok(Stop::Spinning(kind));
                     }
+                    // The CPU time that pauses cost must not make a computation look endless.
+                    Watched::Works if observer::take_has_paused() => continue,
                     Watched::Works if self.ticks.is_multiple_of(TICKS_PER_REPORT) => return Ok(Stop::Computing),
                     Watched::Works => continue,
                     Watched::Stopped(other) => status = other,
@@ -289,6 +294,12 @@ impl Tracee {
         // After a single step over `popf`, Linux takes the flag for the program's own, and would leave it set.
         if self.registers.eflags & u64::from(TRAP_FLAG) != 0 {
             self.registers.eflags &= !u64::from(TRAP_FLAG);
+            self.has_changed_registers = true;
+        }
+        // `syscall` saves the next address in `rcx` and the flags in `r11`, with that of a single step among them.
+        let is_after_call = self.registers.orig_rax != SKIP && self.registers.rcx == self.registers.rip;
+        if is_after_call && self.registers.r11 & u64::from(TRAP_FLAG) != 0 {
+            self.registers.r11 &= !u64::from(TRAP_FLAG);
             self.has_changed_registers = true;
         }
         Ok(())
