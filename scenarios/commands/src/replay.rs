@@ -5,7 +5,7 @@ use crate::shared::breakpoint::{self, Breakpoint};
 use crate::shared::inspect;
 use crate::shared::one_run::{self, Outputs};
 use crate::shared::publish::publish;
-use crate::shared::repeat::{Recorded, RunToRepeat};
+use crate::shared::repeat::{Recorded, RunToRepeat, reject_overrides};
 use crate::terminal::options::Global;
 use crate::terminal::output::{layout, notice};
 use clap::{Args, ValueEnum};
@@ -42,6 +42,7 @@ Examples:
   squall replay bug.capsule.json --expect pass         is it fixed?
   squall replay target/squall/failures/linearizable--kv/trace.jsonl.zst
   squall replay bug.capsule.json --break-at 57         stop in a debugger before event 57
+  squall replay bug.capsule.json --without 30          does it fail without the fault #30 of its story?
   squall replay bug.capsule.json --system shop.toml --at 2.5s --exec sh
   squall replay 0x3f7 leader-isolation";
 
@@ -63,10 +64,13 @@ pub(crate) struct ReplayArgs {
     /// process, to this new directory
     #[arg(long, value_name = "DIR", requires = "break_at")]
     dump: Option<PathBuf>,
+    /// Leave out the faults that have these numbers in the story, and say whether the failure still happens
+    #[arg(long, value_name = "EVENT", value_delimiter = ',', value_parser = crate::without::parse_step)]
+    without: Vec<u64>,
     /// With a system file: run this command inside the replay, with your input, output and exit code. No further fault
     /// begins, and no file is stored
     #[arg(long, value_name = "COMMAND")]
-    #[arg(conflicts_with_all = ["expect", "break_at", "trace", "history", "capsule", "junit", "markdown"])]
+    #[arg(conflicts_with_all = ["expect", "break_at", "without", "trace", "history", "capsule", "junit", "markdown"])]
     exec: Option<String>,
     /// With --exec: run it before this event, or at this time, as in 57 or 2.5s (default: just before the failure)
     #[arg(long, value_name = "MOMENT", requires = "exec", value_parser = inspect::parse_moment)]
@@ -91,6 +95,11 @@ impl ReplayArgs {
 pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     if let Some(folder) = &args.dump {
         breakpoint::check_dump(folder, global.system())?;
+    }
+    if !args.without.is_empty() {
+        reject_overrides(&args.run, "the file of --without")?;
+        let expected = args.expect.map(ExpectedOutcome::from);
+        return crate::without::replay_without(&args.run.what, &args.without, expected, &args.prepare_outputs(), global);
     }
     let recorded = args.run.load(global)?;
     if let Some(command) = &args.exec {
