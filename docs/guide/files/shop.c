@@ -25,7 +25,7 @@ int main(int count, char **words) {
     if (count > 1) {
         char answer[16] = "";
         if (connect(end, at->ai_addr, at->ai_addrlen)) return 2;
-        usleep(50000);
+        usleep(200000);
         if (dprintf(end, "%s", words[1]) < 0 || read(end, answer, sizeof answer - 1) <= 0) return 2;
         printf("%s", answer);
         return strcmp(answer, "sold\n") != 0;

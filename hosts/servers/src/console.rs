@@ -8,6 +8,7 @@ use std::io::{self, Write};
 
 /// No process, check, test or observer has this number.
 pub(crate) const JOB: JobId = JobId::MAX - 1;
+const SIGPIPE: i32 = 13;
 
 thread_local! {
     static CONSOLE: RefCell<Option<Console>> = const { RefCell::new(None) };
@@ -46,8 +47,6 @@ pub(crate) fn print(channel: Channel, bytes: &[u8]) {
         Err(error) => end(Err(format!("the output of the command cannot be written: {error}"))),
     }
 }
-
-const SIGPIPE: i32 = 13;
 
 /// Notes how the job has ended, or why it cannot go on. It does nothing unless the job runs.
 pub(crate) fn end(how: Result<End, String>) {

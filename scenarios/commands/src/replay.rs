@@ -99,7 +99,13 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     if !args.without.is_empty() {
         reject_overrides(&args.run, "the file of --without")?;
         let expected = args.expect.map(ExpectedOutcome::from);
-        return crate::without::replay_without(&args.run.what, &args.without, expected, &args.prepare_outputs(), global);
+        return crate::without::replay_without(
+            &args.run.what,
+            &args.without,
+            expected,
+            &args.prepare_outputs(),
+            global,
+        );
     }
     let recorded = args.run.load(global)?;
     if let Some(command) = &args.exec {

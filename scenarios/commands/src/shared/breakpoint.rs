@@ -3,8 +3,8 @@
 //! The world gives an event to the trace's sink before it calls the handler, so a sink raises `SIGTRAP` there. A
 //! debugger keeps that signal from the process. If it arrives, there is none.
 //!
-//! No debugger can attach to the processes of a system file, which Squall traces. With `--dump`, the sink has their
-//! state written to a folder instead.
+//! The processes of a system file have `squall debug` instead. With `--dump`, the sink has their state written to a
+//! folder.
 
 use crate::error::CliError;
 use crate::terminal::output::{self, print_error};
@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
-const NEEDS_DUMP: &str = "no debugger can attach to a simulated process: add --dump DIR to get its core file";
+const NEEDS_DUMP: &str = "--break-at cannot stop in a simulated process: use `squall debug --at`, or add --dump DIR";
 const CANNOT_DUMP: &str = "--dump is for the runs of a system file: omit it to stop in a debugger";
 
 /// Makes sure that a dump has a folder in which it replaces nothing.

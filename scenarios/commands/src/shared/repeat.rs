@@ -148,7 +148,7 @@ fn choose_subject(args: &RunToRepeat, seed: u64, global: &Global) -> Result<Subj
 }
 
 /// Rejects a scenario, `--set` or `--bug` for an input that already defines its run.
-fn reject_overrides(args: &RunToRepeat, what: &str) -> Result<(), CliError> {
+pub(crate) fn reject_overrides(args: &RunToRepeat, what: &str) -> Result<(), CliError> {
     if args.scenario.is_some() || !args.changes.is_empty() {
         return Err(CliError::Usage(format!(
             "{what} already defines its run: omit the scenario, --skip-property, --set and --bug, or give its seed instead"

@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-const TEST: &str = "[[test]]\nname = 'wait'\nphase = 'faults'\ncommand = 'sleep 2'\n";
+const TEST: &str = "[[test]]\nname = 'wait'\nphase = 'faults'\ncommand = 'sleep 1'\n";
 const CALM: &str = "0 calm";
 const WITHOUT_MORE_HISTORY: &str = "No more reverse-execution history";
 
@@ -215,24 +215,26 @@ fn breakpoints_steps_and_watchpoints_keep_the_digest_among_holds_and_in_a_spin_l
         "system.holds = true\n{}",
         describe("command = '\"{here}/bank\"'")
     ));
-    // Every line has a breakpoint, and so has each place at which a thread is held.
-    let mut commands: Vec<String> = [18, 19, 20, 21, 26, 27, 28, 29, 30]
-        .map(|line| format!("break bank.c:{line} if payments < 0"))
-        .into();
-    let others = [
+    // Threads are held in these lines, and each function has a breakpoint of Squall's own until it is first called.
+    let on_lines = [18, 19, 20, 28, 30].map(|line| format!("break bank.c:{line} if payments < 0"));
+    let mut commands: Vec<&str> = on_lines.iter().map(String::as_str).collect();
+    commands.extend([
+        "set $calls = payments",
+        "break *add_fee if ($calls += 1) < 0",
         "watch balance if balance < 0",
         "tbreak is_open",
         "continue",
-        "stepi 200",
+        "stepi 100",
         "break is_open if 0",
-    ];
-    commands.extend(others.map(str::to_owned));
-    commands.extend(["break add_fee", "ignore $bpnum 100000", "continue", "print payments"].map(str::to_owned));
-    commands.extend(["info breakpoints".to_owned(), "continue".to_owned()]);
-    let commands: Vec<&str> = commands.iter().map(String::as_str).collect();
+        "continue",
+        "print $calls == payments",
+    ]);
     lab.squall("replay 1 races").assert_ends(0, &["thread-held"]);
     let debugged = debug(&lab, "1 races --at 1", &commands);
-    debugged.assert_ends(0, &["is at the end of the run", &find_digest(&lab, "1 races")]);
+    debugged.assert_ends(
+        0,
+        &["is at the end of the run", "$1 = 1", &find_digest(&lab, "1 races")],
+    );
 }
 
 #[test]

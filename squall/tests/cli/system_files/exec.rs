@@ -84,16 +84,16 @@ fn no_further_fault_begins_and_none_ends() {
 #[test]
 fn a_command_changes_no_real_file_and_sees_none_that_a_node_does_not() {
     let lab = lose_a_write("--shrink off");
-    let capsule = "out/failures/g-set--lost/capsule.json";
-    let stored = lab.read(capsule);
+    let story = "out/failures/g-set--lost/explained.txt";
+    let stored = lab.read(story);
     let outside = lab.0.with_file_name("outside");
     std::fs::write(&outside, "private").unwrap();
     let here = squall_base::shell::quote(lab.0.to_str().unwrap());
-    let line = format!("cd {here}; echo changed > system.toml; echo new > new; rm -f {capsule}; cat ../outside");
+    let line = format!("cd {here}; echo changed > system.toml; echo new > new; rm -f {story}; cat ../outside");
     let before = lab.read("system.toml");
     let called = exec(&lab, "out/failures/g-set--lost", &line);
     called.assert_err(1, &["every event is the same", "outside: No such file"]);
-    assert_eq!((lab.read(capsule), lab.read("system.toml")), (stored, before));
+    assert_eq!((lab.read(story), lab.read("system.toml")), (stored, before));
     assert!(!lab.0.join("new").exists());
 }
 

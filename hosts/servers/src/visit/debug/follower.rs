@@ -7,6 +7,7 @@ use crate::machine::Machine;
 use crate::visit::survey::Candidate;
 use crate::visit::ticks::{Tick, Ticks};
 use crate::visit::{Machines, Visitor, lock};
+use simulator::Time;
 use simulator::internal::pulse::Pulse;
 use squall_hosting::hosted::PausedWorld;
 use squall_linux::{Debuggee, Debugger, End, JobId, Observer, Point, ThreadView, Tracee, Traps};
@@ -18,6 +19,8 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, Sender};
 use std::sync::{Arc, Mutex};
+
+const FIRST_BOUNDARY: Tick = Tick { boundary: 1, index: 0 };
 
 /// What a replay tells the debugger.
 pub(super) enum Report {
@@ -209,11 +212,14 @@ impl State {
             }),
             Errand::Search { traps, stretch, .. } => {
                 // A watchpoint has fired before this point, and so counts at the goal too.
-                let hit = match () {
-                    () if has_arrived => find_watch(traps),
-                    () if *stretch == Some(self.ticks.now) => Some(Cause::Step),
-                    () if traps.breakpoints.contains(&address) => Some(Cause::Breakpoint),
-                    () => find_watch(traps),
+                let hit = if has_arrived {
+                    find_watch(traps)
+                } else if *stretch == Some(self.ticks.now) {
+                    Some(Cause::Step)
+                } else if traps.breakpoints.contains(&address) {
+                    Some(Cause::Breakpoint)
+                } else {
+                    find_watch(traps)
                 };
                 if let Some(cause) = hit {
                     self.note_hit(cause);
@@ -262,7 +268,7 @@ impl State {
             earlier: self.earlier.clone(),
             // The pulse still shows the boot at the first boundary.
             time: if self.ticks.now == FIRST_BOUNDARY {
-                simulator::Time::ZERO
+                Time::ZERO
             } else {
                 beat.time
             },
@@ -283,8 +289,6 @@ impl State {
             && (process.name() == subject.program || process.number() == subject.number)
     }
 }
-
-const FIRST_BOUNDARY: Tick = Tick { boundary: 1, index: 0 };
 
 impl Visitor for Follower {
     fn to_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {

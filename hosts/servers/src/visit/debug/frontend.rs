@@ -96,6 +96,11 @@ impl Wire {
         Some(byte)
     }
 
+    /// Answers `vKill`. `gdbstub` does not, and GDB would report a broken connection.
+    pub(super) fn confirm(&mut self) {
+        _ = self.writer.write_all(b"$OK#9a").and_then(|()| self.writer.flush());
+    }
+
     /// Returns whether the debugger wants a running process to stop, or is gone. It does not wait.
     pub(super) fn is_interrupted(&mut self) -> bool {
         _ = self.writer.flush();

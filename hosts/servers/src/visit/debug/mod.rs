@@ -18,7 +18,7 @@ mod subject;
 mod target;
 mod travel;
 
-use super::survey::{Candidate, survey};
+use super::survey::{Candidate, SIGKILL, survey};
 use frontend::Wire;
 use gdbstub::common::Signal;
 use gdbstub::stub::state_machine::GdbStubStateMachine;
@@ -122,7 +122,7 @@ impl Session<'_> {
         let stop = &self.process.stop;
         let what = match &stop.cause {
             Cause::Fault(signal) => format!("has {}", describe_exit(&End::Killed(*signal))),
-            Cause::End(Ending::Process(End::Killed(9))) => "is killed".to_owned(),
+            Cause::End(Ending::Process(End::Killed(SIGKILL))) => "is killed".to_owned(),
             Cause::End(Ending::Process(end)) => format!("has {}", describe_exit(end)),
             Cause::End(Ending::Node) => "is ended by the crash of its node".to_owned(),
             Cause::End(Ending::Run) => "is at the end of the run".to_owned(),
@@ -185,7 +185,10 @@ impl Session<'_> {
                 Ok(GdbStubStateMachine::CtrlCInterrupt(stub)) => {
                     stub.interrupt_handled(&mut self.process, None::<StopReason>)
                 }
-                Ok(GdbStubStateMachine::Disconnected(stub)) => {
+                Ok(GdbStubStateMachine::Disconnected(mut stub)) => {
+                    if stub.get_reason() == DisconnectReason::Kill {
+                        stub.borrow_conn().confirm();
+                    }
                     return Ok(stub.get_reason() == DisconnectReason::Disconnect);
                 }
             };
@@ -195,12 +198,8 @@ impl Session<'_> {
     /// Carries out the request with which GDB has let the process run.
     fn travel(&mut self, wire: &mut Wire) -> Result<StopReason, String> {
         let Process { stop, traps, .. } = &self.process;
-        let was_interrupted = &mut false;
         let next = match &self.process.request {
-            Some(Request::Forward(motion)) => self.traveller.advance(motion.clone(), &mut || {
-                *was_interrupted |= wire.is_interrupted();
-                *was_interrupted
-            }),
+            Some(Request::Forward(motion)) => self.traveller.advance(motion.clone(), &mut || wire.is_interrupted()),
             Some(Request::ContinueBack) => Some(self.traveller.continue_back(stop, traps)?),
             Some(Request::StepBack(thread)) => Some(self.traveller.step_back(stop, *thread)?),
             None => unreachable!("each way to run has set a request"),

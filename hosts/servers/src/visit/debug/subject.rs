@@ -30,25 +30,29 @@ impl Candidate {
     fn is_on(&self, node: &str) -> bool {
         self.machine.to_string() == node || self.job == node
     }
-
-    fn has_name(&self, name: &str) -> bool {
-        self.job == name || self.program == name || self.number.to_string() == name
-    }
 }
 
 /// `name` is that of a `[[process]]`, a `[[test]]` or a program, or else the ID of a process.
 pub(super) fn choose(survey: &Survey, visit: &Visit, name: Option<&str>) -> Result<(Candidate, Tick), String> {
     let node = visit.node.as_deref();
-    let is_meant = |it: &Candidate| name.is_none_or(|name| it.has_name(name)) && node.is_none_or(|node| it.is_on(node));
     let boundary = &survey.boundary;
+    let of_incidents = survey.incidents.iter().map(|it| &it.process);
+    let is_job = boundary.running.iter().chain(of_incidents).any(|it| name == Some(it.job));
+    let has_name = |it: &Candidate| match name {
+        // A test may run a program that has the name of a server.
+        Some(name) if is_job => it.job == name,
+        Some(name) => it.program == name || it.number.to_string() == name,
+        // A test that fails says little, so the servers are meant.
+        None => node.is_some() || it.machine.node().is_some(),
+    };
+    let is_meant = |it: &Candidate| has_name(it) && node.is_none_or(|node| it.is_on(node));
     let mut running: Vec<&Candidate> = boundary.running.iter().filter(|it| is_meant(it)).collect();
     if visit.moment == Moment::Failure
         && let Some(found) = find_crash(survey, &is_meant, running.is_empty())
     {
         return Ok(found);
     }
-    // Without a name, the servers are meant. Among several nodes, that of the failure is.
-    narrow(&mut running, |it| name.is_some() || it.machine.node().is_some());
+    // Among several nodes, that of the failure is meant.
     let failed = survey.failure.as_ref().and_then(|failure| failure.node);
     narrow(&mut running, |it| {
         failed.is_some_and(|node| it.machine == Endpoint::Node(NodeId(node as u16)))
