@@ -8,6 +8,7 @@ mod condition;
 mod faults;
 mod fork;
 mod harness;
+mod intervention;
 mod mending;
 mod polling;
 mod storage;
@@ -59,6 +60,8 @@ pub struct World<P: Process, C: ClientOf<P> = NoClient<<P as Process>::Request, 
     aims: LiteMap<usize, FaultAim>,
     /// Whether faults of the plan still fire; healing ends them.
     plan_active: bool,
+    /// Whether the faults in force stay as they are.
+    are_faults_frozen: bool,
     /// For each planned fault that was due, whether it fired or why it was skipped.
     fired: Vec<Option<Result<(), SkipReason>>>,
     max_down: u16,
@@ -129,6 +132,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             plan: config.plan,
             aims: LiteMap::new(),
             plan_active: true,
+            are_faults_frozen: false,
             max_down: config.max_down,
             steps: 0,
             in_this_instant: 0,
@@ -234,6 +238,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     #[inline(never)]
     fn take(&mut self, event: EventOf<P>) -> Option<Step> {
         match event {
+            Event::DriftOver { .. }
+            | Event::Thaw { .. }
+            | Event::DiskFreed { .. }
+            | Event::Revival { .. }
+            | Event::Wakeup { .. }
+                if self.are_faults_frozen =>
+            {
+                None
+            }
             Event::Message(in_flight) => self.take_message(in_flight),
             Event::LateMessage { link, number } => {
                 let in_flight = self.kernel.late.take(link, number)?;

@@ -21,12 +21,14 @@
 //! | `calls` | the calls that programs make, and the faults that strike them |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `drains` | the requests that servers have read and not answered |
+//! | `console` | the output and the end of the command of `replay --exec` |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `builtin`, `observer` | a built-in client, and the command that observes an effect |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
 //! | `boot` | bringing a cluster up before a run's first event, and copies of booted clusters |
 //! | `verdict` | whose fault a failure is, and what the nodes know of it |
+//! | `visit` | a command or a debugger inside a replay |
 //! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
 //! | `binding` | the checks of a scenario before its first run |
 //! | `variants` | the file as `--set` has changed it |
@@ -48,6 +50,7 @@ cfg_select! {
         mod calls;
         mod client_machine;
         mod compose;
+        mod console;
         mod contacts;
         mod dependencies;
         mod disk;
@@ -84,6 +87,7 @@ cfg_select! {
         mod test_programs;
         mod variants;
         mod verdict;
+        mod visit;
     }
     _ => {}
 }

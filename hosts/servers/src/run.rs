@@ -12,12 +12,14 @@ use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{loops, secrets, shown, verdict};
+use crate::{console, loops, secrets, shown, verdict, visit};
 use simulator::internal::fault;
 use simulator::internal::supervisor::{Order, Restart, StopSignal};
 use simulator::{Domain, Endpoint, Exposure, FaultClass, Topic};
 use squall_fs::{FileError, Volume};
-use squall_hosting::hosted::{Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart};
+use squall_hosting::hosted::{
+    Arrival, BootReport, BootRequest, Call, HostedCluster, MachineContext, Mask, NodeStart, PausedWorld,
+};
 use squall_hosting::network::Network;
 use squall_run::prelude::*;
 use squall_run::run::activity::Activity;
@@ -41,6 +43,7 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(file: &'static File, names: &'static [(String, Endpoint)], cluster: &Cluster<'_>) -> Self {
         secrets::restore_sent(secrets::SentCredentials::default());
+        visit::begin(file);
         Self {
             nodes: (0..cluster.nodes()).map(|_| RefCell::default()).collect(),
             clients: (0..cluster.clients()).map(|_| RefCell::default()).collect(),
@@ -96,6 +99,19 @@ impl Run {
                     .admit(&failure, &self.setup.scenario.expect.known_failures)
             {
                 record.doubt = Some(failure);
+            }
+        }
+    }
+
+    fn change_machines(&self, change: &mut dyn FnMut(&mut Machine)) {
+        for node in &self.nodes {
+            if let Some(servers) = &mut *node.borrow_mut() {
+                change(&mut servers.machine);
+            }
+        }
+        for client in &self.clients {
+            if let Some(client) = &mut *client.borrow_mut() {
+                change(&mut client.machine);
             }
         }
     }
@@ -230,6 +246,7 @@ impl HostedCluster for Run {
         self.backlogs[node.index()].take();
         self.setup.record().order.note_crash(node);
         if let Some(servers) = self.nodes[node.index()].take() {
+            visit::note_crash(&servers.machine);
             for (_, process) in self.setup.file.list_processes(node) {
                 self.setup.count_hit(process, "crash");
             }
@@ -353,12 +370,16 @@ impl HostedCluster for Run {
         machine.as_ref()?.driven.as_ref()?.find_lasting_error()
     }
 
+    fn show_world(&self, world: &mut dyn PausedWorld) -> Result<(), Box<Failure>> {
+        visit::pass_boundary(world, &|change| self.change_machines(change))
+    }
+
     fn take_halt(&self) -> Option<Failure> {
         let mut failure = self.setup.record().take_halt(&self.setup.scenario)?;
         // A dump that was asked for at this very event would otherwise never be written.
         dump::write_if_due(self);
         shown::failure(&mut failure);
-        Some(failure)
+        (!console::absorb(&failure)).then_some(failure)
     }
 
     fn take_violation(&self, property: &str) -> Option<Failure> {
@@ -409,6 +430,7 @@ impl HostedCluster for Run {
     }
 
     fn count_activity(&self, faults: &Exposure, counts: &mut Activity) {
+        visit::end(&|change| self.change_machines(change));
         self.visit_machines(&mut Machine::note_code_files);
         let record = self.setup.record();
         record.watches.count(self.setup.file, &self.setup.scenario, counts);

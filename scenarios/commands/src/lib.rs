@@ -11,6 +11,7 @@ mod campaign;
 mod check;
 pub mod command;
 mod corpus;
+mod debug;
 mod default_limits;
 mod diff;
 mod error;
@@ -42,6 +43,7 @@ use crate::bugs::BugsArgs;
 use crate::campaign::CampaignArgs;
 use crate::check::CheckArgs;
 use crate::corpus::CorpusArgs;
+use crate::debug::DebugArgs;
 use crate::diff::DiffArgs;
 use crate::error::{CliError, Done, no_such_format};
 use crate::explain::ExplainArgs;
@@ -133,6 +135,8 @@ enum CliCommand {
     Fleet(FleetArgs),
     /// Explain what went wrong in a failed run and how it happened
     Explain(ExplainArgs),
+    /// Start GDB on a process of a run, at any moment
+    Debug(DebugArgs),
     /// Shrink a run while preserving its failure
     Shrink(ShrinkArgs),
     /// Manage and replay a directory of capsules
@@ -305,6 +309,7 @@ fn dispatch(cli: &Cli) -> Done {
         CliCommand::Fleet(args) => fleet::fleet(args, global),
         CliCommand::Replay(args) => replay::replay(args, global).map(signals::override_code),
         CliCommand::Explain(args) => explain::explain(args, global),
+        CliCommand::Debug(args) => debug::debug(args, global),
         CliCommand::Shrink(args) => shrink::shrink(args, global),
         CliCommand::Corpus(args) => corpus::corpus(args, global),
         CliCommand::View(args) => view::view(args, global),

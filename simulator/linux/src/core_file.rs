@@ -1,4 +1,4 @@
-//! Writes a stopped process as an ELF core file (core(5)), since no debugger can attach to one that is traced.
+//! Writes a stopped process as an ELF core file (core(5)).
 //!
 //! Threads have their simulated IDs, which the C library has stored too. Only their general registers are written.
 //! A core is sparse: a page of zeros is a hole, and of a file that the process has only read it has at most the header.

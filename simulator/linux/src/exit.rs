@@ -50,6 +50,7 @@ impl Kernel {
             Exit::Code(code) => End::Exited(code & 0xff),
             Exit::Signal(signal) => End::Killed(signal),
         };
+        self.show_end(pid, &end);
         self.examine_end(pid, &end, host);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
@@ -67,6 +68,7 @@ impl Kernel {
     }
 
     pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, host: &mut dyn Host) {
+        self.show_end(pid, &End::Killed(libc::SIGKILL));
         host.note_removal(self.describe_process(pid));
         let threads: Vec<ThreadId> = self.threads.list_of(pid).map(|(id, _)| id).collect();
         for id in threads {

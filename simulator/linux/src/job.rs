@@ -261,6 +261,17 @@ impl Kernel {
         pipe.measure_input()
     }
 
+    /// Closes the standard input of a job, which then reads to its end.
+    pub fn close_input(&mut self, id: JobId) {
+        if let Some(job) = self.jobs.running.get_mut(&id) {
+            job.input = None;
+        }
+    }
+
+    pub(crate) fn find_input(&self, id: JobId) -> Option<&PipeEnd> {
+        self.jobs.running.get(&id)?.input.as_ref()
+    }
+
     /// Kills all processes of a job, if it runs. The host is not told of that end.
     pub fn kill_job(&mut self, id: JobId, host: &mut dyn Host) {
         // This may come between two events, and the other machines must learn that its locks are gone. If catching up

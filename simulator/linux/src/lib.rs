@@ -27,7 +27,7 @@
 //! | `host`, `crash` | what a host is told, and which signals mean a crash |
 //! | `intercept` | the calls at which a host may inject a fault |
 //! | `gaps`, `report` | what a node has found missing, and what it waits for |
-//! | `core_file` | a process as a file for a debugger |
+//! | `debugger`, `debugger_memory`, `core_file` | a process as a debugger sees it, and as a file for one |
 //!
 //! On other targets than Linux with glibc on x86-64, the crate is empty.
 
@@ -40,6 +40,8 @@ mod container;
 mod copy;
 mod core_file;
 mod crash;
+mod debugger;
+mod debugger_memory;
 mod exit;
 mod fd;
 mod fs;
@@ -67,6 +69,8 @@ pub use clock::Reading;
 pub use container::Container;
 pub use crash::setbacks::Connection;
 pub use crash::{Death, ProcessInfo};
+pub use debugger::{Debuggee, DebuggeeId, Debugger, InputWait, ThreadView, set_debugger};
+pub use debugger_memory::{DebuggeeMemory, Library};
 pub use fs::image::PROVIDED_FILES;
 pub use fs::mounts::Mounts;
 pub use fs::observation::{Fact, Observation};
@@ -84,4 +88,5 @@ pub use pid::ProcessId;
 pub use places::Races;
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, Missing, describe_processor, exchange, hides_processor, with_shared_traps};
+pub use squall_tracer::{Observer, Point, Tracee, Traps, VECTOR_BYTES, WATCHPOINTS_MAX, Watchpoint};
 pub use syscall::reference::write_reference;

@@ -230,6 +230,10 @@ fn hold(page: &str) {
         let said = terminal.run("redis-server --version");
         assert_eq!(terminal.code, 0, "{page} needs Redis: {said}");
     }
+    if text.contains("$ squall debug") {
+        let version = environment::command("gdb").arg("--version").output();
+        assert!(version.is_ok(), "{page} needs gdb");
+    }
     for program in ["python3", "jq"] {
         if text.contains(&format!("$ {program}")) {
             let version = environment::command(program).arg("--version").output();
@@ -273,7 +277,7 @@ pages! {
     #[ignore = "needs python3"]
     histories "docs/guide/histories.md";
     properties "docs/reference/properties.md";
-    #[ignore = "needs jq: `make test-guide` runs it"]
+    #[ignore = "needs jq and gdb: `make test-guide` runs it"]
     debugging "docs/guide/debugging.md";
     regressions "docs/guide/regressions.md";
     long_sweeps "docs/guide/long-sweeps.md";

@@ -10,7 +10,7 @@ use crate::drains::OpenRequests;
 use crate::file::{Command, Process, Readiness};
 use crate::settings::is_durable;
 use crate::setup::Setup;
-use crate::{loops, races};
+use crate::{console, loops, races};
 use output::{EventOwner, Job};
 use simulator::internal::delays::Delays;
 use simulator::internal::volume::VOLUME_BYTES_MAX;
@@ -339,7 +339,12 @@ impl Machine {
         for sighting in forbidden {
             self.setup.fail(sighting.describe(self.me, context.true_time()));
         }
-        let to_notice = |crash: Crash| Some(Notice::Crashed(crash.job?, Box::new(crash)));
+        let to_notice = |crash: Crash| {
+            Some(Notice::Crashed(
+                crash.job.filter(|job| *job != console::JOB)?,
+                Box::new(crash),
+            ))
+        };
         let mut notices: Vec<Notice> = crashes.into_iter().filter_map(to_notice).collect();
         // After a cut of the power, a call fails only because the disk is gone. No code has run since.
         if context.has_lost_power() {
@@ -353,6 +358,7 @@ impl Machine {
         }
         notices.extend(later);
         if let Some(Stop::Halted(failure)) = stop {
+            console::end(Err(failure.message.clone()));
             self.setup.record().halt(*failure);
         }
         if let Some(disk) = &self.ideal_disk {

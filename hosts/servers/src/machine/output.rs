@@ -11,7 +11,7 @@ use crate::disk::IdealDisk;
 use crate::drains::OpenRequests;
 use crate::file::{Process, Readiness};
 use crate::setup::Setup;
-use crate::{races, real_view, secrets};
+use crate::{console, races, real_view, secrets};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
@@ -280,6 +280,10 @@ impl Owner for EventOwner<'_> {
     }
 
     fn take_output(&mut self, id: JobId, channel: Channel, bytes: &[u8]) -> bool {
+        if id == console::JOB {
+            console::print(channel, bytes);
+            return false;
+        }
         let situations_before = self.seen.situations.len();
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             let unfinished = &mut self.job(id).unfinished[channel as usize];
@@ -300,6 +304,9 @@ impl Owner for EventOwner<'_> {
     }
 
     fn intercept(&mut self, id: JobId, access: Access<'_>) -> Option<Interference> {
+        if console::is_open() {
+            return None;
+        }
         let at = self.me;
         let is_beside_fixture = at
             .node()
@@ -363,6 +370,10 @@ impl Owner for EventOwner<'_> {
     }
 
     fn end_job(&mut self, id: JobId, end: JobEnd) {
+        if id == console::JOB {
+            self.jobs.remove(&id);
+            return console::end(Ok(end.end));
+        }
         for channel in [Channel::Output, Channel::Errors, Channel::Assertions] {
             let line = std::mem::take(&mut self.job(id).unfinished[channel as usize]);
             self.take_line(id, channel, &line);

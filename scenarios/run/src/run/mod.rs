@@ -19,7 +19,7 @@
 //   `healing` can bring about. `catch_up` bounds how long a follower lags.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
 // - `restarts` has what the restarts of hosted programs call for, and what they excuse.
-// - `memory` stops a run that holds too much data.
+// - `memory` stops a run that holds too much data, and `inspection` is how a user looks into a replay.
 
 #[doc(hidden)]
 pub mod activity;
@@ -36,6 +36,8 @@ mod growth;
 mod handlers;
 mod healing;
 mod heap;
+#[doc(hidden)]
+pub mod inspection;
 mod judgement;
 mod memory;
 mod node_report;

@@ -25,6 +25,7 @@ impl<S: Runnable> Run<'_, S> {
     /// Runs from the first boot until the cluster has recovered or a check has failed, and takes `branches` on the way.
     pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
+        self.system.host_hooks().show_world(&mut self.world)?;
         // Only systems that poll their timers have test scripts. For all others, the constant removes this branch at
         // compile time.
         if S::Process::POLLS_TIMER

@@ -77,7 +77,11 @@ impl Mapping {
 }
 
 pub(crate) fn list_mappings(tracee: &Tracee) -> Vec<Mapping> {
-    let maps = std::fs::read(format!("/proc/{}/maps", tracee.id())).unwrap_or_default();
+    list_mappings_of(tracee.id())
+}
+
+pub(crate) fn list_mappings_of(real_id: u32) -> Vec<Mapping> {
+    let maps = std::fs::read(format!("/proc/{real_id}/maps")).unwrap_or_default();
     String::from_utf8_lossy(&maps)
         .lines()
         .filter_map(Mapping::parse)

@@ -13,7 +13,7 @@ const STOPS_PER_MEASUREMENT: u64 = 4_096;
 
 impl Kernel {
     /// Returns `None` if the thread has given way without a stop of its own.
-    pub(super) fn run_to_stop(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Option<Stop>, End> {
+    pub(crate) fn run_to_stop(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Option<Stop>, End> {
         let has_breakpoints = self.places.is_active();
         if has_breakpoints {
             self.prepare_places(id);

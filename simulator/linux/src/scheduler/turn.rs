@@ -81,7 +81,7 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            let Some(stop) = self.run_to_stop(id, host)? else {
+            let Some(stop) = self.run_stretch(id, host)? else {
                 break;
             };
             next = match stop {
