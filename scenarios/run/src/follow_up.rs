@@ -1,7 +1,7 @@
 //! The request for a *follow-up*: the run of a seed, in which some pairs of a call and an effect are struck as soon as
 //! their call comes by. Until the first of them it is that seed's own run, so it meets the same rare calls.
 //!
-//! The pairs are a setting of the scenario. So a follow-up has a replay line, and no earlier run decides anything in it.
+//! The pairs are a setting of the scenario. So a follow-up has a replay line, and depends on no earlier run.
 
 use serde::{Deserialize, Serialize};
 use simulator::Stream;
