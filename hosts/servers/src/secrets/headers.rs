@@ -1,4 +1,6 @@
-//! Tells the headers of HTTP that hold a credential by their names. Each API has its own, so this masks rather too much.
+//! Tells the headers of HTTP that hold a credential by their names.
+//!
+//! Each API has its own names, so this masks too much rather than too little.
 
 use super::credentials::MASK;
 

@@ -167,13 +167,11 @@ impl<S: Runnable> Run<'_, S> {
         self.world.watch_traffic(false);
         self.world.heal();
         // A retired node has lost its disk and never restarts.
-        let mut retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
+        let lost = collect_nodes(&mut self.world.nodes().filter(|node| self.world.is_retired(*node)));
         // A scenario may list several cluster sizes. The deadlines must depend only on the one that was drawn, because
         // a replay of this run knows no other.
         let sized = self.draw.to_fixed(self.scenario);
         let progress = RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world);
-        let lost = collect_nodes(&mut retired);
-        drop(retired);
         self.tell_aftermath(progress.calm_from);
         self.phase = Phase::Recovery(Box::new(Recovering {
             faults_applied,

@@ -1,7 +1,7 @@
 //! Finds the exchanges that belong to one of the evidence, although they lack the words of the failure.
 //!
-//! A queue delivers a job with a receipt, and the acknowledgement has only the receipt. A retry differs from its request
-//! in a header. And the other side of a race is a write of another connection to the same table, key or path.
+//! A queue delivers a job with a receipt, and the acknowledgement has only the receipt. A retry differs from its
+//! request in a header. The other side of a race is a write of another connection to the same table, key or path.
 
 use super::clues::{is_identifier, split_words};
 use super::traffic::Exchange;
