@@ -28,11 +28,6 @@ pub fn has_identifier(text: &str) -> bool {
     find_all(text).next().is_some()
 }
 
-/// Returns whether a text has an identifier of the workload in it.
-pub fn has_identifier(text: &str) -> bool {
-    find_all(text).next().is_some()
-}
-
 /// Lists the identifiers in a text.
 pub(super) fn find_all(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices(START).filter_map(|(start, _)| {
