@@ -3,10 +3,11 @@
 use super::Lab;
 use super::compose::parse;
 use super::compose_keys::call_compose;
-use crate::{Called, run_printed};
+use crate::run_printed;
 use serde_json::{Value, json};
 
 const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/servers/orders");
+const CHEAPLY: &str = "-j1 --verify-determinism off --shrink off";
 
 /// Returns a lab with a copy of the example, without its images.
 fn copy_example() -> Lab {
@@ -20,11 +21,6 @@ fn copy_example_with_images() -> Lab {
     let lab = copy_example();
     run_printed(&format!("'{EXAMPLE}/make-images' \"{}\"", lab.0.display())).assert_ends(0, &[]);
     lab
-}
-
-fn sweep(lab: &Lab, mistake: &str, options: &str) -> Called {
-    let line = format!("sweep {options} --verify-determinism off --shrink off --set system.choices=mistake={mistake}");
-    lab.squall_unsaved(&line.replace("  ", " "))
 }
 
 #[test]
@@ -57,10 +53,21 @@ fn its_json_is_what_compose_makes_of_its_yaml() {
 
 #[test]
 #[ignore = "needs what orders/system.toml names"]
-fn a_short_sweep_finds_both_mistakes_and_passes_without_them() {
+fn a_short_sweep_passes() {
     let lab = copy_example_with_images();
-    let short = "calls --seeds 0..2 -j1";
-    sweep(&lab, "early-ack", short).assert_ends(100, &["effect/shipped/missing"]);
-    sweep(&lab, "fresh-key", short).assert_ends(100, &["effect/charged/duplicated"]);
-    sweep(&lab, "none", short).assert_ends(0, &["PASS"]);
+    let swept = lab.squall_unsaved(&format!("sweep kills deploys --seeds 0..1 {CHEAPLY}"));
+    swept.assert_ends(0, &["PASS 2 runs", "observe"]);
+}
+
+#[test]
+#[ignore = "needs what orders/system.toml names"]
+fn slowly_the_default_sweep_finds_each_mistake() {
+    let lab = copy_example_with_images();
+    for (mistake, signature) in [
+        ("early-ack", "effect/shipped/missing"),
+        ("fresh-key", "effect/charged/duplicated"),
+    ] {
+        let swept = lab.squall_unsaved(&format!("sweep {CHEAPLY} --set system.choices=mistake={mistake}"));
+        swept.assert_ends(100, &[signature]);
+    }
 }
