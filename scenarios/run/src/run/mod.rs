@@ -19,7 +19,7 @@
 //   `healing` can bring about. `catch_up` bounds how long a follower lags.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
 // - `restarts` has what the restarts of hosted programs call for, and what they excuse.
-// - `memory` stops a run that holds too much data.
+// - `memory` stops a run that holds too much data, and `inspection` is how a user looks into a replay.
 
 #[doc(hidden)]
 pub mod activity;
@@ -36,6 +36,8 @@ mod growth;
 mod handlers;
 mod healing;
 mod heap;
+#[doc(hidden)]
+pub mod inspection;
 mod judgement;
 mod memory;
 mod node_report;
@@ -322,12 +324,17 @@ impl<S: Runnable> Run<'_, S> {
         if let Some(failure) = failure.take_if(|_| is_abandoned) {
             return self.into_report(Some(*failure), History::new());
         }
-        let seen = self.collect_history();
+        let mut seen = self.collect_history();
         let known_end = failure.clone().filter(|failure| failure.is_known(scenario));
         let ended = failure.clone();
         failure = self.find_gravest(failure, &seen);
         let loss = failure.as_deref().and_then(|failure| self.find_loss(failure));
         let has_allowed_loss = matches!(loss, Some(Loss::Allowed));
+        if matches!(loss, Some(Loss::Allowed | Loss::Unexplained(_)))
+            && let Some(excused) = self.record_excused()
+        {
+            seen.history = excused;
+        }
         failure = match loss {
             None => failure,
             Some(Loss::Allowed) => ended,

@@ -50,11 +50,12 @@ impl Vfs<'_> {
 
     /// Returns whether the caller may see what the real machine has at a path.
     pub(crate) fn sees_real(&self, path: &str) -> bool {
-        self.root().is_none_or(|root| {
-            root.shared_folder
-                .as_ref()
-                .is_some_and(|it| strip_folder(path, it).is_some())
-        })
+        !self.mounts().is_in_volume(path)
+            && self.root().is_none_or(|root| {
+                root.shared_folder
+                    .as_ref()
+                    .is_some_and(|it| strip_folder(path, it).is_some())
+            })
     }
 
     /// Returns whether a path is one that the kernel makes up for other processes, but not in a container.
@@ -139,6 +140,23 @@ impl Vfs<'_> {
         self.change_disk(async |files| match files.open(place.base, &place.path, how).await? {
             Entry::File(file) => files.write_all(&file, Some(0), text.to_vec()).await.map(drop),
             Entry::Directory(_) => Ok(()),
+        })
+    }
+
+    /// Returns the content that a new mapping must show. That of a real file never changes, so a volume's file is
+    /// copied up first for a mapping that `sees_changes`, which another job may make at any time.
+    pub(crate) fn find_mapped_content(&mut self, content: Content, sees_changes: bool) -> Outcome<Content> {
+        if let Content::Real(real) = &content
+            && let Some(image) = &real.image
+            && sees_changes
+            && self.mounts().is_in_volume(&real.path)
+        {
+            self.copy_up(&image.handle)?;
+        }
+        Ok(match self.find_copy(&content) {
+            // A reader of a lower file does not keep it alive, but a mapping must.
+            Some(Content::Disk(handle)) => Content::Disk(self.reopen(&handle)),
+            _ => content,
         })
     }
 

@@ -102,14 +102,14 @@ fn list_libraries(program: &Path) -> Vec<String> {
     paths.map(str::to_owned).collect()
 }
 
-fn lab_with_image(text: &str) -> Lab {
+pub(super) fn lab_with_image(text: &str) -> Lab {
     let lab = Lab::new(text);
     Root::new(&lab).save(&lab, "image", &json!({}));
     lab
 }
 
 /// Returns a test in the image that passes if each line of `script` does.
-fn test(name: &str, script: &str, keys: &str) -> String {
+pub(super) fn test(name: &str, script: &str, keys: &str) -> String {
     format!("[[test]]\nname = '{name}'\nphase = 'end'\nimage = 'image'\ncommand = '''sh -exc '{script}' '''\n{keys}\n")
 }
 

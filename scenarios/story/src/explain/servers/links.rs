@@ -1,7 +1,7 @@
 //! Finds the exchanges that belong to one of the evidence, although they lack the words of the failure.
 //!
-//! A queue delivers a job with a receipt, and the acknowledgement has only the receipt. A retry differs from its request
-//! in a header. And the other side of a race is a write of another connection to the same table, key or path.
+//! A queue delivers a job with a receipt, and the acknowledgement has only the receipt. A retry differs from its
+//! request in a header. The other side of a race is a write of another connection to the same table, key or path.
 
 use super::clues::{is_identifier, split_words};
 use super::traffic::Exchange;
@@ -62,7 +62,10 @@ impl<'s> Identifiers<'s> {
             return Vec::new();
         };
         // Among several jobs, as in a list of all or a batch, nothing says which receipt is whose.
-        if names_other(exchange, name) {
+        let alike = words
+            .iter()
+            .filter(|word| **word != name && word.len() == name.len() && is_identifier(word));
+        if names_other(exchange, name) || sort::distinct(alike).len() > RECEIPTS_MAX {
             return Vec::new();
         }
         let mut near = Vec::from_iter((0..words.len()).filter(|place| place.abs_diff(at) <= RECEIPT_DISTANCE_MAX));
