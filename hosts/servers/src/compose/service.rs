@@ -92,8 +92,8 @@ fn write_readiness(section: &mut Section, service: &Service, plans: &Plans<'_>) 
         section.suggest("ready", "");
     } else {
         section.comment(
-            "It seems to be no server. If it is one, or its image has a health check, remove `ready`. If it ends by itself, make it a [[test]] with \
-             phase = \"setup\", and remove `replicas` and `ready`.",
+            "It seems to be no server. If it is one, or its image has a health check, remove `ready`. If it ends by \
+             itself, make it a [[test]] with phase = \"setup\", and remove `replicas` and `ready`.",
         );
         section.set("ready", "");
     }
