@@ -77,14 +77,14 @@ impl<H: HostedCluster, C: ClientOf<Node<H>>> PausedWorld for World<Node<H>, C> {
                     continue;
                 }
                 let link = self.inspect_link(from, to);
-                let words = match () {
-                    () if link.is_blocked => "is cut",
-                    () if link.is_held => "holds back packets",
-                    () if link.loss_ppm > 0 => "loses, damages or reorders packets",
-                    () if link.is_restricted || link.extra_latency > Duration::ZERO => "is slow",
-                    () => continue,
-                };
-                faults.push(format!("the link from {from} to {to} {words}"));
+                let states = [
+                    (link.is_blocked, "is cut"),
+                    (link.is_held, "holds back packets"),
+                    (link.loss_ppm > 0, "loses, damages or reorders packets"),
+                    (link.is_restricted || link.extra_latency > Duration::ZERO, "is slow"),
+                ];
+                let gravest = states.into_iter().find(|(holds, _)| *holds);
+                faults.extend(gravest.map(|(_, words)| format!("the link from {from} to {to} {words}")));
             }
         }
         faults

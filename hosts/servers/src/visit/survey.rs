@@ -6,6 +6,7 @@ use super::{Machines, Visitor, lock, replay_with};
 use crate::file::File;
 use crate::machine::Machine;
 use crate::{driven, observer};
+use simulator::internal::pulse::Pulse;
 use simulator::{ClientId, Endpoint, NodeId, Time};
 use squall_hosting::hosted::PausedWorld;
 use squall_linux::{Debuggee, Debugger, End, JobId, Observer, Point, Tracee, Traps};
@@ -41,6 +42,8 @@ pub(super) struct Boundary {
 /// A fault or an end of a process.
 pub(super) struct Incident {
     pub tick: Tick,
+    /// That of the run, or of its boot.
+    pub time: Time,
     pub process: Candidate,
     pub kind: IncidentKind,
 }
@@ -169,8 +172,12 @@ impl Surveyor {
         // The kernel tells of an end twice.
         let is_known = |last: &Incident| last.process.life == process.life && last.kind != IncidentKind::Fault;
         if !incidents.last().is_some_and(is_known) {
-            let tick = self.ticks.borrow().now;
-            incidents.push(Incident { tick, process, kind });
+            incidents.push(Incident {
+                tick: self.ticks.borrow().now,
+                time: Pulse::of_this_thread().read().time,
+                process,
+                kind,
+            });
         }
     }
 }

@@ -123,7 +123,10 @@ fn a_program_in_rust_is_debugged() {
 fn a_program_in_go_is_debugged() {
     let lab = Lab::new(&describe("command = '\"{here}/bank\"'"));
     build(&lab, "go build -gcflags=-N\t-l -o bank", "bank.go");
-    assert_debugs(&lab, "bank.go:9");
+    assert_debugs(&lab, "bank.go:12");
+    // The runtime handles the signal, and exits some events later.
+    lab.describe(&describe("command = '\"{here}/bank\" crash'"));
+    debug(&lab, CALM, &["print amount"]).assert_ends(0, &["*nowhere = amount", "$1 = 5"]);
 }
 
 #[test]
@@ -224,6 +227,7 @@ fn breakpoints_steps_and_watchpoints_keep_the_digest_among_holds_and_in_a_spin_l
         "watch balance if balance < 0",
         "tbreak is_open",
         "continue",
+        "print/x *(unsigned char *)deposit",
         "stepi 100",
         "break is_open if 0",
         "continue",
@@ -231,10 +235,14 @@ fn breakpoints_steps_and_watchpoints_keep_the_digest_among_holds_and_in_a_spin_l
     ]);
     lab.squall("replay 1 races").assert_ends(0, &["thread-held"]);
     let debugged = debug(&lab, "1 races --at 1", &commands);
-    debugged.assert_ends(
-        0,
-        &["is at the end of the run", "$1 = 1", &find_digest(&lab, "1 races")],
-    );
+    // The first instruction is `push %rbp`, although Squall has a breakpoint there.
+    let parts = [
+        "$1 = 0x55",
+        "is at the end of the run",
+        "$2 = 1",
+        &find_digest(&lab, "1 races"),
+    ];
+    debugged.assert_ends(0, &parts);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::visit::survey::{Candidate, IncidentKind, Survey};
 use crate::visit::ticks::Tick;
-use simulator::{Endpoint, NodeId};
+use simulator::{Duration, Endpoint, NodeId};
 use squall_base::plain;
 use squall_run::run::inspection::{Moment, Visit};
 use std::collections::BTreeSet;
@@ -18,6 +18,8 @@ const WRAPPERS: [&str; 8] = [
     "docker-init",
     "dumb-init",
 ];
+/// How long after a fault an end is taken to follow from it. Go pauses for some milliseconds while it panics.
+const DYING_MAX: Duration = Duration::from_millis(100);
 /// The most processes that a message lists.
 const LISTED_MAX: usize = 12;
 
@@ -37,7 +39,11 @@ pub(super) fn choose(survey: &Survey, visit: &Visit, name: Option<&str>) -> Resu
     let node = visit.node.as_deref();
     let boundary = &survey.boundary;
     let of_incidents = survey.incidents.iter().map(|it| &it.process);
-    let is_job = boundary.running.iter().chain(of_incidents).any(|it| name == Some(it.job));
+    let is_job = boundary
+        .running
+        .iter()
+        .chain(of_incidents)
+        .any(|it| name == Some(it.job));
     let has_name = |it: &Candidate| match name {
         // A test may run a program that has the name of a server.
         Some(name) if is_job => it.job == name,
@@ -111,8 +117,7 @@ fn find_crash(survey: &Survey, is_meant: &dyn Fn(&Candidate) -> bool, have_ended
         .or(meant().next_back());
     let end = in_failure.or(last.filter(|_| have_ended))?;
     // A runtime such as Go's handles the signal, and exits far from the faulty line.
-    let fault = meant().rfind(|it| {
-        it.kind == IncidentKind::Fault && it.process.life == end.process.life && it.tick.boundary == end.tick.boundary
-    });
+    let fault = meant().rfind(|it| it.kind == IncidentKind::Fault && it.process.life == end.process.life);
+    let fault = fault.filter(|it| it.tick.is_in_boot() == end.tick.is_in_boot() && end.time <= it.time + DYING_MAX);
     Some((end.process.clone(), fault.unwrap_or(end).tick))
 }

@@ -1,7 +1,10 @@
-// A goroutine pays 1, 2, 3 and so on into an account.
+// A goroutine pays 1, 2, 3 and so on into an account. With an argument, it panics.
 package main
 
-import "time"
+import (
+	"os"
+	"time"
+)
 
 var balance int
 
@@ -12,6 +15,10 @@ func deposit(amount int) {
 
 func pay() {
 	for amount := 1; ; amount++ {
+		if amount == 5 && len(os.Args) > 1 {
+			var nowhere *int
+			*nowhere = amount
+		}
 		time.Sleep(20 * time.Millisecond)
 		deposit(amount)
 	}
