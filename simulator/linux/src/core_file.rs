@@ -1,4 +1,4 @@
-//! Writes a stopped process as an ELF core file (core(5)), since no debugger can attach to one that is traced.
+//! Writes a stopped process as an ELF core file (core(5)).
 //!
 //! Threads have their simulated IDs, which the C library has stored too. Only their general registers are written.
 //! A core is sparse: a page of zeros is a hole, and of a file that the process has only read it has at most the header.
@@ -42,7 +42,11 @@ impl Kernel {
             .list()
             .filter(|process| process.program.content.is_some())
         {
-            let name = format!("core.{}.{}", process.name(), process.pid.number);
+            let mut name = format!("core.{}.{}", process.name(), process.pid.number);
+            // Each container has the same numbers.
+            if let Some(job) = process.job.filter(|_| process.pid.is_in_container()) {
+                name = format!("{name}.job{job}");
+            }
             self.write_core(process, &File::create_new(folder.join(&name))?)?;
             written.push((name, process.program.path.clone()));
         }
