@@ -253,13 +253,14 @@ fn the_run_stands_still_beyond_the_limit_of_real_time_and_cannot_be_changed() {
         "tbreak deposit",
         "continue",
         "monitor when",
-        "shell sleep 2.5",
+        // The watchdog counts a tenth of the time for which a run sleeps.
+        "shell sleep 4",
         "monitor when",
         "set var balance = 5",
         "print add_fee(1)",
         "detach",
     ];
-    let debugged = debug(&lab, &format!("{CALM} --at 100ms --stuck-after 1s"), &commands);
+    let debugged = debug(&lab, &format!("{CALM} --at 100ms --stuck-after 200ms"), &commands);
     let parts = [
         "a replay cannot be changed",
         "may-call-functions is off",

@@ -5,32 +5,29 @@ use super::images::Root;
 use super::{Lab, SERVER};
 use crate::{Called, command};
 use serde_json::json;
-use std::io::Write;
-use std::process::Stdio;
-use std::time::Duration;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, Command, Stdio};
 
 const TEST: &str = "[[test]]\nname = 'add'\nphase = 'faults'\nenv.STORE = '{here}/store'\n\
                     command = '''sh -c 'sleep 1; \"$STORE\" add 42; sleep 3' '''\n";
 
-/// Runs `line` in the replay that `options` name. Each piece of `input` comes after a real `pause`.
-fn exec_typing(lab: &Lab, options: &str, line: &str, input: &[&str], pause: Duration) -> Called {
+/// Starts `line` in the replay that `options` name.
+fn start(lab: &Lab, options: &str, line: &str) -> Child {
     let mut squall = command();
     squall.current_dir(&lab.0).arg("replay").args(options.split(' '));
     squall.args(["--system", "system.toml", "--exec", line]);
-    squall
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let squall = squall.spawn().unwrap();
-    for piece in input {
-        std::thread::park_timeout(pause);
-        squall.stdin.as_ref().unwrap().write_all(piece.as_bytes()).unwrap();
-    }
+    squall.stdin(Stdio::piped()).stdout(Stdio::piped());
+    squall.stderr(Stdio::piped()).spawn().unwrap()
+}
+
+/// Gives a command the last of its input.
+fn finish(squall: Child, input: &str) -> Called {
+    write!(squall.stdin.as_ref().unwrap(), "{input}").unwrap();
     squall.wait_with_output().unwrap().into()
 }
 
 fn exec(lab: &Lab, options: &str, line: &str) -> Called {
-    exec_typing(lab, options, line, &[], Duration::ZERO)
+    finish(start(lab, options, line), "")
 }
 
 #[test]
@@ -53,17 +50,19 @@ fn a_command_asks_the_servers_as_they_are_at_its_moment() {
 #[test]
 fn a_shell_has_the_input_and_no_time_passes_while_it_waits() {
     let lab = Lab::new(&format!("{SERVER}{TEST}"));
-    let input = [
-        "date +%s.%N | cut -c-12\n",
-        "date +%s.%N | cut -c-12; echo warned >&2; exit 7\n",
-    ];
-    let pause = Duration::from_millis(1_500);
-    let shell = exec_typing(&lab, "0 calm --at 500ms --stuck-after 1s", "sh", &input, pause);
-    shell.assert_err(7, &["warned"]);
-    let times: Vec<&str> = shell.out.lines().collect();
-    assert!(matches!(times[..], [first, second] if first == second), "{shell:?}");
-    let counted = exec_typing(&lab, "0 calm --at 500ms", "wc -l", &["a\n", "b\n"], Duration::ZERO);
-    counted.assert_out(0, &["2\n"]);
+    let tell_tenths = "date +%s.%1N";
+    let mut shell = start(&lab, "0 calm --at 510ms --stuck-after 200ms", "sh");
+    writeln!(shell.stdin.as_ref().unwrap(), "{tell_tenths}").unwrap();
+    let mut first = String::new();
+    let mut output = BufReader::new(shell.stdout.as_mut().unwrap());
+    output.read_line(&mut first).unwrap();
+    // The watchdog counts a tenth of the time for which a run sleeps.
+    assert!(Command::new("sleep").arg("4").status().unwrap().success());
+    let ended = finish(shell, &format!("{tell_tenths}; echo warned >&2; exit 7\n"));
+    ended.assert_err(7, &["warned"]);
+    assert_eq!(ended.out, first);
+
+    finish(start(&lab, "0 calm --at 500ms", "wc -l"), "a\nb\n").assert_out(0, &["2\n"]);
     exec(&lab, "0 calm --at 500ms", "kill -SEGV $$").assert_out(139, &[]);
 }
 
