@@ -11,9 +11,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
-The whole cluster stands still while you look, and the run stays the recorded one. In GDB, `reverse-continue` goes back \
-to the last breakpoint or watchpoint, and `monitor when` says the time, the event and the faults in force. The exit code \
-is GDB's.
+The whole cluster stands still while you look, and the run stays the recorded one. In GDB, `reverse-continue` goes \
+back to the last breakpoint or watchpoint, and `monitor when` says the time, the event and the faults in force. The \
+exit code is GDB's.
 
 Examples:
   squall debug bug.capsule.json --system shop.toml --process api       just before the failure

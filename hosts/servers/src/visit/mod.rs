@@ -34,7 +34,7 @@ pub(crate) type Machines<'a> = &'a dyn Fn(&mut dyn FnMut(&mut Machine));
 /// Follows one run, on its thread.
 trait Visitor {
     /// Returns what is to follow the kernels.
-    fn to_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
+    fn into_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
         None
     }
 
@@ -83,7 +83,7 @@ fn replay_with(replay: &dyn Replay, make: impl Fn(&'static File) -> Rc<dyn Visit
 }
 
 fn set_visitor(visitor: Option<Rc<dyn Visitor>>) {
-    set_debugger(visitor.clone().and_then(Visitor::to_debugger));
+    set_debugger(visitor.clone().and_then(Visitor::into_debugger));
     VISITOR.set(visitor);
 }
 

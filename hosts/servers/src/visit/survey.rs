@@ -183,7 +183,7 @@ impl Surveyor {
 }
 
 impl Visitor for Surveyor {
-    fn to_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
+    fn into_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
         Some(self)
     }
 

@@ -291,7 +291,7 @@ impl State {
 }
 
 impl Visitor for Follower {
-    fn to_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
+    fn into_debugger(self: Rc<Self>) -> Option<Rc<dyn Debugger>> {
         Some(self)
     }
 

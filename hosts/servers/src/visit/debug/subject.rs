@@ -68,7 +68,8 @@ pub(super) fn choose(survey: &Survey, visit: &Visit, name: Option<&str>) -> Resu
     let event = boundary.last_event + 1;
     match &running[..] {
         [] => Err(format!(
-            "{} does not run{} before event {event}. Choose another moment with --at, or one of these with --process: {}",
+            "{} does not run{} before event {event}. Choose another moment with --at, or one of these with \
+             --process: {}",
             name.map_or("a process".into(), plain::line),
             node.map(|node| format!(" on {}", plain::line(node)))
                 .unwrap_or_default(),
