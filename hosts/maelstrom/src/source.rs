@@ -44,7 +44,7 @@ enum Form {
     Module(wasm::Module),
     Command(Arc<lockstep::Pool>),
     Wrapped(Arc<wrapped::Program>),
-    Native(native::Program),
+    Native(Box<native::Program>),
 }
 
 impl Source {
@@ -99,7 +99,7 @@ impl Source {
         // The hash must be the same for every draw, so it leaves out a file whose name has a placeholder.
         let sha256 = hash_files(&words);
         let form = if is_native {
-            Form::Native(native::Program::open(&to_command(&filled))?)
+            Form::Native(Box::new(native::Program::open(&to_command(&filled))?))
         } else {
             open_command(to_command(&filled), machine)?
         };
@@ -132,7 +132,7 @@ impl Source {
             Form::Module(module) => Form::Module(module.with_arguments(&words[1..])),
             Form::Command(_) => Form::Command(lockstep::Pool::untried(resolve(to_command(&words))?)),
             Form::Wrapped(_) => Form::Wrapped(wrapped::open_untried(&to_command(&words))?),
-            Form::Native(_) => Form::Native(native::Program::open(&to_command(&words))?),
+            Form::Native(_) => Form::Native(Box::new(native::Program::open(&to_command(&words))?)),
         };
         let variant = Arc::new(Variant { words, form });
         let mut variants = self.variants.lock().unwrap_or_else(PoisonError::into_inner);

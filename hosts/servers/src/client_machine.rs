@@ -123,7 +123,7 @@ impl ClientMachine {
                     (Notice::Captured(line), Some(driven)) => driven.take_observed(&line),
                     (Notice::Crashed(observer::JOB, crash), Some(driven)) => driven.take_crash_of_observer(&crash),
                     (Notice::Ended(observer::JOB, ended), Some(driven)) => {
-                        driven.take_end_of_observer(&self.machine, &ended)
+                        driven.take_end_of_observer(&self.machine, &ended);
                     }
                     (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash, context),
                     (Notice::Ended(driven::JOB, ended), Some(driven)) => {

@@ -16,7 +16,7 @@ pub(crate) struct Doubts {
 #[derive(Clone)]
 enum Standing {
     HasWorked,
-    Doubted { mistake: Failure, times: u32 },
+    Doubted { mistake: Box<Failure>, times: u32 },
 }
 
 /// Returns the end of a run for a mistake at `place` in the system file.
@@ -42,15 +42,20 @@ impl Doubts {
             Some(Standing::Doubted { times, .. }) => times + 1,
             None => 1,
         };
-        self.requests
-            .insert(key.to_owned(), Standing::Doubted { mistake, times });
+        self.requests.insert(
+            key.to_owned(),
+            Standing::Doubted {
+                mistake: Box::new(mistake),
+                times,
+            },
+        );
         times
     }
 
     /// Returns the first mistake in the section `client` or `effect`.
     pub(crate) fn find_mistake(&self, section: &str) -> Option<Failure> {
         self.requests.iter().find_map(|(key, standing)| match standing {
-            Standing::Doubted { mistake, .. } if key.starts_with(section) => Some(mistake.clone()),
+            Standing::Doubted { mistake, .. } if key.starts_with(section) => Some(*mistake.clone()),
             _ => None,
         })
     }

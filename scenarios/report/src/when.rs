@@ -101,7 +101,7 @@ impl WhenResult {
                 text += &render_sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
             }
             (None, Some(high @ 1..)) => {
-                _ = writeln!(text, "Inevitable from {} on, or earlier.", self.format_time(high))
+                _ = writeln!(text, "Inevitable from {} on, or earlier.", self.format_time(high));
             }
             (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
             _ if self.incomplete => text += "Not inevitable at any checkpoint that was tried.\n",

@@ -56,7 +56,7 @@ impl Kernel {
             None if pid == self.processes.first => return Err(end),
             // In a container nobody passes the stop signal on, and the end of process 1 kills the others at once.
             Some(_) if self.is_shutting_down(pid) && !pid.is_in_container() => {
-                self.exit_in_shutdown(pid, exit, end, host)
+                self.exit_in_shutdown(pid, exit, end, host);
             }
             Some(job) if self.jobs[&job].leader == pid => {
                 host.end_job(job, self.describe_process(pid), end);

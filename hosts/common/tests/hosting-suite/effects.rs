@@ -101,7 +101,7 @@ impl Client {
             let code = codes[self.records.len().min(codes.len() - 1)];
             self.exchange(operation, answer(code)).unwrap();
             next = self.script.find_repeat().map(|(operation, pause)| {
-                self.now = self.now + pause;
+                self.now += pause;
                 operation
             });
         }

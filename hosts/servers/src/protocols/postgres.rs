@@ -124,7 +124,7 @@ impl Postgres {
     fn start_up(&self) -> io::Result<Step> {
         let database = self.url.database();
         let mut parameters = vec![("user", find_user(&self.url)), ("client_encoding", "UTF8")];
-        parameters.extend(Some(("database", &*database)).filter(|_| !database.is_empty()));
+        parameters.extend((!database.is_empty()).then_some(("database", &*database)));
         let mut bytes = BytesMut::new();
         frontend::startup_message(parameters, &mut bytes)?;
         Ok(Step::Send(bytes.into()))

@@ -10,6 +10,7 @@ use squall_base::plain;
 use squall_base::seed::format_seed;
 use squall_engine::internal::capsule::is_same_digest;
 use squall_run::run::inspection::{Inspect, Moment, Replay, Visit};
+use squall_run::run::sandbox::Sandbox;
 use squall_run::run::{RunOptions, RunReport, RunRequest, find_sandbox};
 use std::sync::Arc;
 
@@ -41,7 +42,7 @@ pub(crate) fn open(
         Recorded::Capsule { capsule, .. } => &capsule.scenario,
         Recorded::Seed { subject, .. } => &subject.scenario,
     };
-    let inspector = find_sandbox(scenario).and_then(|sandbox| sandbox.find_inspector());
+    let inspector = find_sandbox(scenario).and_then(Sandbox::find_inspector);
     let inspector = inspector.ok_or_else(|| CliError::Usage(remedy.to_owned()))?;
     // An event now lasts as long as a person looks at it. A kernel still ends a thread that computes for ever.
     watchdog::overlook_stuck_runs();

@@ -36,8 +36,11 @@ pub(super) enum Input {
 pub(super) fn find_inputs(capsule: &Capsule, fault: &NamedFault) -> Option<Vec<Input>> {
     let mut found = vec![find_input(capsule, fault)?];
     let event = &fault.event;
+    if !matches!(fault.source, FaultSource::Hold(_)) {
+        return Some(found);
+    }
     // A hold that is drawn for an instruction which has one already does nothing. It would now take that one's place.
-    while matches!(fault.source, FaultSource::Hold(_)) {
+    loop {
         let events = Trials { capsule, event }.run_without(&found);
         let is_alike = |it: &&Fingerprint| it.t == event.t && it.kind == event.kind && it.place == place(event);
         let lengths = events.iter().filter(is_alike).filter_map(|it| it.nanoseconds);

@@ -181,9 +181,7 @@ fn list(faults: &[NamedFault]) -> String {
 /// Returns the capsule of the run that the story tells. If this build no longer has that failure, a pass without a
 /// fault would say nothing about the fault.
 fn load_capsule(path: &Path, chronicle: &Chronicle, global: &Global) -> Result<Capsule, CliError> {
-    let mut capsule = if let Some(embedded) = rerun::read_embedded_capsule(path, &chronicle.header)? {
-        embedded
-    } else {
+    let Some(mut capsule) = rerun::read_embedded_capsule(path, &chronicle.header)? else {
         let (subject, seed) = rerun::read_subject(path, &chronicle.header, global.system())?;
         let capsule = rerun::capsule_of(&subject, seed)?;
         check_verdict(capsule.signature(), chronicle)?;

@@ -13,6 +13,7 @@ use simulator::{FaultAction, Time};
 use squall_base::clock::Stopwatch;
 use squall_engine::checker::internal::sort;
 use squall_engine::internal::capsule::{RunPlan, ScheduledFault, fix_choices};
+use squall_run::run::sandbox::Sandbox;
 use squall_run::run::{Fork, RunOptions, find_sandbox, guarded};
 use squall_run::setup::Parameters;
 use squall_run::system::PlantedBug;
@@ -29,7 +30,7 @@ impl ForkSource {
             Self::Seed(subject, _) => &subject.scenario,
             Self::Capsule(capsule) => &capsule.scenario,
         };
-        find_sandbox(scenario).is_some_and(|sandbox| sandbox.keeps_boots())
+        find_sandbox(scenario).is_some_and(Sandbox::keeps_boots)
     }
 }
 

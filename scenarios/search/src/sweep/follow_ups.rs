@@ -210,9 +210,11 @@ mod tests {
     use crate::sweep::tests::outcome;
     use simulator::internal::call::CallEffect::{self, Hold, Kill};
 
+    type Calls = Vec<(&'static str, Option<CallEffect>)>;
+
     /// Folds `jobs` jobs of one scenario. `run` returns the calls of a job, each with the effect that has struck it.
     /// Returns the follow-ups.
-    fn sweep(jobs: u64, run: fn(Job, &CallPairs) -> Vec<(&'static str, Option<CallEffect>)>) -> Vec<FollowUp> {
+    fn sweep(jobs: u64, run: fn(Job, &CallPairs) -> Calls) -> Vec<FollowUp> {
         let schedule = Schedule::new(1, &[50]).with_slots(&[0]);
         let mut state = FollowUps::default();
         let mut made = Vec::new();

@@ -52,6 +52,6 @@ fn holds(value: &Value, word: &str) -> bool {
         Value::String(text) => has_word(text, word),
         Value::Array(items) => items.iter().any(|item| holds(item, word)),
         Value::Object(fields) => fields.values().any(|field| holds(field, word)),
-        other => other.to_string() == word,
+        other => word.parse::<Value>().is_ok_and(|it| it == *other),
     }
 }

@@ -206,7 +206,7 @@ fn each_kind_of_fault_is_read_with_its_settings() {
     assert_eq!(
         lasting("kind = \"rolling-restart\"\ngap = \"0ms\""),
         FaultKind::RollingRestart {
-            rolled: squall_scenario::scenario::Rolled::Nodes,
+            rolled: Rolled::Nodes,
             lasts,
             gap,
             max_down: None

@@ -21,7 +21,7 @@ pub(in crate::explain) fn list_facts(past: Past<'_>, word: &str) -> Vec<Fact> {
     for exchange in traffic::list_exchanges(past) {
         if exchange
             .messages()
-            .flat_map(|it| it.texts())
+            .flat_map(traffic::Message::texts)
             .any(|text| has_word(text, word))
         {
             facts.extend(quotes::describe(past, &exchange, &[], Some(word)));
