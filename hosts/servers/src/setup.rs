@@ -57,7 +57,7 @@ impl Setup {
             draw: *cluster.draw,
             choices: cluster.scenario.named_choices(),
             network: Network::new(directory, packets::describe),
-            volumes: Volumes::of(file),
+            volumes: file.find_volumes(),
             shared_disk: SharedDisk::new(cluster.scenario.disk.model.ordered_listings),
             launcher: OnceCell::new(),
             head_start: Cell::new(0),

@@ -4,9 +4,11 @@
 //! view's [`MountTable`], so other views of the same directory see what it hides. This module follows a path across
 //! mount points up to its last name, and leaves that name to the file system which has the directory.
 
+use crate::files::Files;
 use crate::model::{LowerTree, is_shared};
+use crate::paths::normalize;
 use crate::paths::{LINKS_MAX, check_text};
-use crate::{Directory, Entry, FileError, Files, Inode, Listed, Result, normalize};
+use crate::{Directory, Entry, FileError, Inode, Listed, Result};
 use std::sync::Arc;
 
 /// Mount points are listed from this position on: above the names of an image, and below 2^62.

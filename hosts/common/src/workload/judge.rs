@@ -1,7 +1,7 @@
 //! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
 
 use super::history::Exchange;
-use super::{Service, Workload, current, effects, levels, list_items};
+use super::{Service, Workload, current, levels, list_items};
 use checker::eventual;
 use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
@@ -67,7 +67,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         Service::UniqueIds => Vec::from_iter(find_repeated_id(&read_exchanges(records))),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
         Service::Kafka => judge_kafka(records, history),
-        Service::Effects => return effects::judge::judge(workload, records, history),
+        Service::Effects => unreachable!("`effects` has a judge of its own"),
         _ if workload.settings.has_current_reads => judge_current(service, records, history),
         _ => judge_eventual(service, records, history),
     };

@@ -10,6 +10,7 @@
 
 mod current;
 mod durability;
+mod effect;
 pub mod effects;
 pub mod figures;
 mod history;
@@ -202,7 +203,10 @@ impl OwnWorkload for Workload {
     }
 
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {
-        judge::judge(self, records, history)
+        match self.settings.service {
+            Service::Effects => effects::judge::judge(self, records, history),
+            _ => judge::judge(self, records, history),
+        }
     }
 
     fn excuse(

@@ -8,7 +8,7 @@ use serde_json::Value;
 use simulator::trace::format_value;
 use squall_base::plain;
 use squall_run::operation::{Operation, Reply};
-use squall_run::system::own_workload::OperationRecord;
+use squall_run::system::own_workload::{OperationRecord, OwnWorkload};
 use squall_run::verdict::{Failure, FailureKind};
 use std::collections::BTreeSet;
 
@@ -77,7 +77,9 @@ fn find_counted<'a>(workload: &Workload, records: &'a [OperationRecord]) -> Opti
     let doubted: Vec<&OperationRecord> = doubted.iter().collect();
     let history = history::record(&workload.settings, &doubted);
     // It is undecided if no add was acknowledged, which is no violation either.
-    let is_wrong = judge::judge(workload, &doubted, &history).is_some_and(|it| it.kind == FailureKind::Safety);
+    let is_wrong = workload
+        .judge(&doubted, &history)
+        .is_some_and(|it| it.kind == FailureKind::Safety);
     (!is_wrong).then_some(refused)
 }
 

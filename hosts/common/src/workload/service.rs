@@ -52,7 +52,7 @@ impl Service {
     /// Returns the first part of the signatures of its failures.
     pub(super) fn name_property(self) -> &'static str {
         match self {
-            Self::Effects => super::effects::judge::PROPERTY,
+            Self::Effects => super::effect::PROPERTY,
             _ => self.name(),
         }
     }

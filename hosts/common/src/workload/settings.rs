@@ -1,6 +1,6 @@
 //! The keys of `[system]` that choose a workload and shape it.
 
-use super::effects::{Effect, measure_watch};
+use super::effect::{Effect, measure_watch};
 use super::{DURABLE, Service, describe_unknown, levels};
 use squall_run::binding::Origin;
 use squall_run::prelude::{Duration, Setting, SettingValue, Time};

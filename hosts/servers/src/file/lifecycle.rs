@@ -2,7 +2,7 @@
 
 use super::braces::keep_as_text;
 use super::layout::Layout;
-use super::read::read_command;
+use super::neighbours::read_command;
 use super::section::{Result, Section, shown};
 use super::{Command, File};
 use simulator::{Duration, StopSignal};

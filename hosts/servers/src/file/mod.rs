@@ -15,6 +15,7 @@ mod image;
 mod keys;
 mod layout;
 mod lifecycle;
+mod neighbours;
 mod placement;
 mod process;
 mod read;
@@ -33,14 +34,15 @@ pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
 pub(crate) use lifecycle::{GRACE_PERIOD, Lifecycle};
 pub(crate) use placement::is_host_name;
-pub(crate) use process::{Process, Readiness, is_name_of_machine};
+pub(crate) use placement::is_name_of_machine;
 pub(crate) use read::{can_override, read, read_with};
 pub(crate) use schema::json_schema;
 pub(crate) use situations::Function;
 pub(crate) use volumes::Volumes;
 
 use crate::protocols::Request;
-use simulator::NodeId;
+use regex_lite::Regex;
+use simulator::{ClientId, Endpoint, NodeId};
 use squall_base::plain;
 use squall_hosting::workload::Durability;
 use squall_hosting::workload::effects::Effect;
@@ -80,6 +82,48 @@ pub(crate) struct File {
     pub observers: Vec<Observer>,
     pub tests: Vec<Test>,
     strays: Vec<braces::Stray>,
+}
+
+/// A `[[process]]`.
+pub(crate) struct Process {
+    pub name: String,
+    pub command: Command,
+    pub lifecycle: Lifecycle,
+    /// Its next version. That differs from the first only in its words and its image, and in what follows from those.
+    pub upgrade: Option<(Command, Lifecycle)>,
+    pub nodes: Vec<NodeId>,
+    /// Whether those nodes are its own.
+    pub has_replicas: bool,
+    /// Its host names beside its name.
+    pub hosts: Vec<String>,
+    /// Whether it claims to answer each request that it has read before it exits on its stop signal.
+    pub drains: bool,
+    pub ready: Readiness,
+    /// What its first start waits for.
+    pub after: Vec<Step>,
+    pub is_supervised: bool,
+    /// Whether it is not under test.
+    pub is_dependency: bool,
+    /// Whether only its links and its calls fail. It is a dependency too.
+    pub is_fixture: bool,
+    pub leader: Option<Regex>,
+    pub follower: Option<Regex>,
+    pub situations: situations::Situations,
+}
+
+impl Process {
+    /// Returns the commands of both its versions, with their health checks.
+    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
+        let upgrade = self.upgrade.iter().map(|(command, lifecycle)| (command, lifecycle));
+        let versions = std::iter::once((&self.command, &self.lifecycle)).chain(upgrade);
+        versions.flat_map(|(command, lifecycle)| std::iter::once(command).chain(&lifecycle.health))
+    }
+}
+
+pub(crate) enum Readiness {
+    AtOnce,
+    Listens,
+    Prints(Regex),
 }
 
 /// A `[[test]]`.
@@ -130,6 +174,32 @@ impl File {
     /// Returns whether it has processes of different names, for each of which reports count the faults.
     pub(crate) fn has_several_services(&self) -> bool {
         self.processes.iter().any(|it| it.name != self.processes[0].name)
+    }
+
+    /// Returns the volumes that its commands mount.
+    pub(crate) fn find_volumes(&self) -> Volumes {
+        // A second version mounts what the first has, and finds it filled.
+        let mut users: Vec<(Endpoint, &volumes::OwnMounts)> = Vec::new();
+        for process in &self.processes {
+            users.extend(
+                process
+                    .nodes
+                    .iter()
+                    .map(|node| ((*node).into(), &process.command.mounts)),
+            );
+        }
+        // Runs differ in their numbers of clients. Two are enough to tell what is shared.
+        for client in [ClientId(0), ClientId(1)] {
+            let of_client = self.client.iter().filter_map(Client::find_command);
+            let of_observers = self.observers.iter().filter_map(Observer::find_command);
+            users.extend(
+                of_client
+                    .chain(of_observers)
+                    .map(|command| (client.into(), &command.mounts)),
+            );
+        }
+        users.extend(self.tests.iter().map(|test| (ClientId(0).into(), &test.command.mounts)));
+        Volumes::new(&users)
     }
 
     /// Returns the first fixture of a node.

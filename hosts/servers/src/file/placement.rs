@@ -1,9 +1,8 @@
 //! Where a process runs and what it is called there: the keys `nodes`, `replicas` and `hosts`.
 //!
-//! The nodes of `cluster.nodes` come first, and any process may run on them. Those of `replicas` follow, in the order of
-//! the file.
+//! The nodes of `cluster.nodes` come first, and any process may run on them. Those of `replicas` follow, in the order
+//! of the file.
 
-use super::process::is_name_of_machine;
 use super::section::{Result, Section, shown};
 use simulator::NodeId;
 use squall_scenario::scenario::MAX_NODES;
@@ -122,4 +121,9 @@ fn is_label(label: &str) -> bool {
         .bytes()
         .all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
     is_plain && (1..=LABEL_BYTES_MAX).contains(&label.len())
+}
+
+pub(crate) fn is_name_of_machine(name: &str) -> bool {
+    let number = name.strip_prefix(['n', 'N', 'c', 'C']).filter(|it| !it.is_empty());
+    name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.bytes().all(|it| it.is_ascii_digit()))
 }

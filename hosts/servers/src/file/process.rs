@@ -2,60 +2,11 @@
 
 use super::layout::Layout;
 use super::lifecycle::{self, Lifecycle};
-use super::placement::{self, Placement};
-use super::read::read_command;
+use super::neighbours::read_command;
+use super::placement::{self, Placement, is_name_of_machine};
 use super::section::{Result, Section};
-use super::{Command, File, Step, situations};
-use regex_lite::Regex;
-use simulator::NodeId;
+use super::{Command, File, Process, Readiness, situations};
 use toml::Value;
-
-/// A `[[process]]`.
-pub(crate) struct Process {
-    pub name: String,
-    pub command: Command,
-    pub lifecycle: Lifecycle,
-    /// Its next version. That differs from the first only in its words and its image, and in what follows from those.
-    pub upgrade: Option<(Command, Lifecycle)>,
-    pub nodes: Vec<NodeId>,
-    /// Whether those nodes are its own.
-    pub has_replicas: bool,
-    /// Its host names beside its name.
-    pub hosts: Vec<String>,
-    /// Whether it claims to answer each request that it has read before it exits on its stop signal.
-    pub drains: bool,
-    pub ready: Readiness,
-    /// What its first start waits for.
-    pub after: Vec<Step>,
-    pub is_supervised: bool,
-    /// Whether it is not under test.
-    pub is_dependency: bool,
-    /// Whether only its links and its calls fail. It is a dependency too.
-    pub is_fixture: bool,
-    pub leader: Option<Regex>,
-    pub follower: Option<Regex>,
-    pub situations: situations::Situations,
-}
-
-impl Process {
-    /// Returns the commands of both its versions, with their health checks.
-    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
-        let upgrade = self.upgrade.iter().map(|(command, lifecycle)| (command, lifecycle));
-        let versions = std::iter::once((&self.command, &self.lifecycle)).chain(upgrade);
-        versions.flat_map(|(command, lifecycle)| std::iter::once(command).chain(&lifecycle.health))
-    }
-}
-
-pub(crate) enum Readiness {
-    AtOnce,
-    Listens,
-    Prints(Regex),
-}
-
-pub(crate) fn is_name_of_machine(name: &str) -> bool {
-    let number = name.strip_prefix(['n', 'N', 'c', 'C']).filter(|it| !it.is_empty());
-    name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.bytes().all(|it| it.is_ascii_digit()))
-}
 
 pub(super) fn read(
     section: &Section<'_>,

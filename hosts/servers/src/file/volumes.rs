@@ -3,9 +3,7 @@
 use super::directory::OF_KERNEL;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
-use super::{Client, Observer};
-use super::{Command, File};
-use simulator::{ClientId, Endpoint};
+use simulator::Endpoint;
 use squall_base::plain;
 use squall_fs::{Directory, Entry, Files, LowerTree, Mount, strip_folder};
 use squall_linux::{Tmpfs, read_real_tree};
@@ -274,23 +272,11 @@ struct Volume {
 pub(crate) struct Volumes(Vec<Volume>);
 
 impl Volumes {
-    pub(crate) fn of(file: &File) -> Self {
-        // A second version mounts what the first has, and finds it filled.
-        let mut users: Vec<(Endpoint, &Command)> = Vec::new();
-        for process in &file.processes {
-            users.extend(process.nodes.iter().map(|node| ((*node).into(), &process.command)));
-        }
-        // Runs differ in their numbers of clients. Two are enough to tell what is shared.
-        for client in [ClientId(0), ClientId(1)] {
-            let of_client = file.client.iter().filter_map(Client::find_command);
-            let of_observers = file.observers.iter().filter_map(Observer::find_command);
-            users.extend(of_client.chain(of_observers).map(|command| (client.into(), command)));
-        }
-        users.extend(file.tests.iter().map(|test| (ClientId(0).into(), &test.command)));
-
+    /// `users` has the mounts of each command, with a machine on which that runs.
+    pub(super) fn new(users: &[(Endpoint, &OwnMounts)]) -> Self {
         let mut uses = Vec::new();
-        for (machine, command) in users {
-            for mounted in &command.mounts.0 {
+        for &(machine, mounts) in users {
+            for mounted in &mounts.0 {
                 let identity = mounted.source.identify(&machine.to_string());
                 uses.extend(identity.map(|identity| (identity, machine, mounted)));
             }

@@ -2,10 +2,9 @@
 //! faults.
 
 use super::Slot;
-use super::reports::Moment;
 use crate::file::{Readiness, SECTIONS_MAX};
 use crate::machine::Machine;
-use simulator::{Duration, LocalTime};
+use simulator::{Duration, LocalTime, Time};
 use squall_base::names::intern;
 use squall_base::plain;
 use squall_hosting::endings::{JobEnd, describe_exit};
@@ -126,7 +125,13 @@ impl Slot {
         }
     }
 
-    pub(super) fn take_end_of_check(&mut self, ended: &JobEnd, machine: &mut Machine, moment: Moment) {
+    pub(super) fn take_end_of_check(
+        &mut self,
+        ended: &JobEnd,
+        machine: &mut Machine,
+        now: LocalTime,
+        true_time: Option<Time>,
+    ) {
         if ended.end != End::Exited(0) {
             let mut how = format!("has {}", describe_exit(&ended.end));
             how.extend(
@@ -136,15 +141,13 @@ impl Slot {
                     .last()
                     .map(|it| format!(": {}", plain::line(it))),
             );
-            return self.life.health.fail(how, moment.now);
+            return self.life.health.fail(how, now);
         }
         self.history.has_no_port |= !machine.seems_ready(self.job);
         machine.set_health(self.job, true);
         self.life.health = Health::default();
         let setup = &machine.setup;
-        let is_after_faults = moment
-            .true_time
-            .is_some_and(|now| now.0 >= setup.scenario.time.chaos_ns);
+        let is_after_faults = true_time.is_some_and(|now| now.0 >= setup.scenario.time.chaos_ns);
         setup.record().has_checked |= is_after_faults && !self.process.is_dependency;
     }
 }

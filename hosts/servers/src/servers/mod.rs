@@ -259,7 +259,7 @@ impl Servers {
                 Notice::Crashed(health::FIRST_JOB.., _) => {}
                 Notice::Ended(job @ health::FIRST_JOB.., ended) => {
                     let slot = find_slot(&mut self.slots, job - health::FIRST_JOB);
-                    slot.take_end_of_check(&ended, &mut self.machine, moment);
+                    slot.take_end_of_check(&ended, &mut self.machine, moment.now, moment.true_time);
                 }
                 Notice::Crashed(job, crash) => {
                     find_slot(&mut self.slots, job).take_crash(&crash, &self.machine, moment);

@@ -244,8 +244,8 @@ fn find_patience(machine: &Machine) -> Duration {
     setup.find_time_to_watch(Time(setup.scenario.time.chaos_ns), GRACE_PERIOD)
 }
 
-/// Returns the longest that the run can give a process to shut down. A short `time.settle` must still leave the time for
-/// its recovery.
+/// Returns the longest that the run can give a process to shut down. A short `time.settle` must still leave the time
+/// for its recovery.
 fn find_time_to_stop(machine: &Machine, context: &dyn MachineContext) -> Duration {
     let time = &machine.setup.scenario.time;
     let now = context.true_time().expect("a boot has no faults");

@@ -19,7 +19,8 @@ pub struct FindingsResult {
     history: String,
     /// `set`, `counter`, `kafka` or `effects`.
     model: &'static str,
-    /// `eventually-consistent`, or `consistent` for `kafka` and `effects`; that name prefixed with `not-`; or `unknown`.
+    /// `eventually-consistent`, or `consistent` for `kafka` and `effects`; that name prefixed with `not-`; or
+    /// `unknown`.
     pub verdict: String,
     /// The process exit code.
     exit_code: u8,

@@ -1,7 +1,6 @@
 //! Several nodes that one fault hits at once, written `target = "n0 n1"`.
 
-use crate::spec::named::{node_names, parse_nodes_of};
-use crate::spec::scenario::Scenario;
+use crate::spec::named::{Roster, node_names, parse_nodes_of};
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use simulator::NodeId;
 use std::fmt;
@@ -9,7 +8,7 @@ use std::fmt;
 /// A set of nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct NodeGroup(u64);
+pub struct NodeGroup(pub(crate) u64);
 
 impl NodeGroup {
     pub(crate) fn of_one(node: u32) -> Self {
@@ -51,16 +50,6 @@ impl NodeGroup {
     }
 }
 
-impl FromIterator<NodeId> for NodeGroup {
-    fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> Self {
-        Self(
-            nodes
-                .into_iter()
-                .fold(0, |mask, node| mask | Self::of_one(node.0.into()).0),
-        )
-    }
-}
-
 impl fmt::Display for NodeGroup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes: Vec<u16> = self.nodes().map(|node| node.0).collect();
@@ -78,7 +67,7 @@ fn split_names(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Parses a text for which [`is_group`] holds.
-pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<NodeGroup> {
+pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, roster: Roster<'_>) -> Result<NodeGroup> {
     if text.contains('|') {
         return Err(ReadError::unfit(
             mark,
@@ -88,7 +77,7 @@ pub(crate) fn parse_group(mark: SourceMark, path: &str, text: &str, scenario: &S
     }
     let mut group = NodeGroup::default();
     for (place, name) in split_names(text).enumerate() {
-        group.0 |= parse_nodes_of(mark, path, name, scenario)?.0;
+        group.0 |= parse_nodes_of(mark, path, name, roster)?;
         // Two processes may well share a node.
         if split_names(text).take(place).any(|earlier| earlier == name) {
             let what = format!("`{path}` names {name} twice");

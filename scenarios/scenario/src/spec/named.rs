@@ -3,10 +3,8 @@
 //! This module defines, parses and formats them, and computes which nodes they separate. A scenario has at most
 //! [`NODES_MAX`] nodes, so sets of nodes are bitmasks.
 
-use crate::spec::group::NodeGroup;
 use crate::spec::limits::{MAX_NODES, SMALL_NODES_MAX};
-use crate::spec::processes::{find_process, list_process_names};
-use crate::spec::scenario::Scenario;
+use crate::spec::processes::HostedProcess;
 use crate::spec::sections::Cluster;
 use crate::syntax::error::{ReadError, Result, SourceMark, shown};
 use crate::syntax::section::Section;
@@ -15,6 +13,27 @@ use std::fmt;
 
 /// The maximum number of nodes in a cluster, including spares.
 const NODES_MAX: usize = MAX_NODES as usize;
+
+/// All that a fault can name: the nodes of a cluster, and the processes of a system file.
+#[derive(Clone, Copy)]
+pub(crate) struct Roster<'a> {
+    pub cluster: &'a Cluster,
+    pub processes: &'static [HostedProcess],
+}
+
+impl Roster<'_> {
+    /// Returns the processes' own copy of a name and the mask of their nodes, if any has that name.
+    pub(crate) fn find(self, name: &str) -> Option<(&'static str, u64)> {
+        let mut named = self.processes.iter().filter(|it| it.name == name);
+        let nodes = named.clone().flat_map(|it| it.nodes);
+        Some((named.next()?.name, nodes.fold(0, |mask, node| mask | 1 << node.0)))
+    }
+
+    /// Returns the names of all processes, of which some may be the same.
+    pub(crate) fn list_names(self) -> Vec<&'static str> {
+        self.processes.iter().map(|it| it.name).collect()
+    }
+}
 
 /// Groups of nodes, written `"n0 n1 n2 | n3"`. Two nodes can communicate if they share a group. A node may be in
 /// several groups, and unlisted nodes form one extra group.
@@ -133,8 +152,8 @@ fn nodes_of(mask: u64) -> impl Iterator<Item = u16> {
 }
 
 /// Parses groups, which must separate at least one pair of nodes.
-pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<Groups> {
-    let cluster = &scenario.cluster;
+pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, roster: Roster<'_>) -> Result<Groups> {
+    let cluster = roster.cluster;
     let mut groups = Groups {
         masks: [0; NODES_MAX],
         count: 0,
@@ -142,7 +161,7 @@ pub(crate) fn parse_groups(mark: SourceMark, path: &str, text: &str, scenario: &
     for group in text.split('|') {
         let mut mask = 0;
         for name in group.split([' ', ',']).filter(|name| !name.is_empty()) {
-            mask |= parse_nodes_of(mark, path, name, scenario)?.mask();
+            mask |= parse_nodes_of(mark, path, name, roster)?;
         }
         if mask == 0 || groups.count == NODES_MAX {
             let what = if mask == 0 {
@@ -177,32 +196,32 @@ pub(crate) const LINKS_EXAMPLE: &str = "links = [\"n0-n1\", \"n2>n3\"]";
 pub(crate) fn parse_links(
     section: &Section<'_>,
     words: &[(&str, SourceMark)],
-    scenario: &Scenario,
+    roster: Roster<'_>,
 ) -> Result<NamedLinks> {
     let path = section.path("links");
     let mut links = NamedLinks::NONE;
     for (word, mark) in words {
-        let Some((from, to, is_one_way)) = split_link(word, scenario) else {
+        let Some((from, to, is_one_way)) = split_link(word, roster) else {
             return Err(ReadError::unfit(
                 *mark,
                 format!("`{path}`: \"{}\" is not a link", shown(word)),
                 "write n0-n1 for both directions of a link, or n0>n1 for messages from n0 to n1 only",
             ));
         };
-        let senders = parse_nodes_of(*mark, &path, from.trim(), scenario)?;
-        let receivers = parse_nodes_of(*mark, &path, to.trim(), scenario)?;
-        if senders == receivers && senders.len() == 1 {
+        let senders = parse_nodes_of(*mark, &path, from.trim(), roster)?;
+        let receivers = parse_nodes_of(*mark, &path, to.trim(), roster)?;
+        if senders == receivers && senders.count_ones() == 1 {
             return Err(ReadError::unfit(
                 *mark,
                 format!("`{path}`: \"{}\" joins a node with itself", shown(word)),
                 "name two nodes",
             ));
         }
-        for from in senders.nodes() {
-            for to in receivers.nodes().filter(|to| *to != from) {
-                links.to[from.index()] |= 1 << to.0;
+        for from in nodes_of(senders) {
+            for to in nodes_of(receivers).filter(|to| *to != from) {
+                links.to[usize::from(from)] |= 1 << to;
                 if !is_one_way {
-                    links.to[to.index()] |= 1 << from.0;
+                    links.to[usize::from(to)] |= 1 << from;
                 }
             }
         }
@@ -218,12 +237,12 @@ pub(crate) fn parse_links(
 }
 
 /// Returns the two ends of a link, and whether it has only one direction.
-fn split_link<'a>(word: &'a str, scenario: &Scenario) -> Option<(&'a str, &'a str, bool)> {
+fn split_link<'a>(word: &'a str, roster: Roster<'_>) -> Option<(&'a str, &'a str, bool)> {
     // The name of a process may have a hyphen too, but never at its end.
     if let Some((from, to)) = word.split_once('>') {
         return (!from.trim().ends_with('-')).then_some((from, to, true));
     }
-    let is_known = |name: &str| is_node_name(name.trim()) || find_process(name.trim(), scenario).is_some();
+    let is_known = |name: &str| is_node_name(name.trim()) || roster.find(name.trim()).is_some();
     let splits = word.match_indices('-').map(|(at, _)| (&word[..at], &word[at + 1..]));
     let (from, to) = splits.min_by_key(|(from, to)| (!is_known(from) || !is_known(to), !is_known(from)))?;
     Some((from, to, false))
@@ -235,15 +254,17 @@ pub(crate) fn is_node_name(word: &str) -> bool {
         .is_some_and(|digits| digits.parse::<u32>().is_ok())
 }
 
-/// Parses the name of a node, or that of a process, which stands for all its nodes.
-pub(crate) fn parse_nodes_of(mark: SourceMark, path: &str, name: &str, scenario: &Scenario) -> Result<NodeGroup> {
-    match find_process(name, scenario) {
+/// Parses the name of a node, or that of a process, which stands for all its nodes. Returns their mask.
+pub(crate) fn parse_nodes_of(mark: SourceMark, path: &str, name: &str, roster: Roster<'_>) -> Result<u64> {
+    match roster.find(name) {
         Some((_, nodes)) => Ok(nodes),
-        None if scenario.known.processes.is_some() && !is_node_name(name) => {
-            let known = [list_process_names(scenario), vec!["n0"]].concat();
-            Err(unknown_word(mark, path, name, &known))
-        }
-        None => parse_node(mark, path, name, &scenario.cluster).map(NodeGroup::of_one),
+        None if !roster.processes.is_empty() && !is_node_name(name) => Err(unknown_word(
+            mark,
+            path,
+            name,
+            &[roster.list_names(), vec!["n0"]].concat(),
+        )),
+        None => Ok(1 << parse_node(mark, path, name, roster.cluster)?),
     }
 }
 

@@ -1,7 +1,5 @@
 //! The processes of a system whose nodes are whole machines. Only such a system has `stop` and `hold-thread`.
 
-use crate::spec::group::NodeGroup;
-use crate::spec::scenario::Scenario;
 use simulator::NodeId;
 
 /// A process of a system file.
@@ -21,17 +19,4 @@ pub struct HostedProcess {
     pub has_upgrade: bool,
     /// The names of the situations that its threads can reach.
     pub situations: &'static [&'static str],
-}
-
-/// Returns the nodes of the processes that have a name, if any has.
-pub(crate) fn find_process(name: &str, scenario: &Scenario) -> Option<(&'static str, NodeGroup)> {
-    let mut named = scenario.known.processes?.iter().filter(|it| it.name == name);
-    let nodes = named.clone().flat_map(|it| it.nodes.iter().copied()).collect();
-    Some((named.next()?.name, nodes))
-}
-
-/// Returns the names of all processes, of which some may be the same.
-pub(crate) fn list_process_names(scenario: &Scenario) -> Vec<&'static str> {
-    let processes = scenario.known.processes.unwrap_or_default();
-    processes.iter().map(|it| it.name).collect()
 }

@@ -2,6 +2,7 @@
 
 use crate::spec::fault::Fault;
 use crate::spec::known::KnownNames;
+use crate::spec::named::Roster;
 use crate::spec::sections::{
     Budget, Clock, Cluster, Disk, Expect, Network, Operator, Order, Recovery, ScriptedOrder, Swarm, Timing, Workload,
 };
@@ -109,6 +110,13 @@ impl Alternatives {
 }
 
 impl Scenario {
+    pub(crate) fn roster(&self) -> Roster<'_> {
+        Roster {
+            cluster: &self.cluster,
+            processes: self.known.processes.unwrap_or_default(),
+        }
+    }
+
     /// Moves the end of the fault phase to `chaos_ns`. Drops scripted commands that would come too late, and the
     /// operator if it would no longer issue any command.
     pub fn end_faults_at(&mut self, chaos_ns: u64) {

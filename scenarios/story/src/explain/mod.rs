@@ -25,6 +25,7 @@ mod disturbances;
 mod elections;
 mod evidence;
 mod folded;
+mod follow;
 mod ingredients;
 mod length;
 mod named_faults;

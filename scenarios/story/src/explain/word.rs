@@ -1,32 +1,7 @@
-//! `explain --follow`: tells all that has one word, in a whole trace.
+//! Finds a word that stands by itself, in a text or in an event.
 
-use super::selection::Selection;
-use super::telling::Telling;
-use super::{Scene, Sentence, servers};
-use crate::chronicle::{Chronicle, Event};
-use checker::internal::sort;
+use crate::chronicle::Event;
 use serde_json::Value;
-
-impl Chronicle {
-    /// Tells each step that has `word`. It must stand by itself, so `job-1` is not in `job-17`.
-    pub fn follow(&self, word: &str) -> Vec<Sentence> {
-        let scene = Scene::new(self);
-        let Some(last) = self.events.len().checked_sub(1) else {
-            return Vec::new();
-        };
-        if self.scenario.is_of_servers() {
-            let past = scene.past(last);
-            let mut selection = Selection::default();
-            selection.facts = servers::follow::list_facts(past, word);
-            return Telling::new(past, &selection).tell(&Vec::from_iter(&selection.facts));
-        }
-        // The notes of the checks have no place, and are nothing that happened in the run.
-        let rows = (0..=last).filter(|row| self.events[*row].place().is_some() && mentions(&self.events[*row], word));
-        scene
-            .steps
-            .sentences(&sort::distinct(rows.map(|row| scene.steps.root(row))))
-    }
-}
 
 /// Returns whether `word` is in `text`, with no letter or digit that goes on with it at either end.
 pub(super) fn has_word(text: &str, word: &str) -> bool {

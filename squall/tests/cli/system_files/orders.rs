@@ -44,7 +44,7 @@ fn its_processes_are_those_of_its_compose_file() {
 
 #[test]
 #[ignore = "needs docker-compose 5.5"]
-fn its_json_is_what_compose_makes_of_its_yaml() {
+fn slowly_its_json_is_what_compose_makes_of_its_yaml() {
     let lab = copy_example();
     let made = call_compose(&lab, "compose.yaml", &["--no-path-resolution"]).unwrap();
     let [made, stored] = [made, lab.read("compose.json")].map(|it| serde_json::from_str::<Value>(&it).unwrap());

@@ -2,6 +2,7 @@
 //! `effect/shipped/missing`.
 
 use super::Effect;
+use crate::workload::effect::PROPERTY;
 use crate::workload::history::{Exchange, to_owned};
 use crate::workload::judge::{Finding, combine, read_finding};
 use crate::workload::{Settings, Workload, list_items};
@@ -12,9 +13,6 @@ use simulator::Time;
 use squall_base::names::intern;
 use squall_run::system::own_workload::OperationRecord;
 use squall_run::verdict::{Failure, FailureKind};
-
-/// The first part of each signature.
-pub(in crate::workload) const PROPERTY: &str = "effect";
 
 /// Returns whether a failure says that an effect has not happened, as it need not if a server was down.
 pub fn is_missing(failure: &Failure) -> bool {

@@ -4,7 +4,8 @@
 //! even if nothing is missing, since a message that is delivered again makes a duplicate as late as it would have made
 //! the effect itself.
 
-use super::{Effect, SharedLedger, identifier, measure_watch};
+use super::{Effect, SharedLedger, identifier};
+use crate::workload::effect::measure_watch;
 use crate::workload::{Workload, list_items, to_operation, to_reply};
 use checker::internal::effects::Anomaly;
 use serde_json::{Value, json};

@@ -12,7 +12,6 @@ use crate::spec::fault::{FaultKind, Identity, Split, When};
 use crate::spec::flips::{Flips, parse_flips};
 use crate::spec::limits::MAX_NODES;
 use crate::spec::named::{LINKS_EXAMPLE, NamedLinks, is_node_name, parse_groups, parse_links};
-use crate::spec::processes::find_process;
 use crate::spec::range::OffsetRange;
 use crate::spec::scenario::Scenario;
 use crate::spec::sections::Cluster;
@@ -128,7 +127,7 @@ fn declare_links(keys: &mut Keys<'_>, links: &mut NamedLinks, scenario: &Scenari
         .required("links = [\"n0-n1\"], the links that are cut")?
         .texts(Some(&links.names()), LINKS_EXAMPLE)?;
     if let Some(words) = given {
-        *links = parse_links(&keys.section, &words, scenario)?;
+        *links = parse_links(&keys.section, &words, scenario.roster())?;
     }
     Ok(())
 }
@@ -155,8 +154,8 @@ fn parse_split(node: &TomlNode, path: &str, scenario: &Scenario) -> Result<Split
     }
     // A text that looks like groups gets the errors of groups. Any other is taken for a misspelt shape.
     let first = text.split(['|', ' ', ',']).find(|name| !name.is_empty());
-    if text.contains('|') || first.is_some_and(|name| is_node_name(name) || find_process(name, scenario).is_some()) {
-        return parse_groups(node.mark, path, text, scenario).map(Split::Named);
+    if text.contains('|') || first.is_some_and(|name| is_node_name(name) || scenario.roster().find(name).is_some()) {
+        return parse_groups(node.mark, path, text, scenario.roster()).map(Split::Named);
     }
     let mut expected = list_words(&SPLITS);
     expected.push(GROUPS_EXAMPLE);

@@ -34,7 +34,7 @@ pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, sce
         "instead of `target`, the links between groups, such as \"n0 n1 | n2\"",
     );
     if let Some((text, mark)) = key.text(groups.as_deref(), "\"n0 n1 | n2\"")? {
-        *impaired = Impaired::Between(parse_groups(mark, &section.path("between"), text, scenario)?);
+        *impaired = Impaired::Between(parse_groups(mark, &section.path("between"), text, scenario.roster())?);
     }
 
     let links = match impaired {
@@ -46,7 +46,7 @@ pub(super) fn declare_impaired(keys: &mut Keys<'_>, impaired: &mut Impaired, sce
         "instead of `target`, single links: \"n0-n1\" both ways, \"n0>n1\" one way",
     );
     if let Some(words) = key.texts(links.as_deref(), LINKS_EXAMPLE)? {
-        *impaired = Impaired::Links(parse_links(&section, &words, scenario)?);
+        *impaired = Impaired::Links(parse_links(&section, &words, scenario.roster())?);
     }
     check_one_selection(&section)
 }

@@ -2,8 +2,7 @@
 
 use crate::keys::key::Key;
 use crate::keys::pass::Keys;
-use crate::spec::group::{is_group, parse_group};
-use crate::spec::processes::{find_process, list_process_names};
+use crate::spec::group::{NodeGroup, is_group, parse_group};
 use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
@@ -103,7 +102,7 @@ pub(super) fn is_role(word: &str) -> bool {
 /// Reads a role, a node or a group.
 pub(super) fn parse_nodes(mark: SourceMark, path: &str, text: &str, scenario: &Scenario) -> Result<Target> {
     if is_group(text) {
-        let group = parse_group(mark, path, text, scenario)?;
+        let group = parse_group(mark, path, text, scenario.roster())?;
         // Several processes may all run on one node.
         Ok(match group.last() {
             Some(only) if group.len() == 1 => Target::Node(only),
@@ -118,15 +117,18 @@ fn parse_target(mark: SourceMark, path: String, word: &str, scenario: &Scenario)
     if let Some(role) = meaning_of(&TARGETS, word) {
         return Ok(role);
     }
-    if let Some((name, nodes)) = find_process(word, scenario) {
-        return Ok(Target::Process { name, nodes });
+    if let Some((name, nodes)) = scenario.roster().find(word) {
+        return Ok(Target::Process {
+            name,
+            nodes: NodeGroup(nodes),
+        });
     }
     let digits = word
         .strip_prefix('n')
         .filter(|digits| digits.bytes().all(|b| b.is_ascii_digit()));
     let Some(number) = digits.filter(|digits| *digits == "0" || !digits.starts_with(['0', '+']) && !digits.is_empty())
     else {
-        let mut known = [list_process_names(scenario), list_words(&TARGETS)].concat();
+        let mut known = [scenario.roster().list_names(), list_words(&TARGETS)].concat();
         let nearest = nearest(word, &known).map(str::to_owned);
         known.push("n0, n1, ... for one node");
         let problem = Problem::UnknownWord {

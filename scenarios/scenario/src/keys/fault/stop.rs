@@ -5,7 +5,7 @@ use crate::keys::pass::Keys;
 use crate::spec::fault::{Rolled, Signalling};
 use crate::spec::group::is_group;
 use crate::spec::named::is_node_name;
-use crate::spec::processes::{HostedProcess, find_process, list_process_names};
+use crate::spec::processes::HostedProcess;
 use crate::spec::scenario::Scenario;
 use crate::spec::target::Target;
 use crate::syntax::error::{ReadError, Result, SourceMark};
@@ -66,7 +66,7 @@ impl Signalling {
             (Some(_), nodes) => nodes.unwrap_or("any"),
             (None, None) if is_role(text) || is_group(text) || is_node_name(text) => text,
             (None, _) => {
-                let mut known: Vec<&str> = list_process_names(scenario);
+                let mut known: Vec<&str> = scenario.roster().list_names();
                 if nodes.is_none() {
                     known.extend([
                         "any",
@@ -85,7 +85,7 @@ impl Signalling {
         // "api worker" stands for their nodes, which would stop the other processes there too.
         if nodes
             .split([' ', ','])
-            .any(|name| !is_role(name) && find_process(name, scenario).is_some())
+            .any(|name| !is_role(name) && scenario.roster().find(name).is_some())
         {
             let what = format!("`{path}` names several processes, and a stop hits one");
             return Err(ReadError::unfit(mark, what, "write a [[fault]] for each"));
@@ -130,11 +130,11 @@ pub(super) fn declare_rolled(keys: &mut Keys<'_>, rolled: &mut Rolled, scenario:
         let what = format!("`{path}` needs the processes of a system file");
         return Err(ReadError::unfit(mark, what, "leave it out: each node has its turn"));
     }
-    *rolled = match find_process(text, scenario) {
+    *rolled = match scenario.roster().find(text) {
         _ if text == "any" => Rolled::AnyProcess,
         Some((name, _)) => Rolled::Process(name),
         None => {
-            let known = [list_process_names(scenario), vec!["any"]].concat();
+            let known = [scenario.roster().list_names(), vec!["any"]].concat();
             return Err(unknown_word(mark, &path, text, &known));
         }
     };
