@@ -1,7 +1,7 @@
 //! A system file as a hosted system: what is known of it before any run.
 
 use crate::endings::TEST;
-use crate::file::{self, File};
+use crate::file::{self, File, GRACE_PERIOD};
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
@@ -198,7 +198,16 @@ the usual causes:
     fn recovery_time(&self, scenario: &Scenario) -> Duration {
         let file = &self.variants.given.file;
         let wait = binding::read_workload(file, scenario).map_or(Duration::ZERO, |settings| settings.wait());
-        let of_clients = CATCH_UP.max(network::catch_up(scenario)) + wait;
+        // The last stop may begin as the faults end. The usual grace period is a part of the time to catch up.
+        let grace = Duration(
+            self.variants
+                .given
+                .file
+                .find_longest_grace()
+                .0
+                .saturating_sub(GRACE_PERIOD.0),
+        );
+        let of_clients = CATCH_UP.max(network::catch_up(scenario)) + wait + grace;
         // The tests, the health checks and a loop of restarts have deadlines of their own.
         let has_own_wait = |it: &file::Process| it.is_supervised || it.lifecycle.health.is_some();
         if settings::has_first_boot_faults(scenario) {

@@ -2,12 +2,12 @@
 //!
 //! A body is only counted. See section 6.3 of RFC 9112 for where it ends.
 
+use super::pieces::{HEAD_BYTES_MAX, keep, skip, take_line};
 use crate::identifiers::generalize;
 use httparse::{EMPTY_HEADER, Header, Status};
 use std::collections::VecDeque;
 
 const HEADERS_MAX: usize = 100;
-const HEAD_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Default)]
 pub(super) struct Exchanges {
@@ -43,6 +43,8 @@ enum Body {
     /// So many bytes are left of a chunk, with the end of its line.
     Chunk(u64),
     Trailers,
+    /// It ends with the connection.
+    UntilClose,
 }
 
 fn find_header<'a>(headers: &[Header<'a>], name: &str) -> Option<&'a str> {
@@ -59,16 +61,6 @@ fn find_body(headers: &[Header<'_>]) -> Option<Body> {
 }
 
 impl Stream {
-    /// Takes a line. Returns it once it is complete.
-    fn take_line(&mut self, bytes: &mut &[u8]) -> Option<Vec<u8>> {
-        let end = bytes.iter().position(|byte| *byte == b'\n');
-        let (line, rest) = bytes.split_at(end.map_or(bytes.len(), |end| end + 1));
-        self.pending
-            .extend(&line[..line.len().min(HEAD_BYTES_MAX.saturating_sub(self.pending.len()))]);
-        *bytes = rest;
-        end.map(|_| std::mem::take(&mut self.pending))
-    }
-
     /// Takes what belongs to the current body. Returns whether that is complete.
     fn skip_body(&mut self, bytes: &mut &[u8]) -> bool {
         while let Some(body) = self.body {
@@ -76,16 +68,22 @@ impl Stream {
                 Body::Length(0) => None,
                 Body::Chunk(0) => Some(Body::ChunkSize),
                 _ if bytes.is_empty() => return false,
+                Body::UntilClose => {
+                    *bytes = &[];
+                    return false;
+                }
                 Body::Length(left) => Some(Body::Length(skip(bytes, left))),
                 Body::Chunk(left) => Some(Body::Chunk(skip(bytes, left))),
-                Body::ChunkSize => match self.take_line(bytes).map(|line| httparse::parse_chunk_size(&line)) {
-                    None => return false,
-                    Some(Ok(Status::Complete((_, 0)))) => Some(Body::Trailers),
-                    Some(Ok(Status::Complete((_, size)))) => Some(Body::Chunk(size.saturating_add(2))),
-                    // Nobody can tell where such a message ends, so it is not held against the server.
-                    Some(_) => None,
-                },
-                Body::Trailers => match self.take_line(bytes) {
+                Body::ChunkSize => {
+                    match take_line(&mut self.pending, bytes).map(|line| httparse::parse_chunk_size(&line)) {
+                        None => return false,
+                        Some(Ok(Status::Complete((_, 0)))) => Some(Body::Trailers),
+                        Some(Ok(Status::Complete((_, size)))) => Some(Body::Chunk(size.saturating_add(2))),
+                        // Nobody can tell where such a message ends, so it is not held against the server.
+                        Some(_) => None,
+                    }
+                }
+                Body::Trailers => match take_line(&mut self.pending, bytes) {
                     Some(line) if line.trim_ascii().is_empty() => None,
                     _ => Some(Body::Trailers),
                 },
@@ -97,21 +95,14 @@ impl Stream {
     /// Adds bytes to the head, and returns all of that.
     fn extend_head(&mut self, bytes: &[u8]) -> Vec<u8> {
         let mut head = std::mem::take(&mut self.pending);
-        head.extend(&bytes[..bytes.len().min(HEAD_BYTES_MAX - head.len())]);
+        keep(&mut head, bytes);
         head
     }
 }
 
-/// Skips up to `left` bytes, and returns how many are then left.
-fn skip(bytes: &mut &[u8], left: u64) -> u64 {
-    let skipped = left.min(bytes.len() as u64);
-    *bytes = &bytes[skipped as usize..];
-    left - skipped
-}
-
 impl Exchanges {
-    /// Takes what the server has read. Returns `false` if that is no HTTP.
-    pub(super) fn read(&mut self, mut bytes: &[u8]) -> bool {
+    /// Takes what the server has read. What is no HTTP is left out.
+    pub(super) fn read(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() && !self.is_lost {
             if self.requests.body.is_none() {
                 let known = self.requests.pending.len();
@@ -121,10 +112,9 @@ impl Exchanges {
                 match request.parse(&head) {
                     Ok(Status::Complete(end)) => bytes = &bytes[end - known..],
                     Ok(Status::Partial) if head.len() < HEAD_BYTES_MAX => {
-                        self.requests.pending = head;
-                        return true;
+                        return self.requests.pending = head;
                     }
-                    _ => return false,
+                    _ => return,
                 }
                 let path = request.path.and_then(|it| it.split('?').next()).unwrap_or_default();
                 self.open.push_back(Exchange {
@@ -140,7 +130,6 @@ impl Exchanges {
                 latest.is_read = true;
             }
         }
-        true
     }
 
     /// Takes what the server has written.
@@ -166,15 +155,27 @@ impl Exchanges {
                     (101, _) => return self.lose(),
                     (204 | 304, _) => None,
                     _ if oldest.name.starts_with("HEAD ") => None,
-                    // A stream of events has no end to wait for, and neither has a body that lasts until the close.
+                    // A stream of events has no end to wait for.
                     _ if kind.starts_with("text/event-stream") => return self.lose(),
-                    (_, None) => return self.lose(),
+                    (_, None) => Some(Body::UntilClose),
                     (_, body) => body,
                 };
             }
             if self.responses.skip_body(&mut bytes) {
                 self.open.pop_front();
             }
+        }
+    }
+
+    /// Returns whether the next bytes would begin a request.
+    pub(super) fn is_idle(&self) -> bool {
+        !self.is_lost && self.requests.body.is_none() && self.requests.pending.is_empty()
+    }
+
+    /// Takes the end of the connection that the server has brought about itself.
+    pub(super) fn close(&mut self) {
+        if matches!(self.responses.body, Some(Body::UntilClose)) {
+            self.lose();
         }
     }
 

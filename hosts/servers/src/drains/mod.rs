@@ -4,11 +4,13 @@
 //! not count. It knows HTTP/1, Redis and PostgreSQL. Protocols of text lines are left out, since many of their commands
 //! have no answer.
 
+mod commands;
 mod http;
+mod pieces;
 #[cfg(test)]
 mod tests;
 
-use crate::packets::requests::{self, Dialect};
+use commands::Commands;
 use http::Exchanges;
 use squall_linux::{JobId, Traffic};
 use squall_net::packet::Link;
@@ -38,28 +40,28 @@ struct Connection {
 #[derive(Default)]
 struct Protocol {
     http: Exchanges,
-    dialect: Dialect,
-    /// The first command of Redis or PostgreSQL since the server has last written anything.
-    command: Option<String>,
+    /// Once the connection has turned out to be one of Redis or PostgreSQL.
+    commands: Option<Commands>,
 }
 
 impl Protocol {
     fn note(&mut self, traffic: Traffic<'_>) {
-        match traffic {
-            Traffic::Read(bytes) => {
-                if !self.http.read(bytes) && self.command.is_none() {
-                    self.command = requests::name_whole_command(bytes, &mut self.dialect);
-                }
-            }
-            Traffic::Written(bytes) => {
-                self.http.write(bytes);
-                self.command = None;
-            }
+        if let (Traffic::Read(bytes), None) = (traffic, &self.commands)
+            && self.http.is_idle()
+        {
+            self.commands = Commands::recognize(bytes);
+        }
+        match (traffic, &mut self.commands) {
+            (Traffic::Read(bytes), Some(commands)) => commands.read(bytes),
+            (Traffic::Written(bytes), Some(commands)) => commands.write(bytes),
+            (Traffic::Read(bytes), None) => self.http.read(bytes),
+            (Traffic::Written(bytes), None) => self.http.write(bytes),
         }
     }
 
     fn list_unanswered(&self) -> impl Iterator<Item = &str> {
-        self.http.list_unanswered().chain(self.command.as_deref())
+        let commands = self.commands.iter().flat_map(Commands::list_unanswered);
+        self.http.list_unanswered().chain(commands)
     }
 }
 
@@ -68,11 +70,13 @@ impl OpenRequests {
     pub(crate) fn note(&mut self, job: JobId, link: &Arc<Link>, traffic: Traffic<'_>) -> bool {
         if self.connections.len() >= CONNECTIONS_FEW.max(2 * self.tidied_at) {
             // What the server has left may be a request that it has dropped in its shutdown.
-            let is_needed = |it: &Connection| match it.link.first_to_leave.get() {
+            self.connections.retain(|_, it| match it.link.first_to_leave.get() {
                 None => true,
-                Some(end) => *end == SERVER && it.protocol.list_unanswered().next().is_some(),
-            };
-            self.connections.retain(|_, it| is_needed(it));
+                Some(end) => {
+                    it.protocol.http.close();
+                    *end == SERVER && it.protocol.list_unanswered().next().is_some()
+                }
+            });
             self.tidied_at = self.connections.len();
         }
         let connection = self.connections.entry(link.id).or_insert_with(|| Connection {
@@ -94,6 +98,16 @@ impl OpenRequests {
     pub(crate) fn forget_ended(&mut self, job: JobId) {
         self.connections
             .retain(|_, it| it.job != job || it.link.first_to_leave.get().is_none());
+    }
+
+    /// Notes the end of a job, before its connections are closed. An answer that lasts until the close is cut short
+    /// only if a signal brings that about.
+    pub(crate) fn note_end(&mut self, job: JobId, is_by_signal: bool) {
+        for connection in self.connections.values_mut().filter(|it| it.job == job) {
+            if !is_by_signal || connection.link.first_to_leave.get().is_some() {
+                connection.protocol.http.close();
+            }
+        }
     }
 
     pub(crate) fn forget_job(&mut self, job: JobId) {

@@ -9,7 +9,7 @@ use squall_hosting::workload::effects::{Effect, EffectKeys};
 use squall_scenario::scenario::{NamedChoices, nearest};
 use toml::Value;
 
-const OF_COMMAND: [&str; 8] = [
+const OF_COMMAND: [&str; 9] = [
     "command",
     "image",
     "directory",
@@ -18,6 +18,7 @@ const OF_COMMAND: [&str; 8] = [
     "volumes",
     "hostname",
     "user",
+    "init",
 ];
 
 pub(crate) enum Client {

@@ -6,7 +6,16 @@ use super::neighbours::read_command;
 use super::placement::{self, Placement, is_name_of_machine};
 use super::section::{Result, Section};
 use super::{Command, File, Process, Readiness, situations};
+use simulator::Duration;
 use toml::Value;
+
+impl File {
+    /// Returns the longest `stop_grace` of a process that faults can stop.
+    pub(crate) fn find_longest_grace(&self) -> Duration {
+        let stopped = self.processes.iter().filter(|it| !it.is_fixture);
+        stopped.map(|it| it.lifecycle.stop_grace).max().unwrap_or_default()
+    }
+}
 
 pub(super) fn read(
     section: &Section<'_>,

@@ -15,14 +15,14 @@ use crate::{console, races, real_view, secrets};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
-use simulator::{Endpoint, Stream};
+use simulator::{Endpoint, StopSignal, Stream};
 use squall_base::{log_lines, plain};
 use squall_engine::internal::account::NOT_EXERCISED;
 use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Access, Channel, Contact, Injection, Interference, JobId, Observation, Reached, Traffic};
+use squall_linux::{Access, Channel, Contact, End, Injection, Interference, JobId, Observation, Reached, Traffic};
 use squall_net::packet::{Body, Link, Packet};
 use squall_run::binding;
 use squall_run::verdict::{Failure, FailureKind};
@@ -383,7 +383,11 @@ impl Owner for EventOwner<'_> {
         }
         let name = self.job(id).name;
         self.setup.digest_outcome(name, &format!("{:?}", end.end), self.context);
-        if self.jobs.remove(&id).is_some_and(|job| job.has_met_request) {
+        self.requests.note_end(id, matches!(end.end, End::Killed(_)));
+        // A process that never reacts to its signal may be killed when its clients are done, which shows nothing.
+        if self.jobs.remove(&id).is_some_and(|job| job.has_met_request)
+            && end.end != End::Killed(StopSignal::Kill.number().into())
+        {
             self.setup.record().coverage.drains.insert(name, true);
         }
         self.notices.push(Notice::Ended(id, Box::new(end)));

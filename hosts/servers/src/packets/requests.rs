@@ -60,9 +60,7 @@ pub(crate) fn read_request(bytes: &[u8], dialect: &mut Dialect) -> Option<Reques
         name,
         ..Request::default()
     };
-    let framed = read_http(bytes)
-        .or_else(|| name_redis(bytes).map(named))
-        .or_else(|| name_postgres(bytes, &mut dialect.statements).map(named));
+    let framed = read_http(bytes).or_else(|| name_command(bytes, dialect).map(named));
     // HTTP/2 begins with a line of text too.
     dialect.is_framed |= framed.is_some() || bytes.starts_with(b"PRI * HTTP/2");
     if dialect.is_framed {
@@ -71,21 +69,9 @@ pub(crate) fn read_request(bytes: &[u8], dialect: &mut Dialect) -> Option<Reques
     read_verb(bytes).map(|verb| named(verb.to_owned()))
 }
 
-/// Names a command of Redis or PostgreSQL, if the bytes have all of it, and the server owes it an answer.
-pub(crate) fn name_whole_command(bytes: &[u8], dialect: &mut Dialect) -> Option<String> {
-    if let Some(name) = name_redis(bytes) {
-        let words = take_command(&mut { bytes })?;
-        let is_whole = take_length(&mut { bytes }, b'*') == Some(words.len()) && bytes.ends_with(b"\r\n");
-        // A replica's acknowledgements have no reply.
-        return Some(name).filter(|name| is_whole && !name.starts_with("REPLCONF"));
-    }
-    // A simple query ends with its zero byte. In the extended protocol, nothing is owed before the message Sync.
-    let is_query = match bytes.split_first_chunk() {
-        Some((&[b'Q', a, b, c, d], rest)) => u32::from_be_bytes([a, b, c, d]) as usize <= 4 + rest.len(),
-        _ => false,
-    };
-    let name = name_postgres(bytes, &mut dialect.statements);
-    name.filter(|_| is_query || bytes.ends_with(b"S\0\0\0\x04"))
+/// Names the command of Redis or PostgreSQL with which some bytes begin.
+pub(crate) fn name_command(bytes: &[u8], dialect: &mut Dialect) -> Option<String> {
+    name_redis(bytes).or_else(|| name_postgres(bytes, &mut dialect.statements))
 }
 
 pub(crate) fn read_reply(bytes: &[u8]) -> Reply {
@@ -156,10 +142,10 @@ fn read_verb(bytes: &[u8]) -> Option<&str> {
 
 fn name_redis(bytes: &[u8]) -> Option<String> {
     let mut rest = bytes;
-    let mut name = name_command(&take_command(&mut rest)?)?;
+    let mut name = name_words(&take_command(&mut rest)?)?;
     // Every transaction begins alike.
     if name == "MULTI"
-        && let Some(first) = take_command(&mut rest).and_then(|words| name_command(&words))
+        && let Some(first) = take_command(&mut rest).and_then(|words| name_words(&words))
     {
         name = format!("MULTI {first}");
     }
@@ -187,7 +173,7 @@ fn take_length(rest: &mut &[u8], mark: u8) -> Option<usize> {
     Some(length)
 }
 
-fn name_command(words: &[&[u8]]) -> Option<String> {
+fn name_words(words: &[&[u8]]) -> Option<String> {
     let word = |index: usize| str::from_utf8(words.get(index)?).ok();
     let is_command = |it: &&str| {
         it.len() <= VERB_BYTES_MAX

@@ -96,9 +96,13 @@ pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
     let pace = Pace::of(file);
     // All test programs share one machine.
     let clients = if file.client.is_some() { CLIENTS } else { 1 };
+    // A shutdown gets at most a quarter of it.
+    let settle = (10 * pace.election)
+        .max(60 * SECOND)
+        .max(4 * file.find_longest_grace().0);
     let usual = [
         ("cluster.election", write_range(find_usual_election(file))),
-        ("time.settle", write_duration((10 * pace.election).max(60 * SECOND))),
+        ("time.settle", write_duration(settle)),
         ("time.max_events", EVENTS_MAX.into()),
         ("workload.clients", clients.into()),
         ("workload.think", write_range(find_think(pace.chaos_max()))),

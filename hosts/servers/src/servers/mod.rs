@@ -58,8 +58,6 @@ pub(crate) struct Servers {
     slots: Vec<Slot>,
     /// Its latest event.
     moment: Moment,
-    /// Whether a fault has ever stopped all its threads.
-    was_suspended: bool,
     /// Whether a sync has failed since its last event.
     pub has_failed_sync: bool,
 }
@@ -108,7 +106,6 @@ impl Servers {
             machine,
             slots,
             moment,
-            was_suspended: false,
             has_failed_sync: false,
         })
     }
@@ -125,7 +122,6 @@ impl Servers {
             machine: self.machine.copy(setup, volume, shared, links)?,
             slots: self.slots.clone(),
             moment: self.moment,
-            was_suspended: self.was_suspended,
             has_failed_sync: self.has_failed_sync,
         })
     }
@@ -279,7 +275,7 @@ impl Servers {
         }
         self.kill_struck_processes(context);
         for slot in &mut self.slots {
-            slot.follow_stop(&mut self.machine, moment.now);
+            slot.follow_stop(&mut self.machine, moment.now, context);
             slot.follow_health(&mut self.machine, moment.now, context);
             slot.follow_readiness(&self.machine, moment, context);
         }

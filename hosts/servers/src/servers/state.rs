@@ -150,6 +150,8 @@ pub(super) struct Life {
     pub stop_due: Option<LocalTime>,
     /// The signal that has asked it to shut down, and when.
     pub signalled: Option<(StopSignal, LocalTime)>,
+    /// Whether a fault has stopped all its threads since it was told to stop.
+    pub was_suspended: bool,
     /// The signal that one of its children is about to get.
     pub for_child: Option<StopSignal>,
     /// When a fault has last killed one of its children.

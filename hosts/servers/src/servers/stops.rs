@@ -103,7 +103,9 @@ impl Servers {
                 }
             }
             Order::Suspend => {
-                self.was_suspended = true;
+                for slot in &mut self.slots {
+                    slot.life.was_suspended |= slot.is_ordered_to_stop();
+                }
                 self.machine.kernel.suspend(true);
             }
             Order::Resume => self.machine.kernel.suspend(false),
@@ -116,7 +118,7 @@ impl Servers {
         self.signal_one_child(now, context);
         let machine = &mut self.machine;
         for slot in &mut self.slots {
-            slot.follow_stop(machine, now);
+            slot.follow_stop(machine, now, context);
             let State::Stopping { step, .. } = slot.state else {
                 continue;
             };
@@ -156,7 +158,7 @@ impl Servers {
                     let words = format!("kills its process {name}, which has not ended in time after SIG{signal}");
                     context.tell("process-killed", &words);
                     machine.kernel.doom_job(slot.job);
-                    let is_cut_short = is_grace_short || self.was_suspended;
+                    let is_cut_short = is_grace_short || slot.life.was_suspended;
                     Step::Killed(if is_cut_short {
                         Shutdown::Kill
                     } else {
@@ -276,7 +278,7 @@ impl Slot {
     }
 
     /// Begins a stop that has waited for a request, once there is one or the time is up.
-    pub(super) fn follow_stop(&mut self, machine: &mut Machine, now: LocalTime) {
+    pub(super) fn follow_stop(&mut self, machine: &mut Machine, now: LocalTime, context: &mut dyn MachineContext) {
         let Some(due) = &mut self.life.stop_due else { return };
         if *due == LocalTime::ZERO {
             *due = LocalTime(now.0 + REQUEST_WITHIN.0);
@@ -286,6 +288,11 @@ impl Slot {
             self.life.stop_due = None;
         } else if *due <= now || machine.await_request(self.job) {
             self.life.stop_due = None;
+            let signal = self.lifecycle().stop_signal;
+            context.tell(
+                "process-signalled",
+                &format!("its process {} now gets SIG{signal}", self.process.name),
+            );
             self.state.stop(Step::Ordered(StopSignal::Term));
         }
     }

@@ -113,7 +113,7 @@ pub fn list_doubts(counts: &Activity, extent: Extent) -> Vec<String> {
     doubts.extend(list_never(
         Basis::Drain,
         counts,
-        "had no request to answer at its stop signal",
+        "never obeyed its stop signal with a request to answer",
         NOT_DRAINED,
     ));
     doubts.extend(list_never(Basis::Hold, counts, "had no thread held", NOTHING_TO_HOLD));
@@ -160,8 +160,8 @@ const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";
 const CHECK_FUNCTION: &str = "Calls in the boot do not count, nor do those that the compiler has inlined";
-const NOT_DRAINED: &str =
-    "So `drains` is untested. It needs requests of HTTP/1, Redis or PostgreSQL, over TCP and without TLS";
+const NOT_DRAINED: &str = "So `drains` is untested. It must exit within its `stop_grace`, and get requests of HTTP/1, Redis or \
+     PostgreSQL, over TCP and without TLS";
 const NOTHING_TO_HOLD: &str = "So no race between instructions was looked for. That needs `system.holds`, and their \
                                own code must run during the faults";
 const OF_NO_FILE: &str = "Code from a JIT compiler or the simulated disk is switched only at system calls, so its other \

@@ -208,6 +208,13 @@ impl<S: Runnable> Run<'_, S> {
             FaultKind::DiskError { .. } | FaultKind::DiskStall { .. } => {
                 "had no effect: its node made no sync while it lasted".to_owned()
             }
+            FaultKind::Isolate { clients: false, .. }
+            | FaultKind::OneWay { clients: false, .. }
+            | FaultKind::Clog { clients: false, .. }
+                if self.scenario.known.processes.is_some() =>
+            {
+                "met no message between nodes; add `clients = true` for those of clients and tests".to_owned()
+            }
             _ if matches!(planned[0].shows_as, EffectEvidence::Link(_)) => {
                 "met no message: none was sent there, or another fault had already stopped it".to_owned()
             }

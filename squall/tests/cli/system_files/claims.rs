@@ -87,7 +87,7 @@ fn a_grace_period_that_the_scenario_cuts_short_is_a_kill() {
     let whole = run(&lab, TERM, &claim("stop"));
     assert!(whole.code == Some(0) && !whole.out.contains("allows"), "{}", whole.out);
     let short = run(&lab, TERM, &format!("{} --set time.settle=3s", claim("stop")));
-    short.assert_ends(0, &["did not end after SIGTERM", "as `system.durable` allows"]);
+    short.assert_ends(0, &["did not end after its stop signal", "as `system.durable` allows"]);
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn a_sweep_warns_if_no_stop_has_put_drains_to_the_test() {
         "[[process]]\nname = 'idle'\nready = ''\ndrains = true\ncommand = 'sleep 999'\n{TEST}"
     ));
     lab.squall("sweep deploys --seeds 1..2")
-        .assert_ends(98, &["idle had no request to answer"]);
+        .assert_ends(98, &["idle never obeyed its stop signal with a request"]);
 }
 
 /// It saves for 12 s after `SIGQUIT`. As process 1 it ignores `SIGTERM`.
@@ -97,6 +97,16 @@ fn the_stop_signal_comes_from_the_image_or_the_file_and_the_grace_period_decides
         lab.call("explain t.jsonl --lines 100")
             .assert_ends(0, &[&format!("db gets SIG{signal}")]);
     }
+}
+
+#[test]
+fn a_long_grace_period_holds_beyond_the_end_of_the_faults() {
+    let command = "sh -c \"trap \\\"sleep 80; echo has saved; exit\\\" TERM; sleep 999 & wait\"";
+    let lab = Lab::new(&format!(
+        "[[process]]\nname = 'db'\nready = ''\nstop_grace = '90s'\ncommand = '{command}'\n{TEST}"
+    ));
+    lab.run_fault("2s", STOP).assert_ends(0, &["PASS"]);
+    assert_eq!(lab.list_lines("has saved"), ["has saved"]);
 }
 
 #[test]

@@ -70,7 +70,10 @@ fn describe_stop(event: &TraceEvent) -> String {
         Some(version) if version % 2 == 1 => format!("{who} SIG{signal}, for an upgrade"),
         Some(_) => format!("{who} SIG{signal}, for a rollback"),
         None if event.fields.get("awaits_request").is_some() => {
-            format!("{who} SIG{signal} as soon as it has read a request")
+            format!(
+                "is to send {} SIG{signal} once that has read a request",
+                names.join(", ")
+            )
         }
         None => format!("{who} SIG{signal}"),
     }
