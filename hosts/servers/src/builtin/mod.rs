@@ -285,7 +285,11 @@ impl Task {
             return record.doubts.note_result(&key);
         }
         let what = format!("no process has ever listened on port {port} of {node}");
-        let remedy = "correct the port. If the server runs on only some nodes, write its name in place of {node}";
+        let remedy = if self.request.url.contains("{node}") {
+            "correct the port. If the server runs on only some nodes, write its name in place of {node}"
+        } else {
+            "correct the port or the host"
+        };
         let mistake = describe(machine, &self.request.url_key, &what, remedy);
         record.doubts.note_doubt(&key, mistake);
     }

@@ -60,6 +60,7 @@ pub(crate) fn read(bytes: &[u8]) -> String {
 /// Reads a protocol of text, in which each line is a message, or finds the strings in any other.
 fn read_lines(bytes: &[u8]) -> Vec<String> {
     if let Some(text) = to_text(bytes) {
+        let text = secrets::mask_headers(text);
         let lines = text.lines().map(|line| show_value(line.as_bytes()));
         return lines.filter(|line| !line.is_empty()).collect();
     }
@@ -67,7 +68,12 @@ fn read_lines(bytes: &[u8]) -> Vec<String> {
     if let Some(end) = bytes.windows(2).position(|pair| pair == b"\r\n")
         && let Some(command) = to_text(&bytes[..end]).filter(|it| it.is_ascii() && it.len() >= STRING_BYTES_MIN)
     {
-        return vec![format!("{} {}", join_words(command), show_value(&bytes[end + 2..]))];
+        let command = format!("{command}\r\n");
+        return vec![format!(
+            "{} {}",
+            join_words(&secrets::mask_headers(&command)),
+            show_value(&bytes[end + 2..])
+        )];
     }
     Vec::from_iter(find_strings(bytes))
 }
@@ -87,6 +93,7 @@ fn to_text(bytes: &[u8]) -> Option<&str> {
 fn find_strings(bytes: &[u8]) -> Option<String> {
     // A secret with a letter beyond ASCII would not be recognised in pieces.
     let lossy = String::from_utf8_lossy(bytes);
+    let lossy = secrets::mask_headers(&lossy);
     let masked = secrets::mask(&lossy);
     let runs = masked
         .as_bytes()
@@ -108,7 +115,10 @@ fn looks_written(run: &[u8]) -> bool {
 /// Shows a value of a message on one line.
 fn show_value(bytes: &[u8]) -> String {
     match to_text(bytes) {
-        Some(text) => shorten(&decode_base64(&join_words(text)), VALUE_BYTES_MAX),
+        Some(text) => shorten(
+            &decode_base64(&join_words(&secrets::mask_headers(text))),
+            VALUE_BYTES_MAX,
+        ),
         None => match find_strings(bytes) {
             Some(strings) => format!("{GAP} {} {GAP}", shorten(&strings, VALUE_BYTES_MAX)),
             None => GAP.to_owned(),

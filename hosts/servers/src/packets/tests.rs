@@ -180,3 +180,54 @@ fn no_login_shows_its_credentials_however_short() {
 fn a_push_of_redis_is_marked() {
     assert_eq!(read(b">2\r\n+message\r\n+hello\r\n"), "(push) message hello");
 }
+
+#[test]
+fn no_header_shows_a_credential_wherever_its_packet_begins() {
+    let starts: [&[u8]; 7] = [
+        b"",
+        b"GET / HTTP/1.1\r\n",
+        b"GET / HTTP/1.1\r\n\r\nGET /second HTTP/1.1\r\n",
+        b"PUT / HTTP/1.1\r\nContent-Length: 2\r\n\r\nhiGET /second HTTP/1.1\r\n",
+        b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n",
+        b"end of a body GET /second HTTP/1.1\r\n",
+        b"\x01\x02GET /second HTTP/1.1\r\n",
+    ];
+    for start in starts {
+        for name in [
+            "X-Session-Id",
+            "set-cookie",
+            "X-Geofence-Key",
+            "X-Access-Signature",
+            "x-access",
+            "Tenant",
+        ] {
+            let packet = [start, name.as_bytes(), b": made-up\r\nHost: n0\r\n\r\n"].concat();
+            let shown = format!("{} {:?}", read(&packet), read_headers(&packet));
+            assert!(shown.contains("Host: n0") && !shown.contains("made-up"), "{shown}");
+        }
+    }
+    assert_eq!(read(b"Error: no job\r\nsession:12\r\n"), "Error: no job\nsession:12");
+}
+
+#[test]
+fn each_message_of_http_in_a_packet_has_its_own_line() {
+    let chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n";
+    let packet = format!("HTTP/1.1 100 Continue\r\n\r\n{chunked}HTTP/1.1 404 No\r\n\r\nb");
+    assert_eq!(read(packet.as_bytes()), "100 Continue\n200 OK a\n404 No b");
+}
+
+#[test]
+fn an_unknown_header_shows_only_an_identifier_or_that_it_differs() {
+    let show = |header: &str| read_headers(format!("GET / HTTP/1.1\r\n{header}\r\n\r\n").as_bytes()).concat();
+    for plain in [
+        "X-Order-Id: 9f3c2a7be1",
+        "Job: job-17",
+        "X-Order: sq02n00017x",
+        "X-Attempt: 2",
+        "Stripe-Idempotency-Key: 9f3c2a7be1",
+    ] {
+        assert_eq!(show(plain), plain);
+    }
+    assert!(show("X-Mode: first").starts_with("X-Mode: <hidden "));
+    assert_ne!(show("X-Mode: first"), show("X-Mode: second"));
+}

@@ -16,12 +16,18 @@ const REFUSED: u64 = 11;
 const LIST_IT: &str = "correct the request. If it is right, list the answer under `refused` if it means \"no effect\", \
                        under `missing` if it means \"no such key\", or under `mismatch` for a failed comparison";
 
+const NO_MATCH: &str = "the comparison seems to have failed. If so, list the answer under `mismatch`";
+const NO_ROW: &str = "a statement has changed no row, so the comparison seems to have failed. If so, list the tag of \
+                      that statement under `mismatch`, as in \"UPDATE 0\"";
+
 #[derive(Debug)]
 pub(crate) struct Answer {
     /// As the user's lists spell it.
     pub text: String,
-    /// Another spelling that they may use.
-    pub(super) alias: Option<String>,
+    /// Other spellings that they may use.
+    pub(super) aliases: Vec<String>,
+    /// Whether a part of the request has found no row to change, whatever the other parts have done.
+    pub(super) has_missed: bool,
     pub(super) meaning: Meaning,
     /// What the user can do, if the answer suggests a mistake in the system file.
     pub(super) advice: Option<&'static str>,
@@ -91,6 +97,16 @@ pub(crate) fn describe_unknown(why: &str) -> Value {
     json!({ "type": "error", "code": CRASH, "text": why })
 }
 
+/// Returns bytes as text, with `\xff` for a byte that is no UTF-8, so that binary identifiers stay different.
+pub(super) fn decode_text(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        text += chunk.valid();
+        text.extend(chunk.invalid().escape_ascii().map(char::from));
+    }
+    text
+}
+
 /// The reply lacks the answer's text, which may have a secret.
 fn make_error(code: u64) -> Value {
     json!({ "type": "error", "code": code })
@@ -100,7 +116,8 @@ impl Answer {
     pub(super) fn new(text: String, meaning: Meaning) -> Self {
         Self {
             text,
-            alias: None,
+            aliases: Vec::new(),
+            has_missed: false,
             keeps_connection: !matches!(meaning, Meaning::Lost | Meaning::Unsent),
             meaning,
             advice: None,
@@ -130,7 +147,7 @@ impl Answer {
 
     pub(crate) fn judge(&self, request: &Request, operation: &Operation) -> Judgement {
         let yields = operation.yields;
-        let spellings = || std::iter::once(&self.text).chain(&self.alias);
+        let spellings = || std::iter::once(&self.text).chain(&self.aliases);
         let is_open = !matches!(self.meaning, Meaning::Lost | Meaning::Unsent);
         let lists = [
             (&request.refused, REFUSED),
@@ -144,6 +161,11 @@ impl Answer {
         let result = match (listed, &self.meaning) {
             (Some(KEY_DOES_NOT_EXIST), _) if yields.is_read() => take_result(&Value::Null, request, operation),
             (Some(code), _) => Ok(make_error(code)),
+            (None, Meaning::Done(_))
+                if yields == Yield::Comparison && self.has_missed && request.mismatch.0.is_empty() =>
+            {
+                Err(NO_ROW)
+            }
             (None, Meaning::Done(content)) => read_content(content, request, operation),
             (None, Meaning::Refused | Meaning::Unsent) => Ok(make_error(REFUSED)),
             // As an unknown outcome, this would hide each lost write.
@@ -170,7 +192,6 @@ impl Answer {
 fn read_content(content: &Content, request: &Request, operation: &Operation) -> Result<Value, &'static str> {
     const NO_CHANGE: &str = "it seems to have changed nothing. Write a request that also works on empty data, create \
                              the rows in a test of `setup`, or list the answer under `refused`";
-    const NO_MATCH: &str = "the comparison seems to have failed. If so, list the answer under `mismatch`";
     let done = Ok(json!({ "type": format!("{}_ok", operation.name) }));
     match (operation.yields, content) {
         (_, Content::Absent(why)) => Err(why),

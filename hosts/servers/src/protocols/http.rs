@@ -1,14 +1,15 @@
 //! A request of HTTP/1.1. Only a status of 2xx says what has become of it.
 
-use super::answer::{Answer, Content, Meaning, Redirect};
+use super::answer::{Answer, Content, Meaning, Redirect, decode_text};
 use super::exchange::{Exchange, Input, Step};
 use super::request::{Filling, Request, spell};
 use super::url::{Flaw, Protocol, Url};
+use crate::loose_json::list_tokens;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Buf as _;
 use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::Value;
+use serde_json::{Number, Value};
 use ureq_proto::client::state::{RecvBody, RecvResponse};
 use ureq_proto::client::{Call, RecvBodyResult, RecvResponseResult, SendRequestResult};
 use ureq_proto::http::{self, Response, Uri, header};
@@ -234,9 +235,9 @@ impl Http {
     /// Without `has_length`, only the end of the connection has ended the body.
     fn conclude(&self, response: &Response<Vec<u8>>, must_close: bool, has_length: bool) -> Answer {
         let status = response.status().as_u16();
-        let body = String::from_utf8_lossy(response.body());
+        let body = decode_text(response.body());
         let body = body.trim();
-        let json = serde_json::from_str::<Value>(body).ok();
+        let json = parse_json(body);
         let words: Vec<&str> = body.split_whitespace().collect();
         let text = format!(
             "{status} {}",
@@ -261,7 +262,7 @@ impl Http {
                      `mismatch` or `refused`",
                 );
                 Answer {
-                    alias: Some(format!("{status} {shown}")),
+                    aliases: vec![format!("{status} {shown}")],
                     ..Answer::new(text, Meaning::Done(picked.map_or(absent, Content::Value)))
                 }
             }
@@ -296,6 +297,24 @@ impl Exchange for Http {
             Err(_) => Answer::garbled(&input.bytes).into(),
         }
     }
+}
+
+/// Parses JSON. A number that would be rounded or spelt otherwise, such as an identifier of 128 bits, becomes a text.
+fn parse_json(body: &str) -> Option<Value> {
+    let mut exact = String::with_capacity(body.len());
+    for token in list_tokens(body) {
+        let is_number = token.starts_with(|it: char| it == '-' || it.is_ascii_digit());
+        if is_number
+            && token
+                .parse::<Number>()
+                .is_ok_and(|it| it.is_f64() && it.to_string() != token)
+        {
+            exact.extend(["\"", token, "\""]);
+        } else {
+            exact += token;
+        }
+    }
+    serde_json::from_str(&exact).ok()
 }
 
 /// Reads a body as JSON, or else as one value on each line.

@@ -2,7 +2,7 @@
 //!
 //! Only `ReadyForQuery` ends an answer. Rows and tags come before the commit, which can still fail.
 
-use super::answer::{Answer, Content, Meaning};
+use super::answer::{Answer, Content, Meaning, decode_text};
 use super::exchange::{Exchange, Input, Session, Step};
 use super::request::{Filling, Request, spell};
 use super::scram::Scram;
@@ -47,6 +47,8 @@ struct Results {
     rows: Option<Vec<Value>>,
     /// The tag and the rows of the last statement that reads or changes data.
     last: Option<(String, Option<Vec<Value>>)>,
+    /// The tag of each statement that may change rows, and each answer `f`. A later statement must not hide these.
+    outcomes: Vec<String>,
     /// Whether any statement has inserted, updated or deleted a row.
     has_changed: bool,
     has_committed: bool,
@@ -71,14 +73,10 @@ impl Postgres {
         }
         let mut query = BytesMut::new();
         frontend::query(&sql, &mut query).map_err(|error| Flaw::new(error.to_string(), remedy))?;
-        let is_procedure = |word: &str| word.eq_ignore_ascii_case("CALL") || word.eq_ignore_ascii_case("DO");
-        let mut first_words = sql
-            .split([';', '\n'])
-            .filter_map(|line| line.split([' ', '\t', '$']).find(|it| !it.is_empty()));
         Ok(Self {
             url: url.clone(),
             query: query.into(),
-            has_procedure: first_words.any(is_procedure),
+            has_procedure: has_procedure(&sql),
             phase: match session {
                 Session::New { nonce } => Phase::Unopened(Scram {
                     nonce: format!("{nonce:016x}"),
@@ -138,6 +136,17 @@ impl Exchange for Postgres {
     }
 }
 
+/// Returns whether a statement may be a `CALL` or a `DO`. One too many only turns a refusal into an unknown outcome.
+fn has_procedure(sql: &str) -> bool {
+    let starts = sql.split([';', '\n', '\r']).flat_map(|line| line.split("*/"));
+    let mut first_words = starts.filter_map(|it| {
+        it.trim_start()
+            .split(|it: char| !it.is_alphanumeric() && it != '_')
+            .next()
+    });
+    first_words.any(|word| word.eq_ignore_ascii_case("CALL") || word.eq_ignore_ascii_case("DO"))
+}
+
 fn find_user(url: &Url) -> &str {
     if url.user.is_empty() { "postgres" } else { &url.user }
 }
@@ -195,10 +204,7 @@ impl Results {
                 self.has_committed |= matches!(tag, "COMMIT" | "COMMIT PREPARED" | "PREPARE TRANSACTION");
                 self.has_changed |= is_change(tag) && !tag.ends_with(" 0");
                 self.has_rolled_back |= tag == "ROLLBACK";
-                // Only the tags of statements on data end with a count, unlike `BEGIN`, `SET` and `COMMIT`.
-                if self.rows.is_some() || tag.ends_with(|it: char| it.is_ascii_digit()) || self.last.is_none() {
-                    self.last = Some((tag.to_owned(), self.rows.take()));
-                }
+                self.end_statement(tag);
             }
             Message::ErrorResponse(body) => {
                 let error = ServerError::read(&body)?;
@@ -222,6 +228,28 @@ impl Results {
             _ => {}
         }
         Ok(None)
+    }
+
+    fn end_statement(&mut self, tag: &str) {
+        let rows = self.rows.take();
+        let single = rows.as_deref().and_then(|rows| match rows {
+            [value] => value.as_str(),
+            _ => None,
+        });
+        self.outcomes.extend(is_change(tag).then(|| tag.to_owned()));
+        self.outcomes.extend(single.filter(|it| *it == "f").map(str::to_owned));
+        // A function without a result, such as `pg_notify`, gives one empty value, which replaces no earlier result.
+        let has_result = self
+            .last
+            .as_ref()
+            .is_some_and(|(tag, rows)| rows.is_some() || tag.starts_with("UPDATE"));
+        if has_result && single == Some("") && !is_change(tag) {
+            return;
+        }
+        // Only the tags of statements on data end with a count, unlike `BEGIN`, `SET` and `COMMIT`.
+        if rows.is_some() || tag.ends_with(|it: char| it.is_ascii_digit()) || self.last.is_none() {
+            self.last = Some((tag.to_owned(), rows));
+        }
     }
 
     fn conclude(self, is_idle: bool, has_procedure: bool) -> Answer {
@@ -252,8 +280,11 @@ impl Results {
             Some(rows) => Content::Value(rows.into()),
             None => Content::Changed { is_skipped: false },
         };
+        // An INSERT that is skipped is the usual way to make sure that a row exists.
+        let is_miss = |tag: &String| tag.ends_with(" 0") && !tag.starts_with("INSERT");
         Answer {
-            alias,
+            has_missed: self.outcomes.iter().any(is_miss),
+            aliases: alias.into_iter().chain(self.outcomes).collect(),
             ..Answer::new(tag, Meaning::Done(content))
         }
     }
@@ -265,7 +296,7 @@ fn is_change(tag: &str) -> bool {
 
 /// Returns the only column of a row, or else the list of all.
 fn read_row(row: &DataRowBody) -> io::Result<Value> {
-    let to_text = |range: std::ops::Range<usize>| String::from_utf8_lossy(&row.buffer()[range]);
+    let to_text = |range: std::ops::Range<usize>| decode_text(&row.buffer()[range]);
     let mut columns: Vec<Value> = row.ranges().map(|range| Ok(range.map(to_text).into())).collect()?;
     Ok(if columns.len() == 1 {
         columns.remove(0)

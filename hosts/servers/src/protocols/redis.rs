@@ -1,6 +1,6 @@
 //! A command of Redis, in version 2 of its protocol.
 
-use super::answer::{Answer, Content, Meaning, Redirect};
+use super::answer::{Answer, Content, Meaning, Redirect, decode_text};
 use super::exchange::{Exchange, Input, Session, Step};
 use super::request::{Filling, Request, spell};
 use super::url::{Flaw, Url};
@@ -151,7 +151,7 @@ fn read_redirect(error: &str) -> Option<Redirect> {
 
 fn to_value(frame: &OwnedFrame) -> Value {
     match frame {
-        OwnedFrame::SimpleString(bytes) | OwnedFrame::BulkString(bytes) => String::from_utf8_lossy(bytes).into(),
+        OwnedFrame::SimpleString(bytes) | OwnedFrame::BulkString(bytes) => decode_text(bytes).into(),
         // An error within a list is no value, and an object is never taken for one.
         OwnedFrame::Error(error) => serde_json::json!({ "error": error }),
         OwnedFrame::Integer(number) => (*number).into(),

@@ -51,7 +51,10 @@ fn judge(protocol: usize, operation: &str, request: Request, answer: impl AsRef<
             Judgement::Unreadable(_) => "unreadable".to_owned(),
             Judgement::Reply { redirect: Some(to), .. } => format!("follow {:?} {}", to.server, to.path),
             Judgement::Reply { body, .. } if body["type"] == "error" => format!("error {}", body["code"]),
-            Judgement::Reply { body, .. } => body.get("value").map_or("ok".to_owned(), Value::to_string),
+            Judgement::Reply { body, .. } => body
+                .get("value")
+                .or(body.get("id"))
+                .map_or("ok".to_owned(), Value::to_string),
         };
     }
     "cut short".to_owned()
@@ -178,6 +181,8 @@ fn postgres(messages: &str) -> Vec<u8> {
     for (letter, text) in messages.split(',').map(|message| message.split_at(1)) {
         let body: Vec<u8> = match (letter, text.split_once(' ')) {
             ("T", _) => vec![0, 0],
+            // The result of a function that has none.
+            ("D", _) if text == "-" => vec![0, 1, 0, 0, 0, 0],
             ("D", _) if text.is_empty() => vec![0, 1, 255, 255, 255, 255],
             ("D", _) => [&[0, 1, 0, 0, 0, text.len() as u8], text.as_bytes()].concat(),
             ("E", Some((severity, code))) => format!("V{severity}\0C{code}\0Mwhy\0\0").into(),
@@ -246,4 +251,70 @@ fn a_value_stays_data_wherever_it_stands() {
         let (sent, _) = send(protocol, Box::leak(Box::new(request)), &values);
         assert!(sent.contains(expected), "{sent}");
     }
+}
+
+#[test]
+fn a_later_statement_hides_no_failed_comparison() {
+    for (mismatch, answer, expected) in [
+        (&["UPDATE 0"][..], "CUPDATE 0,T,D-,CSELECT 1,ZI", "error 22"),
+        (&["UPDATE 0"], "CUPDATE 1,T,D-,CSELECT 1,ZI", "ok"),
+        (&["UPDATE 0"], "CUPDATE 0,CINSERT 0 1,ZI", "error 22"),
+        (&["UPDATE 0"], "CDELETE 0,CUPDATE 1,CINSERT 0 1,ZI", "ok"),
+        (&["f"], "T,Df,CSELECT 1,CINSERT 0 1,ZI", "error 22"),
+        (&["0"], "T,D0,CSELECT 1,T,D-,CSELECT 1,ZI", "error 22"),
+        (&[], "CUPDATE 0,CINSERT 0 1,ZI", "unreadable"),
+    ] {
+        let request = Request {
+            mismatch: list(mismatch),
+            ..request("SQL")
+        };
+        assert_eq!(
+            judge(POSTGRES, "lin-kv cas", request, postgres(answer)),
+            expected,
+            "{answer}"
+        );
+    }
+    let futile = postgres("CUPDATE 0,T,D-,CSELECT 1,ZI");
+    assert_eq!(judge(POSTGRES, "g-counter add", request("SQL"), futile), "unreadable");
+}
+
+#[test]
+fn a_procedure_is_found_beside_comments() {
+    for (sql, expected) in [
+        ("/* c */ CALL p()", "error 13"),
+        ("SELECT 1;/* a /* b; */ */do/**/$$ $$", "error 13"),
+        ("-- c\r\nCALL\"p\"()", "error 13"),
+        ("/* c */ SELECT call_me()", "error 11"),
+    ] {
+        assert_eq!(
+            judge(POSTGRES, "g-set add", request(sql), postgres("EERROR 40001,ZI")),
+            expected,
+            "{sql}"
+        );
+    }
+}
+
+#[test]
+fn long_and_binary_identifiers_stay_as_they_are() {
+    let generate = "unique-ids generate";
+    for id in [
+        "340282366920938463463374607431768211455",
+        "1700000000.123456789012",
+        "17",
+    ] {
+        let request = Request {
+            pointer: Some("/id".to_owned()),
+            ..request("POST /")
+        };
+        let answer = http(200, &format!("{{\"id\":{id}}}"));
+        assert_eq!(judge(HTTP, generate, request, answer), format!("\"{id}\""));
+    }
+    assert_eq!(
+        judge(REDIS, generate, request("GET"), b"$3\r\na\xfe\xff\r\n"),
+        r#""a\\xfe\\xff""#
+    );
+    assert_eq!(
+        judge(HTTP, generate, request("POST /"), b"HTTP/1.0 200 OK\r\n\r\n\xfe"),
+        r#""\\xfe""#
+    );
 }

@@ -1,6 +1,6 @@
 //! Finds credentials by their place in a text, whatever their value and their length.
 
-use super::compile;
+use super::{compile, headers};
 use memchr::memmem;
 use regex_lite::Regex;
 use std::borrow::Cow;
@@ -80,22 +80,13 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
 
 /// These apply only to the messages of a packet, of which each is a line.
 static IN_PACKET: LazyLock<Vec<Rule>> = LazyLock::new(|| {
-    let starts: [(&[&str], &str); 6] = [
+    let starts: [(&[&str], &str); 4] = [
         // Redis. A password may have spaces, so the name of a user before it is masked too.
         (&["auth"], r"^(?:(?:hello|migrate) .*? auth2?|auth) +"),
         (&["setuser"], r"^acl setuser \S+ .*?[<>#!]"),
         (
             PASSWORD_CLUES,
             r"\b(?:requirepass|(?:master|primary)auth|(?:auth|sentinel|file)-pass) +",
-        ),
-        // HTTP's headers, which show only where a packet does not begin with the request.
-        (
-            &["authoriz", "cookie"],
-            r"^(?:(?:proxy-)?authorization|(?:set-)?cookie): *",
-        ),
-        (
-            &["key:", "token:", "auth:", "secret:"],
-            r"^(?:[\w-]*api-?key|x-[\w-]*(?:token|auth|secret)): *",
         ),
         // The login of POP3, FTP and IRC.
         (&["pass "], r"^(?-i:PASS) +"),
@@ -110,7 +101,7 @@ static IS_PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
         r#"(?:(?i:true|false|null|none|nil|yes|no)|""|\*+)$"#,
         // The name of a variable.
         r"\$?\{\w*\}?$|\$[A-Z_]+$",
-        r"<(?:env|files|command|upgrade)\.|<credential>",
+        r"<(?:env|files|command|upgrade|health|headers)\.|<credential>",
     ];
     compile(&format!("^(?:{})", kinds.join("|")))
 });
@@ -148,7 +139,7 @@ fn has_stem(lower_case: &[u8]) -> bool {
     lower_case.windows(3).any(|it| {
         matches!(
             it,
-            b"pas" | b"aut" | b"sec" | b"pwd" | b"tok" | b"key" | b"coo" | b"ide" | b"etu" | b"://"
+            b"pas" | b"aut" | b"sec" | b"pwd" | b"tok" | b"key" | b"ide" | b"etu" | b"://"
         )
     })
 }
@@ -156,17 +147,18 @@ fn has_stem(lower_case: &[u8]) -> bool {
 /// Returns whether the bytes of a packet may have a credential.
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
-    has_stem(&lower_case)
-        && IN_ANY_TEXT
-            .iter()
-            .chain(&*IN_PACKET)
-            .any(|rule| rule.has_clue_in(&lower_case))
+    let mut rules = IN_ANY_TEXT.iter().chain(&*IN_PACKET);
+    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.has_clue_in(&lower_case))
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
 pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
     let lower_case = text.as_bytes().to_ascii_lowercase();
     let mut found = Vec::new();
+    if origin == Origin::Packet {
+        found = headers::find_credentials(text);
+        found.retain(|range| !IS_PLACEHOLDER.is_match(&text[range.clone()]));
+    }
     if !has_stem(&lower_case) {
         return found;
     }

@@ -6,11 +6,13 @@
 //! - the value of a variable, an option or a file of one line whose name says so, as `DB_PASSWORD`, `--requirepass` and
 //!   `tls.key` do;
 //! - any other such value that is one long word, and no path, address, option, number or plain word;
+//! - the value of a request's header, unless that is a well-known harmless one;
 //! - within any value: what is assigned to a name like `password`, the password of a URL, and a long word of letters
 //!   and digits, such as a line of a PEM file.
 
 use super::compile;
 use super::credentials::{KEY, PASSWORD, PASSWORD_OF_URL};
+use super::headers::{self, Kind};
 use super::known::{KnownSecrets, PART_BYTES};
 use percent_encoding::percent_decode_str;
 use regex_lite::Regex;
@@ -103,6 +105,9 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
     for value in file.values() {
         sections.extend(value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
     }
+    // An `upgrade` may be a table with keys of its process.
+    let upgrades: Vec<&toml::Value> = sections.iter().copied().filter_map(|it| it.get("upgrade")).collect();
+    sections.extend(upgrades);
     // Signatures and stories show these anyway. With `POSTGRES_PASSWORD=postgres`, a mask would only give it away.
     let names: Vec<&str> = sections.iter().filter_map(|it| it.get("name")?.as_str()).collect();
     for section in &sections {
@@ -129,9 +134,15 @@ pub(super) fn add_all(text: &str, known: &mut KnownSecrets) {
             add(&decoded, "<url.password>", &names, known);
         }
     }
+    for (name, value) in sections.iter().copied().flat_map(list_headers) {
+        let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        for secret in list_in_header(name, &value) {
+            add(secret, &format!("<headers.{name}>"), &names, known);
+        }
+    }
     // These come last, because a secret keeps its first mask, and the name of a variable says more.
     for section in &sections {
-        for key in ["command", "upgrade"] {
+        for key in ["command", "upgrade", "health"] {
             let line = section.get(key).and_then(toml::Value::as_str).unwrap_or_default();
             for secret in list_in_command(line) {
                 add(&secret, &format!("<{key}.secret>"), &names, known);
@@ -146,6 +157,38 @@ fn add(secret: &str, mask: &str, names: &[&str], known: &mut KnownSecrets) {
             known.add(piece, mask);
         }
     }
+}
+
+/// Returns the headers of a client's requests, or of an observer's request.
+fn list_headers(section: &toml::Value) -> impl Iterator<Item = (&String, &toml::Value)> {
+    let of_client = section
+        .get("requests")
+        .and_then(toml::Value::as_table)
+        .into_iter()
+        .flatten();
+    let requests = of_client.map(|(_, request)| request).chain(section.get("request"));
+    requests
+        .filter_map(|request| request.get("headers")?.as_table())
+        .flatten()
+}
+
+/// Returns the secrets in the value of a request's header.
+fn list_in_header<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+    let mut secrets = list_within(value);
+    match headers::classify(name) {
+        Kind::Harmless => {}
+        // The short text in `order-{id}` is part of an identifier, which stories must show.
+        Kind::Identifier | Kind::Unknown if NAME_IN_BRACES.is_match(value) => {
+            let pieces = NAME_IN_BRACES.split(value);
+            secrets.extend(pieces.filter(|piece| piece.len() >= UNNAMED_BYTES_MIN));
+        }
+        Kind::Credential | Kind::Identifier | Kind::Unknown => {
+            secrets.push(value);
+            // A server may print only the last word of `Token VALUE`, or the value of one cookie.
+            secrets.extend(value.split(';').filter_map(|part| part.rsplit([' ', '=']).next()));
+        }
+    }
+    secrets
 }
 
 /// Returns the secrets in the value of a variable or a file.

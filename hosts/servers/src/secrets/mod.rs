@@ -4,10 +4,10 @@
 //!
 //! | module | recognises |
 //! |---|---|
-//! | `declared` | a value that the system file has in `command`, `env` or `files` |
+//! | `declared` | a value that the system file has in a command, `env`, `files` or `headers` |
 //! | `sent` | a value with which a program of this run has logged in |
 //! | `credentials` | whatever stands in the place of a credential, as after `AUTH` or `password=` |
-//! | `headers` | the value of a header of HTTP whose name suggests a credential |
+//! | `headers` | the value of a header of HTTP that is not known to be harmless |
 
 mod credentials;
 mod declared;
@@ -18,7 +18,7 @@ mod sent;
 mod tests;
 
 use credentials::Origin;
-pub(crate) use headers::show_header;
+pub(crate) use headers::{mask_headers, show_header};
 use known::KnownSecrets;
 use regex_lite::Regex;
 pub(crate) use sent::SentCredentials;

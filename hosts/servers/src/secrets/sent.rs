@@ -62,7 +62,10 @@ impl SentCredentials {
         }
         if start.len() == bytes.len() {
             let kept = joined.len().saturating_sub(TAIL_BYTES_MAX);
-            self.tails.insert(connection, joined[kept..].to_vec());
+            // A tail that is cut begins no line. The end of `Idempotency-Key` would pass for the name of a credential.
+            let is_cut = kept > 0 && joined[kept - 1] != b'\n';
+            let margin: &[u8] = if is_cut { b" " } else { b"" };
+            self.tails.insert(connection, [margin, &joined[kept..]].concat());
         }
         if self.tails.len() > CONNECTIONS_MAX {
             self.tails.pop_first();

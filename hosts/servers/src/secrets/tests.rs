@@ -151,3 +151,38 @@ fn a_login_that_is_cut_anywhere_shows_little_of_its_password() {
         assert!(!shown.contains("rlin-7"), "{shown}");
     }
 }
+
+#[test]
+fn a_password_is_found_in_a_health_check_an_upgrade_and_a_header() {
+    for (keys, mask) in [
+        (
+            "health = \"sh -xc 'redis-cli -e -a swordfish ping'\"",
+            "<health.secret>",
+        ),
+        (
+            "upgrade = { command = 'v2 --requirepass swordfish' }",
+            "<command.secret>",
+        ),
+        ("requests.read.headers.X-Tenant = 'swordfish'", "<headers.X-Tenant>"),
+        ("request.headers.Cookie = 'a=1; sid=swordfish'", "<headers.Cookie>"),
+        ("request.headers.User-Agent = 'swordfish'", "swordfish"),
+        ("requests.do.headers.X-Order = 'swordfish{id}'", "swordfish"),
+    ] {
+        assert_eq!(mask_with(keys, "swordfish"), mask, "{keys}");
+    }
+}
+
+#[test]
+fn a_head_that_is_cut_anywhere_gives_its_credential_and_not_its_key_of_idempotency() {
+    let padding = "a".repeat(130);
+    let head =
+        format!("GET / HTTP/1.1\r\nIdempotency-Key: order-17\r\nVia: {padding}\r\nX-Session-Id: swordfish\r\n\r\n");
+    for cut in 1..head.len() {
+        let packets: [&[u8]; 2] = head.as_bytes().split_at(cut).into();
+        assert_eq!(
+            mask_after(&packets, "order-17 swordfish"),
+            "order-17 <credential>",
+            "{cut}"
+        );
+    }
+}

@@ -11,11 +11,13 @@ use crate::machine::Machine;
 use simulator::{ClientId, Duration, Endpoint, NodeId};
 use squall_base::plain;
 use squall_hosting::hosted::PausedWorld;
+use squall_hosting::programs::list_usual_variables;
 use squall_linux::{End, InputWait, JobId};
 use squall_run::run::inspection::{Moment, Visit};
 use std::cell::Cell;
 use std::io::{self, IsTerminal, Read};
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -45,8 +47,8 @@ struct Executor {
 /// Where the command runs.
 struct Host {
     machine: Endpoint,
-    /// It has the image, the environment variables and the working directory of this.
-    model: &'static Command,
+    /// It has the image, the environment variables and the working directory of this. Built-in clients have none.
+    model: Option<&'static Command>,
     /// The job of that on a node. The command joins its container, if it runs.
     job: Option<JobId>,
 }
@@ -120,10 +122,11 @@ impl Executor {
             .first()
             .map(|test| &test.command)
             .or(file.list_commands_of_clients().next());
-        if let Some(model) = of_client.filter(|_| world.has_clients() && name.is_none_or(|name| name == "c0")) {
+        let has_machine = world.has_clients() && (of_client.is_some() || file.client.is_some());
+        if has_machine && name.is_none_or(|name| name == "c0") {
             return Ok(Host {
                 machine: ClientId(0).into(),
-                model,
+                model: of_client,
                 job: None,
             });
         }
@@ -141,14 +144,21 @@ impl Executor {
         };
         Ok(Host {
             machine: node.into(),
-            model: &process.command,
+            model: Some(&process.command),
             job: Some(job as JobId),
         })
     }
 
     fn start(&self, host: &Host, machine: &mut Machine) -> Result<(), String> {
         let has_input = true;
-        let mut command = host.model.fill(&machine.setup.names_on(machine.me), has_input);
+        let mut command = match host.model {
+            Some(model) => model.fill(&machine.setup.names_on(machine.me), has_input),
+            None => squall_linux::Command {
+                variables: list_usual_variables(Path::new("/bin/sh")),
+                has_input,
+                ..squall_linux::Command::default()
+            },
+        };
         command.words = split(&self.line, command.container.is_some())?;
         command.joins = host.job.filter(|job| machine.is_running(*job));
         machine.start(JOB, "exec", command, None);

@@ -101,6 +101,11 @@ fn an_observer_that_fails_is_never_taken_for_an_empty_list() {
             "has not found a program",
         ),
         ("url = 'http://web:8080'\nrequest = 'GET /all'", 98, "system.toml:16:"),
+        (
+            "url = 'http://web:8081'\nrequest = 'GET /all'",
+            98,
+            "correct the port or the host",
+        ),
     ] {
         lab.describe(&format!(
             "{WEB}{client}\n[[effect]]\nname = 'sent'\nwithin = '1s'\n{observer}"

@@ -103,3 +103,16 @@ fn a_command_joins_the_container_of_its_node() {
     exec(&lab, "0 calm --at 2s --node n0", "cat /etc/app/conf /proc/1/comm").assert_out(0, &["old\nstore\n"]);
     exec(&lab, "0 calm --at 2s --node n0", "absent").assert_err(2, &["cannot start absent"]);
 }
+
+#[test]
+fn a_command_runs_on_the_machine_of_a_built_in_client() {
+    let client =
+        "[system]\nworkload = 'unique-ids'\n[client]\nurl = 'http://web:8080'\nrequests.generate = 'GET /get/0'";
+    let lab = Lab::new(&format!(
+        "[[process]]\nname = 'web'\ncommand = '{{here}}/unsteady'\n{client}"
+    ));
+    lab.compile("unsteady", &[]);
+    for (option, machine) in [("", "c0\n"), (" --node c0", "c0\n"), (" --node web", "n0\n")] {
+        exec(&lab, &format!("0 calm --at 1{option}"), "hostname").assert_out(0, &[machine]);
+    }
+}
