@@ -5,6 +5,9 @@
 //!
 //! Too many is wrong in any observation. Too few is wrong only in one that is marked as final, and without that the
 //! verdict is unknown. When an observation may be final is for the recorder to say.
+//!
+//! A request of unknown outcome has succeeded once an effect shows it that
+//! [follows only a success](Rule::proves_success).
 
 mod rule;
 
@@ -39,6 +42,13 @@ struct Observed<'h> {
     reads: Vec<OperationId>,
 }
 
+/// The first observation which shows that the request of an identifier has succeeded.
+#[derive(Clone, Copy)]
+struct Proof<'h> {
+    effect: &'h str,
+    read: OperationId,
+}
+
 /// Returns whether a history has an observation of an effect.
 pub fn is_of_effects(history: &History) -> bool {
     history.keys().iter().any(|key| read_key(history, *key).is_some())
@@ -50,6 +60,7 @@ pub fn is_of_effects(history: &History) -> bool {
 /// If an operation is neither a request nor an observation.
 pub fn check(history: &History, only: Option<&str>) -> Result<Report, ModelMismatch> {
     let (requests, mut effects) = sort_operations(history)?;
+    let proofs = find_proofs(history, &effects);
     effects.retain(|effect| only.is_none_or(|name| name == effect.key.name));
     let mut tally = Tally::new(MODEL, &[DUPLICATED, UNEXPECTED, LACKING], TOTALS);
     tally.add("effects", effects.len());
@@ -72,6 +83,7 @@ pub fn check(history: &History, only: Option<&str>) -> Result<Report, ModelMisma
             history,
             effect,
             requests: &requests,
+            proofs: &proofs,
         };
         let peaks = judge.find_peaks();
         judge.find_excess(&peaks, &mut tally);
@@ -86,6 +98,32 @@ pub fn check(history: &History, only: Option<&str>) -> Result<Report, ModelMisma
     Ok(tally.finish())
 }
 
+fn find_proofs<'h>(history: &History, effects: &[Observed<'h>]) -> BTreeMap<Atom, Proof<'h>> {
+    let mut proofs: BTreeMap<Atom, Proof<'h>> = BTreeMap::new();
+    for Observed { key, reads } in effects.iter().filter(|effect| effect.key.rule.proves_success()) {
+        for &read in reads {
+            let proof = Proof { effect: key.name, read };
+            for identifier in count_identifiers(history, read).into_keys() {
+                let first = proofs.entry(identifier).or_insert(proof);
+                if history.call(read) < history.call(first.read) {
+                    *first = proof;
+                }
+            }
+        }
+    }
+    proofs
+}
+
+fn count_identifiers(history: &History, read: OperationId) -> BTreeMap<Atom, u32> {
+    let mut counts = BTreeMap::new();
+    if let Some(Output::Value(list)) = history.operation(read).output {
+        for identifier in history.items(list) {
+            *counts.entry(*identifier).or_default() += 1;
+        }
+    }
+    counts
+}
+
 fn read_key(history: &History, key: Atom) -> Option<Key<'_>> {
     match history.value(key) {
         Value::Text(key) => Key::parse(key),
@@ -95,7 +133,7 @@ fn read_key(history: &History, key: Atom) -> Option<Key<'_>> {
 
 fn sort_operations(history: &History) -> Result<(BTreeMap<Atom, Requests>, Vec<Observed<'_>>), ModelMismatch> {
     const OPERATIONS: &str = "a request is an `add`, and an observation is a `read` of a list with a key such as \
-                              \"shipped ok=1 refused=0 unknown=0..1\"";
+                              \"shipped ok=1 refused=0\"";
     let mut requests: BTreeMap<Atom, Requests> = BTreeMap::new();
     let mut effects: Vec<Observed<'_>> = Vec::new();
     let mut ids: Vec<OperationId> = history.ids().collect();
@@ -140,23 +178,27 @@ struct Judge<'a> {
     history: &'a History,
     effect: &'a Observed<'a>,
     requests: &'a BTreeMap<Atom, Requests>,
+    proofs: &'a BTreeMap<Atom, Proof<'a>>,
 }
 
 impl Judge<'_> {
-    fn count_identifiers(&self, read: OperationId) -> BTreeMap<Atom, u32> {
-        let mut counts = BTreeMap::new();
-        if let Some(Output::Value(list)) = self.history.operation(read).output {
-            for identifier in self.history.items(list) {
-                *counts.entry(*identifier).or_default() += 1;
-            }
-        }
-        counts
+    fn infer_outcome(&self, identifier: Atom, requests: &Requests) -> Outcome {
+        let is_proven = self.proofs.contains_key(&identifier);
+        self.effect.key.rule.infer(requests.attempts.outcome(), is_proven)
+    }
+
+    /// Returns the proof of a success, if this effect would allow so many `times` without it.
+    fn find_decisive_proof(&self, identifier: Atom, requests: &Requests, times: u32) -> Option<Proof<'_>> {
+        let outcome = requests.attempts.outcome();
+        let is_decisive = self.infer_outcome(identifier, requests) != outcome
+            && self.effect.key.rule.judge(Some(outcome), times).is_none();
+        self.proofs.get(&identifier).copied().filter(|_| is_decisive)
     }
 
     fn find_peaks(&self) -> BTreeMap<Atom, Peak> {
         let mut peaks: BTreeMap<Atom, Peak> = BTreeMap::new();
         for &read in &self.effect.reads {
-            for (identifier, times) in self.count_identifiers(read) {
+            for (identifier, times) in count_identifiers(self.history, read) {
                 if peaks.get(&identifier).is_none_or(|peak| times > peak.times) {
                     peaks.insert(identifier, Peak { times, read });
                 }
@@ -170,20 +212,18 @@ impl Judge<'_> {
             let requests = self.requests.get(&identifier);
             // A request that began after the observation explains nothing in it.
             let requests = requests.filter(|it| Some(self.history.call(it.ids[0])) <= self.history.returned(read));
-            let kind = match self
-                .effect
-                .key
-                .rule
-                .judge(requests.map(|it| it.attempts.outcome()), times)
-            {
+            let outcome = requests.map(|it| self.infer_outcome(identifier, it));
+            let kind = match self.effect.key.rule.judge(outcome, times) {
                 Some(Anomaly::Duplicated) => DUPLICATED,
                 Some(Anomaly::Unexpected) => UNEXPECTED,
                 Some(Anomaly::Missing) | None => continue,
             };
-            let shown_by = [requests.map_or(&[][..], |it| &it.ids), &[read]].concat();
+            let proof = requests.and_then(|it| self.find_decisive_proof(identifier, it, times));
+            let mut shown_by = [requests.map_or(&[][..], |it| &it.ids), &[read]].concat();
+            shown_by.extend(proof.map(|it| it.read).filter(|it| *it != read));
             tally.record(kind, &shown_by, || {
                 let demand = match requests {
-                    Some(requests) => self.describe_demand(requests),
+                    Some(requests) => self.describe_demand(requests, proof),
                     None => "Nobody has asked for that.".to_owned(),
                 };
                 format!("{}. {demand}", self.describe_count(identifier, times, read))
@@ -193,7 +233,7 @@ impl Judge<'_> {
 
     fn find_missing(&self, last: OperationId, peaks: &BTreeMap<Atom, Peak>, tally: &mut Tally) {
         let Key { name, rule, lost_until } = self.effect.key;
-        let counts = self.count_identifiers(last);
+        let counts = count_identifiers(self.history, last);
         for (&identifier, requests) in self.requests {
             let began = self.history.call(requests.ids[0]);
             if Some(began) <= lost_until || began > self.history.call(last) {
@@ -203,7 +243,7 @@ impl Judge<'_> {
             let earlier = peaks
                 .get(&identifier)
                 .filter(|peak| peak.times > times && self.history.returned(peak.read) <= Some(self.history.call(last)));
-            let outcome = requests.attempts.outcome();
+            let outcome = self.infer_outcome(identifier, requests);
             let is_short = rule.judge(Some(outcome), times) == Some(Anomaly::Missing);
             // A request whose effect was seen has succeeded, whether or not its client has heard so.
             let is_gone =
@@ -211,8 +251,18 @@ impl Judge<'_> {
             if !is_short && !is_gone {
                 continue;
             }
+            let proof = self.find_decisive_proof(identifier, requests, times);
+            // The request may have succeeded only after this effect was last observed.
+            if proof.is_some_and(|proof| self.history.call(proof.read) > self.history.call(last)) {
+                tally.doubt("observe it again, and mark that read as final", || {
+                    let identifier = self.history.value(identifier);
+                    format!("no final observation of `{name}` has a result since {identifier} was seen to succeed")
+                });
+                continue;
+            }
             let mut shown_by = [&requests.ids[..], &[last]].concat();
-            shown_by.extend(earlier.map(|peak| peak.read));
+            let witness = earlier.map(|peak| peak.read).or(proof.map(|proof| proof.read));
+            shown_by.extend(witness.filter(|read| *read != last));
             tally.record(LACKING, &shown_by, || match earlier {
                 Some(peak) => format!(
                     "{}, but {} by {}. What `{name}` has shown must stay.",
@@ -223,7 +273,7 @@ impl Judge<'_> {
                 None => format!(
                     "{}. {}",
                     self.describe_count(identifier, times, last),
-                    self.describe_demand(requests)
+                    self.describe_demand(requests, proof)
                 ),
             });
         }
@@ -243,7 +293,7 @@ impl Judge<'_> {
         )
     }
 
-    fn describe_demand(&self, requests: &Requests) -> String {
+    fn describe_demand(&self, requests: &Requests, proof: Option<Proof<'_>>) -> String {
         let outcome = requests.attempts.outcome();
         let ending = match outcome {
             Outcome::Confirmed => "was confirmed",
@@ -254,7 +304,14 @@ impl Judge<'_> {
             1 => String::new(),
             begun => format!(" after {begun} attempts"),
         };
-        let count = self.effect.key.rule.count(outcome).describe();
+        let rule = self.effect.key.rule;
+        if let Some(Proof { effect, .. }) = proof {
+            let count = rule.count(Outcome::Confirmed).describe();
+            return format!(
+                "Its request {ending}{repeats}, but `{effect}` shows that it has succeeded, so that must happen {count}."
+            );
+        }
+        let count = rule.count(outcome).describe();
         format!("Its request {ending}{repeats}, so that must happen {count}.")
     }
 }

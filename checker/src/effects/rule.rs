@@ -130,19 +130,15 @@ pub enum Anomaly {
 pub struct Rule {
     ok: Count,
     refused: Count,
-    unknown: Count,
+    /// `None` unless the user has set it.
+    unknown: Option<Count>,
 }
 
 impl Rule {
-    /// Fills in the defaults: once after a success, and never after a refusal. An unknown outcome is one of those two,
-    /// so it allows whatever they do.
+    /// Fills in the defaults: once after a success, and never after a refusal.
     pub fn new(ok: Option<Count>, refused: Option<Count>, unknown: Option<Count>) -> Self {
         let ok = ok.unwrap_or(Count::exactly(1));
         let refused = refused.unwrap_or(Count::exactly(0));
-        let unknown = unknown.unwrap_or(Count {
-            min: ok.min.min(refused.min),
-            max: ok.max.max(refused.max),
-        });
         Self { ok, refused, unknown }
     }
 
@@ -151,7 +147,25 @@ impl Rule {
         match outcome {
             Outcome::Confirmed => self.ok,
             Outcome::Refused => self.refused,
-            Outcome::Unknown => self.unknown,
+            // An unknown outcome is one of those two, so by default it allows whatever they do.
+            Outcome::Unknown => self.unknown.unwrap_or(Count {
+                min: self.ok.min.min(self.refused.min),
+                max: self.ok.max.max(self.refused.max),
+            }),
+        }
+    }
+
+    /// Returns whether the effect follows only a success, so that a request which has it has succeeded.
+    pub fn proves_success(self) -> bool {
+        self.refused.max == 0 && self.ok.max > 0
+    }
+
+    /// Returns the outcome to judge by, if an effect that [proves success](Self::proves_success) has happened or not.
+    pub fn infer(self, outcome: Outcome, is_proven: bool) -> Outcome {
+        if outcome == Outcome::Unknown && is_proven && self.unknown.is_none() {
+            Outcome::Confirmed
+        } else {
+            outcome
         }
     }
 
@@ -171,7 +185,7 @@ impl Rule {
 }
 
 /// The key under which a history has the observations of an effect, such as `shipped ok=1 refused=0 unknown=0..1`. It
-/// holds all that the check needs to know of the system file.
+/// holds all that the check needs to know of the system file, and has `unknown` only if the user has set that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key<'a> {
     /// The name of the effect.
@@ -186,24 +200,32 @@ impl<'a> Key<'a> {
     pub(super) fn parse(text: &'a str) -> Option<Self> {
         let (name, rest) = text.split_once(" ok=")?;
         let (ok, rest) = rest.split_once(" refused=")?;
-        let (refused, rest) = rest.split_once(" unknown=")?;
-        let (unknown, lost_until) = match rest.split_once(" lost-until=") {
-            Some((unknown, time)) => (unknown, Some(time.parse().ok()?)),
-            None => (rest, None),
-        };
+        let (rest, lost_until) = split_optional(rest, " lost-until=")?;
+        let (refused, unknown) = split_optional(rest, " unknown=")?;
         let rule = Rule {
             ok: ok.parse().ok()?,
             refused: refused.parse().ok()?,
-            unknown: unknown.parse().ok()?,
+            unknown,
         };
         Some(Self { name, rule, lost_until })
+    }
+}
+
+/// Splits an optional last field off a key. Returns `None` if its value is not valid.
+fn split_optional<'a, T: FromStr>(text: &'a str, label: &str) -> Option<(&'a str, Option<T>)> {
+    match text.split_once(label) {
+        Some((rest, value)) => Some((rest, Some(value.parse().ok()?))),
+        None => Some((text, None)),
     }
 }
 
 impl fmt::Display for Key<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Rule { ok, refused, unknown } = self.rule;
-        write!(f, "{} ok={ok} refused={refused} unknown={unknown}", self.name)?;
+        write!(f, "{} ok={ok} refused={refused}", self.name)?;
+        if let Some(unknown) = unknown {
+            write!(f, " unknown={unknown}")?;
+        }
         match self.lost_until {
             Some(time) => write!(f, " lost-until={time}"),
             None => Ok(()),

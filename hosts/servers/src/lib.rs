@@ -10,6 +10,8 @@
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
 //! | `identifiers` | a path or a key without its numbers |
+//! | `lost_effects` | which restarts may have lost an effect |
+//! | `unknown_names` | the host names that were looked up in vain |
 //! | `fixtures` | the faults that a scenario may not aim at a fixture |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
@@ -65,6 +67,7 @@ cfg_select! {
         mod identifiers;
         mod loose_json;
         mod loops;
+        mod lost_effects;
         mod machine;
         mod observer;
         mod order;
@@ -86,6 +89,7 @@ cfg_select! {
         mod system;
         mod test_programs;
         mod variants;
+        mod unknown_names;
         mod verdict;
         mod visit;
     }

@@ -10,6 +10,7 @@ use crate::functions::Watches;
 use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
+use crate::unknown_names::UnknownNames;
 use simulator::{Endpoint, NodeId};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::incidents::Incidents;
@@ -45,6 +46,7 @@ pub(crate) struct Record {
     /// The process of each of those that there have been.
     pub known_endings: Vec<JobId>,
     pub contacts: Contacts,
+    pub unknown_names: UnknownNames,
     /// The processes that have opened a socket, on any node.
     pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,

@@ -12,7 +12,7 @@ use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{console, loops, secrets, shown, verdict, visit};
+use crate::{console, loops, lost_effects, secrets, shown, verdict, visit};
 use simulator::internal::fault;
 use simulator::internal::supervisor::{Order, Restart, StopSignal};
 use simulator::{Domain, Endpoint, Exposure, FaultClass, Topic};
@@ -296,7 +296,16 @@ impl HostedCluster for Run {
     }
 
     fn list_restarts(&self) -> Vec<Restart> {
-        self.setup.restarts.borrow().clone()
+        let restarts = self.setup.restarts.borrow();
+        let lossy = restarts
+            .iter()
+            .filter(|(_, process)| !lost_effects::is_lossless(self.setup.file, process));
+        lossy.map(|(restart, _)| *restart).collect()
+    }
+
+    fn awaits_stopped_process(&self) -> bool {
+        let mut nodes = self.nodes.iter();
+        nodes.any(|node| node.borrow().as_ref().is_some_and(Servers::awaits_stopped_process))
     }
 
     fn has_starting_process(&self, node: NodeId) -> bool {

@@ -37,7 +37,7 @@ pub(crate) struct Setup {
     record: RefCell<Record>,
     calls: RefCell<Calls>,
     /// The ends of single processes since the boot.
-    pub restarts: RefCell<Vec<Restart>>,
+    pub restarts: RefCell<Vec<(Restart, &'static Process)>>,
 }
 
 impl Setup {

@@ -7,7 +7,7 @@ use crate::run::Run;
 use crate::sandbox::OnLastingThread;
 use crate::scenarios::plan;
 use crate::variants::{Variant, Variants};
-use crate::{binding, dump, fixtures, scenarios, secrets, settings};
+use crate::{binding, dump, fixtures, lost_effects, scenarios, secrets, settings};
 use squall_hosting::endings::KEEPS_RUNNING;
 use squall_hosting::hosted::{self, HostedSystem};
 use squall_hosting::network;
@@ -187,7 +187,8 @@ the usual causes:
     fn workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         let file = &self.variants.given.file;
         file.client.as_ref()?;
-        let workload = Workload::new(binding::read_workload(file, scenario).ok()?, scenario);
+        let workload = Workload::new(binding::read_workload(file, scenario).ok()?, scenario)
+            .with_lossless_nodes(lost_effects::list_lossless_nodes(file));
         Some(Arc::new(if file.processes.len() > 1 {
             workload.for_several_processes()
         } else {

@@ -5,7 +5,7 @@ use crate::endings::TEST;
 use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
-use crate::{boot, loops, races};
+use crate::{boot, loops, lost_effects, races};
 use simulator::internal::supervisor::Restart;
 use simulator::{Duration, NodeId};
 use squall_base::plain;
@@ -104,10 +104,14 @@ pub(crate) fn reconsider(setup: &Setup, failure: &mut Failure) -> bool {
     if !setup.record().has_undefined_behaviour {
         races::add_hint(failure, setup.file, &setup.scenario);
     }
+    lost_effects::add_hint(setup, failure);
+    if effects::is_missing(failure) || failure.property == TEST || failure.kind == FailureKind::Liveness {
+        setup.record().unknown_names.add_hint(failure);
+    }
     // An application keeps its data in its dependency, which loses nothing.
     let has_dependency = setup.file.processes.iter().any(|process| process.is_dependency);
     let durability = Durability::of(&setup.scenario);
-    let is_unclaimed = |restart: &Restart| !durability.survives(restart.shutdown);
+    let is_unclaimed = |(restart, _): &(Restart, _)| !durability.survives(restart.shutdown);
     let may_have_forgotten = setup.restarts.borrow().iter().any(is_unclaimed) && !has_dependency;
     if failure.property == TEST && may_have_forgotten {
         failure.details = format!("{}\n{NOT_DURABLE}", failure.details).trim().to_owned();

@@ -103,6 +103,10 @@ impl<C: HostedCluster> Caller<Node<C>> for Client<C> {
         self.shared.cluster.take_outcome(self.id, now)
     }
 
+    fn awaits_stopped_process(&self) -> bool {
+        self.shared.cluster.awaits_stopped_process()
+    }
+
     fn is_cluster_restarting(&self) -> bool {
         // The other obstacles are tests, which hold up no process.
         let obstacle = self.shared.cluster.find_obstacle();

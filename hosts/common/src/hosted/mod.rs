@@ -129,6 +129,9 @@ pub trait HostedCluster: 'static {
     /// Returns the ends of single processes on all nodes.
     fn list_restarts(&self) -> Vec<Restart>;
 
+    /// As `Caller::awaits_stopped_process`.
+    fn awaits_stopped_process(&self) -> bool;
+
     /// Returns whether a process of a node has been started again, and may yet get ready.
     fn has_starting_process(&self, node: NodeId) -> bool;
 

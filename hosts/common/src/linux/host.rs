@@ -69,6 +69,9 @@ pub trait Owner {
     /// Learns that a confined node was kept from this real path.
     fn note_refusal(&mut self, _path: &str) {}
 
+    /// Learns that a process has looked up a host name that nobody has.
+    fn note_unknown_name(&mut self, _name: &str) {}
+
     /// Learns that a thread is about to run a watched function, which has this index among those of its job.
     fn note_function(&mut self, _job: JobId, _function: usize) -> Reached {
         Reached::Unwatch
@@ -175,6 +178,10 @@ impl Host for EventHost<'_> {
 
     fn observe(&mut self, observation: Observation) {
         self.owner.observe(observation);
+    }
+
+    fn note_unknown_name(&mut self, name: &str) {
+        self.owner.note_unknown_name(name);
     }
 
     fn note_refusal(&mut self, path: &str) {

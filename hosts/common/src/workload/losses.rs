@@ -82,15 +82,16 @@ pub(super) fn list_unclaimed<'r>(
     let last_result = records.iter().filter_map(find_return).max();
     let unclaimed = restarts
         .iter()
-        .filter(|restart| !workload.durability.survives(restart.shutdown));
+        .filter(|restart| !workload.durability.survives(restart.shutdown))
+        .filter(|restart| !workload.lossless_nodes.contains(&restart.node));
     unclaimed.filter(|restart| Some(restart.at) <= last_result).collect()
 }
 
-/// Returns a history of effects in which those may be missing whose requests began before the last life.
+/// Returns a history of effects in which those may be missing whose requests began before the last of `restarts`.
 ///
 /// A duplicate is no loss, even if a lost key of idempotency has caused it.
 pub(super) fn record_effects(workload: &Workload, records: &[OperationRecord], restarts: &[&Restart]) -> History {
-    let lost_until = list_lives(workload, restarts).pop().and_then(|(start, _)| start);
+    let lost_until = restarts.last().map(|restart| restart.at);
     effects::judge::record(&workload.settings, &Vec::from_iter(records), lost_until)
 }
 

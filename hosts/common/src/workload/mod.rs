@@ -35,7 +35,7 @@ use checker::transactions::Level;
 use protocol::strip_numbers;
 use serde_json::{Value, json};
 use simulator::internal::supervisor::Restart;
-use simulator::{ClientId, Duration, Ratio, Time};
+use simulator::{ClientId, Duration, NodeId, Ratio, Time};
 use squall_base::plain;
 use squall_run::operation::{Operation, Reply};
 use squall_run::system::Answer;
@@ -57,6 +57,8 @@ pub struct Workload {
     durability: Durability,
     /// Whether a restart ends all of the system at once.
     is_one_process: bool,
+    /// The nodes whose restarts excuse no loss.
+    lossless_nodes: Vec<NodeId>,
     /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// With `workload.chained`, the share of reads in `lin-kv`. All other requests are then compare-and-sets.
@@ -90,6 +92,7 @@ impl Workload {
             is_for_program: false,
             durability: Durability::of(scenario),
             is_one_process: scenario.cluster.nodes.largest() == 1,
+            lossless_nodes: Vec::new(),
             edge_values: Ratio::from_ppm(edge_values_ppm),
             chained_reads: is_chained.then_some(reads),
             acknowledged: Arc::default(),
@@ -108,6 +111,12 @@ impl Workload {
             is_for_program: true,
             ..self
         }
+    }
+
+    /// Returns the workload for a system in which a restart of these nodes excuses no loss.
+    #[must_use]
+    pub fn with_lossless_nodes(self, lossless_nodes: Vec<NodeId>) -> Self {
+        Self { lossless_nodes, ..self }
     }
 
     /// Returns the workload for a system with several processes, even if it has only one node.

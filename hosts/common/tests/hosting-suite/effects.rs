@@ -349,6 +349,79 @@ fn an_unknown_outcome_allows_whatever_a_success_or_a_refusal_does() {
 }
 
 #[test]
+fn among_several_processes_a_restart_excuses_no_later_request_and_a_lossless_node_none() {
+    let mut scenario = load("effects");
+    scenario.set(&DURABLE, Flag(false));
+    let mut client = Client::with(&scenario, &[name("shipped")]);
+    client.now = Time(2 * SECOND);
+    let mut client = client.ask(&[OK]);
+    client.finish(OK, |_, _| list(0)).unwrap();
+    let workload = client.workload.for_several_processes();
+    let missing = "effect/shipped/missing";
+    assert_eq!(excuse(&workload, &client.records, Time(SECOND)), missing);
+    assert_eq!(excuse(&workload, &client.records, Time(3 * SECOND)), "allowed");
+    let workload = workload.with_lossless_nodes(vec![NodeId(0)]);
+    assert_eq!(excuse(&workload, &client.records, Time(3 * SECOND)), missing);
+}
+
+/// Returns the signature of a run in which [`EARLY`] stays unknown, and has the effects that `has` says.
+fn watch_unknown(effects: &[EffectKeys<'_>], has: impl Fn(u64, &str) -> bool) -> String {
+    let mut client = Client::with(&load("effects"), effects).ask(&[UNKNOWN]);
+    let failure = client.finish(UNKNOWN, |second, effect| match effect {
+        "refunded" => json!({ "type": "observe_ok", "value": vec![EARLY; has(second, effect).into()] }),
+        _ => list(has(second, effect).into()),
+    });
+    failure.unwrap().map_or_else(|| "pass".to_owned(), |it| it.signature)
+}
+
+#[test]
+fn an_unknown_request_that_has_one_effect_must_have_the_others() {
+    let effects = [name("shipped"), name("charged")];
+    assert_eq!(watch_unknown(&effects, |_, _| false), "pass");
+    assert_eq!(watch_unknown(&effects, |_, _| true), "pass");
+    assert_eq!(
+        watch_unknown(&effects, |_, it| it == "charged"),
+        "effect/shipped/missing"
+    );
+    let optional = EffectKeys {
+        unknown: Some("0..1"),
+        ..name("shipped")
+    };
+    assert_eq!(
+        watch_unknown(&[optional, name("charged")], |_, it| it == "charged"),
+        "pass"
+    );
+}
+
+#[test]
+fn a_success_that_shows_late_has_the_settled_effects_observed_again() {
+    let slow = EffectKeys {
+        within: Some("90s"),
+        ..name("charged")
+    };
+    let effects = [name("shipped"), slow];
+    assert_eq!(watch_unknown(&effects, |second, _| second > 70), "pass");
+    let half_done = watch_unknown(&effects, |second, it| second > 70 && it == "charged");
+    assert_eq!(half_done, "effect/shipped/missing");
+}
+
+#[test]
+fn a_saga_may_refund_a_charge_unless_it_has_shipped() {
+    let charged = EffectKeys {
+        refused: Some("0..1"),
+        ..name("charged")
+    };
+    let refunded = EffectKeys {
+        name: "refunded",
+        ok: Some("0"),
+        ..charged
+    };
+    let effects = [charged, refunded, name("shipped")];
+    assert_eq!(watch_unknown(&effects, |_, it| it != "shipped"), "pass");
+    assert_eq!(watch_unknown(&effects, |_, _| true), "effect/refunded/unexpected");
+}
+
+#[test]
 fn a_mistake_in_an_effect_names_its_key() {
     let find_key = |keys| Effect::read(keys).unwrap_err().key;
     for text in ["", "a/b", "a b"] {

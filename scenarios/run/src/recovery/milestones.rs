@@ -88,6 +88,10 @@ pub struct RecoveryProgress {
     last: Time,
     /// No deadline is ever later than these, which follow from `recovery.firm`.
     firm: [Time; 4],
+    /// The end of the clients' wait for a stopped process, as far as the deadlines have been postponed for it.
+    held_until: Time,
+    /// A process that is not back by then postpones nothing further.
+    held_until_max: Time,
     reached: Reached,
     /// The remaining work. It is next sampled at `next_look`, and last shrank at `moved`.
     left: RemainingWork,
@@ -174,6 +178,8 @@ impl RecoveryProgress {
             firm,
             deadlines: Milestone::ALL.map(|milestone| deadline(milestone).min(firm[milestone as usize])),
             last: last.max(begin + time_to_serve).min(firm_last),
+            held_until: faults_end,
+            held_until_max: last,
             reached: Reached::default(),
             left: RemainingWork::new(system, world),
             next_look: faults_end,
@@ -219,6 +225,9 @@ impl RecoveryProgress {
             return false;
         }
         self.sample_remaining_work(system, world, lost);
+        if self.postpone_for_hold::<S>(world) && self.next_deadline().1 > world.now() {
+            return true;
+        }
         let until = match milestone {
             Milestone::Serve | Milestone::Durable => (self.moved + self.waiting).max(self.found_by(lost.len())),
             Milestone::Elect | Milestone::Converge => self.moved + self.patience,
@@ -230,6 +239,30 @@ impl RecoveryProgress {
         let deadline = &mut self.deadlines[milestone as usize];
         *deadline = until.max(*deadline);
         self.last = until.max(self.last);
+        true
+    }
+
+    /// Postpones the deadlines by the time for which the clients have held their last operations, and returns whether
+    /// there was any.
+    fn postpone_for_hold<S: Runnable>(&mut self, world: &WorldOf<S>) -> bool {
+        let clients = world.clients().filter_map(|id| world.client(id).client()?.held_until());
+        let held_until = clients.max().map(|until| until.min(self.held_until_max));
+        let Some(held_until) = held_until.filter(|until| *until > self.held_until) else {
+            return false;
+        };
+        let delay = Duration(held_until.0 - self.held_until.0);
+        self.held_until = held_until;
+        // A cluster that is not asked cannot serve, so even a firm deadline moves. That of `Converge` still bounds the
+        // restart itself.
+        for milestone in [Milestone::Serve, Milestone::Durable] {
+            let firm = &mut self.firm[milestone as usize];
+            *firm = Time(firm.0.saturating_add(delay.0));
+        }
+        for milestone in [Milestone::Converge, Milestone::Serve, Milestone::Durable] {
+            let place = milestone as usize;
+            self.deadlines[place] = (self.deadlines[place] + delay).min(self.firm[place]);
+        }
+        self.last += delay;
         true
     }
 

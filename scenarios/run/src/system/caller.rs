@@ -62,6 +62,11 @@ pub trait Caller<P: Process>: Sized + 'static {
         None
     }
 
+    /// Returns whether a process that a fault has stopped has yet to be started again, or may yet get ready.
+    fn awaits_stopped_process(&self) -> bool {
+        false
+    }
+
     /// Returns whether a process of the cluster has yet to come back from a restart, if the library can tell.
     fn is_cluster_restarting(&self) -> bool {
         false

@@ -91,6 +91,21 @@ fn a_grace_period_that_the_scenario_cuts_short_is_a_kill() {
 }
 
 #[test]
+fn the_last_operations_wait_for_a_slow_stop_and_so_do_their_deadlines() {
+    let lab = Lab::new("");
+    let firm = "--set recovery.serve=10 --set recovery.firm=[\"recovery.serve\"]";
+    for (workload, loss) in [("g-set", "g-set/lost"), ("lin-kv", "linearizable/kv")] {
+        describe(&lab, "deaf", workload);
+        let slow = lab
+            .read("system.toml")
+            .replace("[client]", "stop_grace = '20s'\n[client]");
+        lab.write("system.toml", &format!("time.settle = '2m'\n{slow}"));
+        run(&lab, TERM, &claim("stop")).assert_ends(100, &[loss]);
+        run(&lab, TERM, &format!("{} {firm}", claim("false"))).assert_ends(0, &["PASS"]);
+    }
+}
+
+#[test]
 fn in_every_workload_a_store_in_memory_may_forget_but_not_invent() {
     let lab = Lab::new("");
     for (workload, of_invention) in WORKLOADS {

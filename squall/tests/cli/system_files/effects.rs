@@ -61,6 +61,34 @@ fn a_loss_that_the_claim_allows_is_allowed_in_the_history_too() {
     }
 }
 
+#[test]
+fn no_restart_of_a_dependency_excuses_a_missing_effect() {
+    let lab = open("right");
+    lab.write("system.toml", &lab.read("system.toml").replace("fixture", "dependency"));
+    let head = "schema = 'squall-scenario/1'\nname = 'once'\ntime.chaos = '2s'\n\
+                [[fault]]\ntarget = 'gateway'\nat = '1s'\nfor = '50ms'\n";
+    for (kind, words) in [
+        ("stop", "give it `fixture = true`"),
+        ("crash", "effect/charged/missing"),
+    ] {
+        lab.write("once.toml", &format!("{head}kind = '{kind}'"));
+        lab.squall("run once.toml --seed 0 --set system.durable=false --history h.jsonl")
+            .assert_ends(100, &["effect/charged/missing", words]);
+        lab.call("check h.jsonl").assert_ends(100, &["missing"]);
+    }
+}
+
+#[test]
+fn a_missing_effect_names_a_host_that_nobody_has() {
+    let lab = open("right");
+    let lost = "[[effect]]\nname = 'mailed'\ncommand = 'true'\nwithin = '1s'\n\
+                [[process]]\nname = 'mailer'\nnodes = ['n1']\nready = ''\n\
+                command = \"sh -c 'getent ahostsv4 mail.example; exec sleep 9999'\"\n";
+    lab.write("system.toml", &(lab.read("system.toml") + lost));
+    lab.squall("run calm --seed 0 --set time.chaos=1s")
+        .assert_ends(100, &["effect/mailed/missing", "`hosts`", "mail.example"]);
+}
+
 /// Shrinks a run that fails with `signature` to one operation, in as few attempts as a costly application can afford.
 fn shrink(lab: &Lab, signature: &str) {
     let shrunk = lab.squall("shrink kills.toml --seed 0 -j1 --attempts 12 --time 1h -o small.json");

@@ -7,13 +7,13 @@
 use super::{Effect, SharedLedger, identifier};
 use crate::workload::effect::measure_watch;
 use crate::workload::{Workload, list_items, to_operation, to_reply};
-use checker::internal::effects::Anomaly;
+use checker::internal::effects::{Anomaly, Outcome};
 use serde_json::{Value, json};
 use simulator::trace::format_value;
 use simulator::{Duration, Time};
 use squall_run::operation::{Operation, Reply};
 use squall_run::system::own_workload::Aftermath;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The client looks at the clock this often, so that the run sees it make progress.
 const TICK: Duration = Duration::from_millis(500);
@@ -40,6 +40,10 @@ pub(super) struct Watch {
     now: Time,
     /// The effects that have yet to settle, with the one that was last observed first. `None` before the clock starts.
     polls: Option<Vec<Poll>>,
+    /// The effects that have had a final observation.
+    settled: Vec<Poll>,
+    /// The identifiers of unknown outcome that an effect has shown to have succeeded.
+    proven: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -65,6 +69,8 @@ impl Watch {
             is_restarting: false,
             now: Time::ZERO,
             polls: None,
+            settled: Vec::new(),
+            proven: BTreeSet::new(),
         }
     }
 
@@ -138,7 +144,11 @@ impl Watch {
             return Ok(Reply::Unknown);
         }
         let seen = read_identifiers(response)?;
-        let anomalies = list_anomalies(poll.effect, &seen, &self.ledger);
+        let proven_before = self.proven.len();
+        if poll.effect.rule.proves_success() {
+            self.proven.extend(list_unknown(&seen, &self.ledger));
+        }
+        let anomalies = list_anomalies(poll.effect, &seen, &self.proven, &self.ledger);
         // `now` is when the observation began. What it lacks may have happened while it was on its way.
         let deadline = if anomalies.contains(&Anomaly::Missing) {
             poll.last_deadline
@@ -150,14 +160,31 @@ impl Watch {
         poll.pause = Duration(poll.pause.0.saturating_mul(GROWTH)).min(poll.effect.within.max(PAUSE_FIRST));
         if self.ends_at_excess && anomalies.iter().any(|anomaly| *anomaly != Anomaly::Missing) {
             polls.clear();
-        } else if is_final {
-            polls.remove(0);
+        } else {
+            let settled = is_final.then(|| polls.remove(0));
+            if self.proven.len() > proven_before {
+                // More is now asked of the effects that have settled, and they may have happened since.
+                polls.extend(self.settled.drain(..).map(|poll| Poll {
+                    due: self.now,
+                    last_deadline: poll.last_deadline.max(self.now),
+                    ..poll
+                }));
+            }
+            self.settled.extend(settled);
         }
         Ok(to_reply(json!({ "value": seen, "final": is_final })))
     }
 }
 
-fn list_anomalies(effect: &Effect, seen: &[&str], ledger: &SharedLedger) -> Vec<Anomaly> {
+/// Returns those of the identifiers whose requests have an unknown outcome.
+fn list_unknown(seen: &[&str], ledger: &SharedLedger) -> Vec<String> {
+    let requests = &ledger.lock().requests;
+    let asked = seen.iter().filter_map(|id| requests.get_key_value(*id));
+    let unknown = asked.filter(|(_, attempts)| attempts.outcome() == Outcome::Unknown);
+    unknown.map(|(id, _)| id.clone()).collect()
+}
+
+fn list_anomalies(effect: &Effect, seen: &[&str], proven: &BTreeSet<String>, ledger: &SharedLedger) -> Vec<Anomaly> {
     let requests = &ledger.lock().requests;
     let mut counts: BTreeMap<&str, u32> = requests.keys().map(|id| (id.as_str(), 0)).collect();
     for id in seen {
@@ -165,6 +192,7 @@ fn list_anomalies(effect: &Effect, seen: &[&str], ledger: &SharedLedger) -> Vec<
     }
     let anomalies = counts.into_iter().filter_map(|(id, times)| {
         let outcome = requests.get(id).map(|attempts| attempts.outcome());
+        let outcome = outcome.map(|outcome| effect.rule.infer(outcome, proven.contains(id)));
         effect.rule.judge(outcome, times)
     });
     anomalies.collect()

@@ -12,12 +12,14 @@ use crate::workloads::chains::Chains;
 use crate::workloads::history::count_read_bytes;
 use serde_json::Value;
 use simulator::internal::trace::events::Return;
-use simulator::{ClientId, Duration, Topic};
+use simulator::{ClientId, Duration, Time, Topic};
 use squall_scenario::parameters::Parameters;
 use std::borrow::Cow;
 
 /// The pause before one of the last operations is tried again.
 const PAUSE: Duration = Duration::from_millis(50);
+/// How often a client that holds its last operations asks whether the stopped processes are back.
+const HOLD: Duration = Duration::from_millis(200);
 
 #[derive(Debug)]
 pub(super) struct OwnPart {
@@ -28,6 +30,8 @@ pub(super) struct OwnPart {
     pub carries_commands: bool,
     /// Set when one of the last operations is invoked. Cleared by its result, or by the pause before the next try.
     must_pause: bool,
+    /// Until when it has last held its last operations for a stopped process.
+    held_until: Option<Time>,
     /// Why a response was no valid answer to its operation.
     misfit: Option<String>,
     /// The places in the client's history of the operations that only [repeat](OwnScript::find_repeat) another.
@@ -41,6 +45,7 @@ impl Clone for OwnPart {
             retries: self.retries,
             carries_commands: self.carries_commands,
             must_pause: self.must_pause,
+            held_until: self.held_until,
             misfit: self.misfit.clone(),
             repeats: self.repeats.clone(),
         }
@@ -63,6 +68,7 @@ impl Client {
             retries: workload.retries(),
             carries_commands: workload.carries_commands(),
             must_pause: false,
+            held_until: None,
             misfit: None,
             repeats: Vec::new(),
         }));
@@ -103,6 +109,11 @@ impl Client {
     /// Returns how long it waits after the faults, before its last operations.
     pub(crate) fn wait_before_last(&self) -> Duration {
         self.own.as_ref().map_or(Duration::ZERO, |own| own.script.wait())
+    }
+
+    /// Returns until when it has last held its last operations for a stopped process.
+    pub(crate) fn held_until(&self) -> Option<Time> {
+        self.own.as_ref()?.held_until
     }
 
     /// Returns what was wrong with the response to the operation in flight, if anything.
@@ -192,6 +203,11 @@ impl Client {
     pub(super) fn serve_own<S: Runnable>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(own) = &mut self.own else { return };
         let now = ctx.now();
+        // A process that is slow to stop still serves what it is about to lose.
+        if ctx.line.caller.awaits_stopped_process() && (self.to_serve.is_none() || own.script.count_left() > 0) {
+            own.held_until = Some(now + HOLD);
+            return ctx.set_timer(own.held_until);
+        }
         own.script.note_restarting(ctx.line.caller.is_cluster_restarting());
         // The script may give the cluster time to settle after the faults. A try without a result is followed by a
         // pause too.
