@@ -66,6 +66,9 @@ pub trait Host {
     /// Learns that a [confined](crate::Kernel::confine_reads) node was kept from this real path.
     fn note_refusal(&mut self, _path: &str) {}
 
+    /// Learns that a process has looked up a host name that nobody has.
+    fn note_unknown_name(&mut self, _name: &str) {}
+
     /// Learns that a thread is about to run a [watched](crate::Kernel::watch_functions) function, which has this index.
     fn note_function(&mut self, _job: JobId, _function: usize) -> Reached {
         Reached::Unwatch

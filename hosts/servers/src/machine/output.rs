@@ -275,6 +275,10 @@ impl Owner for EventOwner<'_> {
         }
     }
 
+    fn note_unknown_name(&mut self, name: &str) {
+        self.setup.record().unknown_names.note(name);
+    }
+
     fn note_refusal(&mut self, path: &str) {
         squall_engine::internal::real_files::warn_of_hidden(path, "the system file");
     }

@@ -170,6 +170,15 @@ impl Servers {
         }
     }
 
+    /// Returns whether a process that a fault has stopped has yet to be started again, or may yet get ready.
+    pub(crate) fn awaits_stopped_process(&self) -> bool {
+        let mut slots = self.slots.iter().filter(|slot| !slot.history.has_known_failure);
+        slots.any(|slot| {
+            let is_starting = slot.life.follows_stop && slot.state.awaited_until().is_some();
+            slot.life.stop_due.is_some() || slot.is_stopped() || is_starting
+        })
+    }
+
     /// Says why the run must go on for the sake of a process. Otherwise its last recovery would never be tested.
     pub(crate) fn find_unsettled(&self) -> Option<Obstacle> {
         self.slots.iter().find_map(|slot| {

@@ -117,7 +117,11 @@ impl Slot {
             shutdown: self.life.find_shutdown(self.state, &ended.end, follows_disk_error),
             is_of_child: false,
         });
-        machine.setup.restarts.borrow_mut().extend(restart);
+        machine
+            .setup
+            .restarts
+            .borrow_mut()
+            .extend(restart.map(|it| (it, self.process)));
 
         let was_unstable = self.history.stable_at.is_some();
         let verdict = self.judge(Ending::Exit(ended), machine, moment);

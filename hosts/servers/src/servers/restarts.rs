@@ -95,7 +95,9 @@ impl Slot {
             }
             _ => machine.setup.record().incidents.restart(name),
         }
+        let follows_stop = self.is_stopped();
         self.start(machine);
+        self.life.follows_stop = follows_stop;
         self.life.is_restart = true;
         self.await_ready(now, machine);
     }

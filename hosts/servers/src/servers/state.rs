@@ -139,6 +139,8 @@ pub(super) struct Life {
     pub started_at: Option<LocalTime>,
     /// Whether its supervisor has started it before.
     pub is_restart: bool,
+    /// Whether a fault had stopped it before this start.
+    pub follows_stop: bool,
     /// Its latest crash that it may end for, and what has become of that.
     pub last_crash: Option<(RecentCrash, Judged)>,
     /// How long it stays down if a fault ends it. With `None`, that is until the faults end.

@@ -225,7 +225,11 @@ impl Servers {
             },
             is_of_child: true,
         });
-        self.machine.setup.restarts.borrow_mut().extend(restart);
+        self.machine
+            .setup
+            .restarts
+            .borrow_mut()
+            .extend(restart.map(|it| (it, slot.process)));
         self.machine.setup.record().incidents.inject("child-killed");
         let parent = &slot.process.name;
         context.tell(

@@ -132,6 +132,7 @@ impl Udp {
                 .mailbox(from)
                 .deliver((dns::SERVER, answer.bytes.into()), Ipv4Addr::LOCALHOST.into());
             if let Some(name) = answer.unknown {
+                host.note_unknown_name(&name);
                 let directory = sockets.wiring.directory;
                 disturb(host, "unknown-name", None, &|| {
                     format!("looks in vain: {}", directory.describe_unknown(&name))
