@@ -106,10 +106,14 @@ impl IdealDisk {
     }
 
     /// Takes the view of a command. Returns `false` if a file is in the way of a mount, which its job will say.
-    fn enter(&mut self, command: &Command, setup: &Setup, names: &Names<'_>) -> bool {
+    fn enter(&mut self, command: &Command, setup: &Setup, names: &Names<'_>, generation: u32) -> bool {
         let image = command.image.as_ref();
-        let root = image.map_or(Directory::ROOT, |it| self.volume.mount(&it.image.tree));
-        let files = Files::new(&self.volume).sharing(Some(setup.shared_disk.volume()));
+        let root = image.map_or(Directory::ROOT, |it| {
+            self.volume.mount_generation(&it.image.tree, generation)
+        });
+        let files = Files::new(&self.volume)
+            .sharing(Some(setup.shared_disk.volume()))
+            .borrowing(setup.shared_disk.list_lenders());
         let mounts = names.volumes.list_mounts(&command.mounts, &names.node);
         files.within(root).mount(&mounts).map(|view| self.view = view).is_ok()
     }
@@ -117,7 +121,7 @@ impl IdealDisk {
     fn put_files(&mut self, setup: &Setup, me: Endpoint, boots: u32, commands: &[&Command]) {
         let names = &setup.names_on(me);
         for command in commands {
-            if !self.enter(command, setup, names) {
+            if !self.enter(command, setup, names, 0) {
                 continue;
             }
             for (path, text) in command
@@ -125,8 +129,10 @@ impl IdealDisk {
                 .iter()
                 .filter(|(path, _)| !command.mounts.is_in_tmpfs(path))
             {
-                // A shared volume outlives a wipe, and another machine may have had the file first.
-                if self.is_shared(path) && (boots > 1 || self.is_written(path)) {
+                // Another machine may have had the file first, and a volume on no node's disk outlives a wipe.
+                let global = self.to_global(path);
+                let is_kept = boots > 1 && !MountTable::is_lent(&global);
+                if MountTable::is_shared(&global) && (is_kept || self.is_written(path)) {
                     continue;
                 }
                 let put = self.carry_out(command.is_spared, async |files| {
@@ -145,7 +151,7 @@ impl IdealDisk {
         // A job would create its directory too, but a crash could undo that. If a file is in the way, the job says so.
         for command in commands {
             if let Some(path) = command.find_own_directory(names)
-                && self.enter(command, setup, names)
+                && self.enter(command, setup, names, 0)
             {
                 _ = self.carry_out(command.is_spared, async |files| {
                     files.adopt_directories(&expand(files, &path)?).await
@@ -155,8 +161,42 @@ impl IdealDisk {
         self.sync_all();
     }
 
-    fn is_shared(&self, path: &str) -> bool {
-        expand(&self.view, path).is_ok_and(|path| MountTable::is_shared(&self.view.mounts().to_global(&path)))
+    /// Gives a new container of a running node the files of its command. Its volumes stay as they are, and what the
+    /// node has not synced stays unsynced.
+    pub(crate) fn fill_container(&mut self, setup: &Setup, me: Endpoint, command: &Command, generation: u32) {
+        let names = &setup.names_on(me);
+        if command.image.is_none() || !self.enter(command, setup, names, generation) {
+            return;
+        }
+        self.view = self.view.clone().of_host();
+        self.volume.clone().provide_files(|| {
+            for (path, text) in &command.files {
+                if self.is_in_container(command, path) {
+                    // As at the first boot, the program misses a file whose path collides with another.
+                    _ = self.carry_out(command.is_spared, async |files| {
+                        files.put_file(path, &names.fill(text)).await
+                    });
+                }
+            }
+            if let Some(path) = command
+                .find_own_directory(names)
+                .filter(|it| self.is_in_container(command, it))
+            {
+                _ = self.carry_out(command.is_spared, async |files| {
+                    files.adopt_directories(&expand(files, &path)?).await
+                });
+            }
+        });
+    }
+
+    fn is_in_container(&self, command: &Command, path: &str) -> bool {
+        !command.mounts.is_in_tmpfs(path)
+            && expand(&self.view, path).is_ok_and(|path| !self.view.mounts().is_in_volume(&path))
+    }
+
+    /// Returns an empty text for a path that leads nowhere.
+    fn to_global(&self, path: &str) -> String {
+        expand(&self.view, path).map_or_else(|_| String::new(), |path| self.view.mounts().to_global(&path))
     }
 
     fn is_written(&self, path: &str) -> bool {

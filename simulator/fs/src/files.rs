@@ -2,7 +2,7 @@
 //! goes through the task's [`Device`], and only a sync takes simulated time.
 
 use crate::device::Device;
-use crate::model::{FileSystem, Layout, LowerFile, LowerTree, NewFile, Volume, is_shared, lock};
+use crate::model::{FileSystem, Layout, Lenders, LowerFile, LowerTree, NewFile, Volume, find_loan, is_shared, lock};
 use crate::mounts::{MountTable, Route};
 use crate::{
     Directory, Entry, Extent, FileError, FileTime, Handle, Inode, Listed, Opening, REGULAR, Renaming, Result, Status,
@@ -10,7 +10,7 @@ use crate::{
 use simulator::LocalTime;
 use simulator::internal::volume::Drive;
 use std::ops::Range;
-use std::sync::MutexGuard;
+use std::sync::{Arc, MutexGuard};
 
 /// Only a machine's own user gets access to the files of its host, which satisfies programs that guard their keys.
 const PLAIN_MODE: u32 = 0o600;
@@ -21,6 +21,9 @@ pub struct Files {
     pub device: Device,
     volume: Volume,
     shared: Option<Volume>,
+    lenders: Lenders,
+    /// Whether it is that of the host, and of no program.
+    is_of_host: bool,
     now: LocalTime,
     is_spared: bool,
     pub(crate) mounts: MountTable,
@@ -35,6 +38,8 @@ impl Files {
             now: LocalTime::ZERO,
             is_spared: false,
             shared: None,
+            lenders: Lenders::default(),
+            is_of_host: false,
             mounts: MountTable::default(),
         }
     }
@@ -70,17 +75,50 @@ impl Files {
         Self { shared, ..self }
     }
 
+    /// Lets this view reach the volumes that nodes have lent.
+    #[must_use]
+    pub fn borrowing(self, lenders: Lenders) -> Self {
+        Self { lenders, ..self }
+    }
+
+    /// Makes this the view of the host, whose changes meet no fault, are durable at once, and save no others.
+    #[must_use]
+    pub fn of_host(self) -> Self {
+        Self {
+            is_of_host: true,
+            ..self
+        }
+    }
+
     pub fn mounts(&self) -> &MountTable {
         &self.mounts
     }
 
-    pub(crate) fn find_volume(&self, is_shared: bool) -> &Volume {
-        self.shared.as_ref().filter(|_| is_shared).unwrap_or(&self.volume)
+    pub(crate) fn find_volume(&self, is_shared: bool, loan: Option<u32>) -> &Volume {
+        let lender = loan.and_then(|loan| self.lenders.find(loan));
+        self.shared
+            .as_ref()
+            .filter(|_| is_shared)
+            .or(lender)
+            .unwrap_or(&self.volume)
+    }
+
+    fn find_owner(&self, inode: Inode) -> &Volume {
+        self.find_volume(is_shared(inode), find_loan(inode))
+    }
+
+    fn is_own(&self, inode: Inode) -> bool {
+        Arc::ptr_eq(&self.find_owner(inode).0, &self.volume.0)
+    }
+
+    /// Returns whether an extent lies on another disk than its machine's, where all its changes are durable at once.
+    pub fn is_remote(&self, extent: &Extent) -> bool {
+        !self.is_own(extent.inode())
     }
 
     /// Returns the file system that has an inode.
     pub(crate) fn look(&self, inode: Inode) -> MutexGuard<'_, FileSystem> {
-        let mut files = lock(&self.find_volume(is_shared(inode)).0);
+        let mut files = lock(&self.find_owner(inode).0);
         files.root = self.mounts.root();
         files
     }
@@ -186,6 +224,10 @@ impl Files {
             let mut files = self.look(inode);
             files.now = now;
             return files.operate_at_once(work);
+        } else if self.is_of_host || !self.is_own(inode) {
+            let mut files = self.look(inode);
+            files.now = now;
+            return files.operate_from_outside(is_spared, work);
         }
         let root = self.mounts.root();
         let timed = move |files: &mut FileSystem, drive: &mut dyn Drive| {
@@ -234,7 +276,7 @@ impl Files {
             let home = self.look(file.inode()).place_of(file.inode()).map(|it| it.directory);
             self.require_one_mount(home.unwrap_or(base), base)?;
             // A file that has never had a name is in no mount.
-            if is_shared(file.inode()) != is_shared(base.0) {
+            if !Arc::ptr_eq(&self.find_owner(file.inode()).0, &self.find_owner(base.0).0) {
                 return Err(FileError::CrossesMounts);
             }
         }
@@ -422,7 +464,7 @@ impl Files {
 
     /// Waits for a sync. It also reports, once, that another sync of the file has failed since this one was opened.
     pub async fn sync(&self, extent: Extent) -> Result<()> {
-        if extent.is_shared() {
+        if self.is_remote(&extent) {
             return Ok(());
         }
         let file = match &extent {

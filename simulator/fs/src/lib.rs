@@ -43,7 +43,9 @@ pub mod spelling;
 
 pub use device::{Controller, Device};
 pub use files::Files;
-pub use model::{LowerBody, LowerFile, LowerNode, LowerTree, Volume, VolumeCopy, is_shared};
+pub use model::{
+    LOANS_MAX, Lenders, LowerBody, LowerFile, LowerNode, LowerTree, Volume, VolumeCopy, is_global, is_shared,
+};
 pub use mounts::{Mount, MountTable, strip_folder};
 pub use paths::normalize;
 
@@ -179,12 +181,12 @@ pub enum Extent {
 }
 
 impl Extent {
-    /// Returns whether it lies on the shared file system, where all is durable at once.
-    pub fn is_shared(&self) -> bool {
+    /// Returns an inode of the file system on which it lies.
+    fn inode(&self) -> Inode {
         match self {
-            Self::Whole(entry) => is_shared(entry.inode()),
-            Self::Part(file, _) | Self::PartAndInode(file, _) | Self::WriteOut(file, _) => is_shared(file.inode()),
-            Self::All => false,
+            Self::Whole(entry) => entry.inode(),
+            Self::Part(file, _) | Self::PartAndInode(file, _) | Self::WriteOut(file, _) => file.inode(),
+            Self::All => Directory::ROOT.0,
         }
     }
 

@@ -5,7 +5,7 @@
 //! mount points up to its last name, and leaves that name to the file system which has the directory.
 
 use crate::files::Files;
-use crate::model::{LowerTree, is_shared};
+use crate::model::{LowerTree, find_loan, is_shared};
 use crate::paths::normalize;
 use crate::paths::{LINKS_MAX, check_text};
 use crate::{Directory, Entry, FileError, Inode, Listed, Result};
@@ -16,6 +16,7 @@ const FIRST_POSITION: u64 = 3 << 60;
 /// No real path has a zero byte, so a [global path](MountTable::to_global) that begins with one is no path of a node.
 const OF_OWN_TREE: &str = "\0own";
 const OF_SHARED_TREE: &str = "\0shared";
+const OF_LENT_TREE: &str = "\0lent";
 
 /// What a view has at a path, in place of its own files.
 #[derive(Clone, Debug)]
@@ -30,6 +31,8 @@ pub struct Mount {
     pub part: String,
     /// Whether the volume is on the shared file system, and not on the node's.
     pub is_shared: bool,
+    /// The number of the volume, if it lies on a disk of the [`Lenders`](crate::Lenders).
+    pub loan: Option<u32>,
 }
 
 #[derive(Clone, Debug)]
@@ -75,6 +78,7 @@ fn name_tree(root: Directory) -> String {
     match root {
         Directory::ROOT => String::new(),
         Directory(inode) if is_shared(inode) => format!("{OF_SHARED_TREE}{inode}"),
+        Directory(inode) if find_loan(inode).is_some() => format!("{OF_LENT_TREE}{inode}"),
         Directory(inode) => format!("{OF_OWN_TREE}{inode}"),
     }
 }
@@ -126,9 +130,14 @@ impl MountTable {
         of_points.chain(of_root).find(|path| self.to_global(path) == global)
     }
 
-    /// Returns whether a [global](Self::to_global) path is on the shared file system.
+    /// Returns whether a [global](Self::to_global) path is in a volume that several machines use.
     pub fn is_shared(global: &str) -> bool {
-        global.starts_with(OF_SHARED_TREE)
+        global.starts_with(OF_SHARED_TREE) || Self::is_lent(global)
+    }
+
+    /// Returns whether it is in one that lies on the disk of a node.
+    pub fn is_lent(global: &str) -> bool {
+        global.starts_with(OF_LENT_TREE)
     }
 
     fn find_point(&self, parent: Directory, name: &str) -> Option<&Point> {
@@ -167,9 +176,9 @@ impl Files {
             let names = normalize(expanded.as_deref().unwrap_or(&mount.path));
             let (name, above) = names.split_last().ok_or(FileError::Invalid)?;
             let path = format!("/{}", names.join("/"));
-            let root = self
-                .find_volume(mount.is_shared)
-                .add_volume(&mount.volume, &path, &mount.tree);
+            let root =
+                self.find_volume(mount.is_shared, mount.loan)
+                    .add_volume(&mount.volume, &path, &mount.tree, mount.loan);
             let (directory, last) = self.find_part(root, &mount.part)?;
             let point = Point {
                 parent: self.make_way(self.mounts.root, above)?,

@@ -11,6 +11,8 @@ use std::sync::Arc;
 /// The image that a job runs in.
 #[derive(Clone, Debug)]
 pub struct Container {
+    /// The jobs of a machine share their files if they agree in this and in their image.
+    pub generation: u32,
     /// Its files. The jobs of a node that have the same ones share their changes.
     pub tree: Arc<LowerTree>,
     /// The ID of its first user.

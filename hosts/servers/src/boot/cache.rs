@@ -213,6 +213,7 @@ impl Booted {
         let nodes = nodes.map(|(node, volume)| node.copy(setup, volume, shared, links));
         let nodes = nodes.collect::<io::Result<_>>()?;
         let clients = self.clients.iter_mut().map(|client| client.copy(setup, shared, links));
+        setup.lend_volumes(volumes, shared);
         Ok(Self {
             nodes,
             clients: clients.collect::<io::Result<_>>()?,

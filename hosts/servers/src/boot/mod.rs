@@ -67,6 +67,7 @@ pub(crate) fn boot(
     trace: Option<&mut dyn FnMut(TraceEvent)>,
 ) -> (Booted, BootReport) {
     let seed = setup.cluster_at(NodeId(0).into()).number(Setting::BOOT.name);
+    setup.lend_volumes(volumes, &setup.shared_disk);
     let machines = Machines::default();
     let clients = setup.file.count_warm_clients();
     let mut boot = Boot {

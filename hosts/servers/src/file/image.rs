@@ -123,6 +123,7 @@ pub(super) fn check_entrypoint(section: &Section<'_>, key: &str, words: &[String
 impl Imported {
     pub(crate) fn to_container(&self) -> Container {
         Container {
+            generation: 0,
             tree: Arc::clone(&self.image.tree),
             user: self.user.id,
             group: self.user.group,
@@ -198,7 +199,7 @@ impl FirstView<'_> {
                 Err(_) => {}
             }
         }
-        let remedy = "set `command` to a program of the image. No program of this machine is visible in it";
+        let remedy = &format!("set `{key}` to a program of the image. No program of this machine is visible in it");
         let key = if section.table.contains_key(key) { key } else { "image" };
         section.refuse(key, format!("the image {flaw}"), remedy)
     }

@@ -51,6 +51,7 @@ use squall_run::situations::Sometimes;
 use squall_scenario::scenario::{Place, ScenarioError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use volumes::Role;
 
 /// How many clients a run has unless the file says otherwise, and the most that start in a boot.
 pub(crate) const CLIENTS: u16 = 3;
@@ -179,13 +180,18 @@ impl File {
     /// Returns the volumes that its commands mount.
     pub(crate) fn find_volumes(&self) -> Volumes {
         // A second version mounts what the first has, and finds it filled.
-        let mut users: Vec<(Endpoint, &volumes::OwnMounts)> = Vec::new();
+        let mut users: Vec<(Endpoint, Role, &volumes::OwnMounts)> = Vec::new();
         for process in &self.processes {
+            let role = if process.is_dependency {
+                Role::Dependency
+            } else {
+                Role::Tested
+            };
             users.extend(
                 process
                     .nodes
                     .iter()
-                    .map(|node| ((*node).into(), &process.command.mounts)),
+                    .map(|node| ((*node).into(), role, &process.command.mounts)),
             );
         }
         // Runs differ in their numbers of clients. Two are enough to tell what is shared.
@@ -195,10 +201,17 @@ impl File {
             users.extend(
                 of_client
                     .chain(of_observers)
-                    .map(|command| (client.into(), &command.mounts)),
+                    .map(|command| (client.into(), Role::Driver, &command.mounts)),
             );
         }
-        users.extend(self.tests.iter().map(|test| (ClientId(0).into(), &test.command.mounts)));
+        for test in &self.tests {
+            let role = if test.phase == Phase::Setup {
+                Role::Setup
+            } else {
+                Role::Driver
+            };
+            users.push((ClientId(0).into(), role, &test.command.mounts));
+        }
         Volumes::new(&users)
     }
 
@@ -307,7 +320,7 @@ impl File {
         Some(value)
     }
 
-    /// Returns each name in braces that looks misspelt, with its warning.
+    /// Returns each name in braces that looks misspelt, with its warning. That of a volume comes without its name.
     pub(crate) fn list_stray_names(&self) -> Vec<(String, String)> {
         let mut names = Vec::new();
         for braces::Stray { name, mistake } in &self.strays {
@@ -316,7 +329,35 @@ impl File {
             let first_line = located.lines().next().unwrap_or_default();
             names.push((format!("{{{name}}}"), format!("{first_line}: {}", mistake.remedy)));
         }
+        for (key, what) in volumes::find_misspelt(&self.list_mounts_by_section()) {
+            names.push((String::new(), format!("{}: {what}", self.name_place(&key))));
+        }
         names
+    }
+
+    fn list_mounts_by_section(&self) -> Vec<(String, &volumes::OwnMounts)> {
+        let processes = self
+            .processes
+            .iter()
+            .enumerate()
+            .map(|(place, it)| (format!("process.{place}"), &it.command));
+        let tests = self
+            .tests
+            .iter()
+            .enumerate()
+            .map(|(place, it)| (format!("test.{place}"), &it.command));
+        let client = self
+            .client
+            .iter()
+            .filter_map(Client::find_command)
+            .map(|it| ("client".to_owned(), it));
+        let observers = self
+            .observers
+            .iter()
+            .enumerate()
+            .filter_map(|(place, it)| Some((format!("effect.{place}"), it.find_command()?)));
+        let all = processes.chain(client).chain(observers).chain(tests);
+        all.map(|(section, command)| (section, &command.mounts)).collect()
     }
 
     /// Returns the file, the line and the column of the key at a dotted path, as in `system.toml:6:9`.

@@ -3,10 +3,11 @@
 use super::directory::OF_KERNEL;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
-use simulator::Endpoint;
+use simulator::{ClientId, Endpoint, NodeId};
 use squall_base::plain;
-use squall_fs::{Directory, Entry, Files, LowerTree, Mount, strip_folder};
+use squall_fs::{Directory, Entry, Files, LOANS_MAX, LowerTree, Mount, strip_folder};
 use squall_linux::{Tmpfs, read_real_tree};
+use squall_scenario::scenario::nearest;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -65,6 +66,7 @@ impl Mounted {
             tree: Arc::clone(&self.tree),
             part,
             is_shared: false,
+            loan: None,
         }
     }
 }
@@ -119,6 +121,13 @@ impl OwnMounts {
             mounts.push(Mounted { path, source, tree });
         }
         Ok(Self(mounts))
+    }
+
+    fn list_names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter_map(|it| match &it.source {
+            Source::Named(name) => Some(name.as_str()),
+            Source::Real { .. } | Source::Tmpfs => None,
+        })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -265,6 +274,64 @@ struct Volume {
     /// That of the command from which it is filled.
     mount: Mount,
     machines: BTreeSet<Endpoint>,
+    roles: BTreeSet<Role>,
+    /// Its number and its node, if that lends it to the tests of `setup`.
+    loan: Option<(u32, NodeId)>,
+}
+
+impl Volume {
+    fn is_shared(&self) -> bool {
+        self.machines.len() > 1 && self.loan.is_none()
+    }
+
+    /// Returns the one node that uses it, if that tests a process with it and only the setup uses it besides.
+    fn find_lender(&self) -> Option<NodeId> {
+        let nodes: Vec<NodeId> = self.machines.iter().filter_map(|it| it.node()).collect();
+        let [node] = nodes[..] else { return None };
+        let has_roles = self.roles.contains(&Role::Tested) && self.roles.contains(&Role::Setup);
+        let fits = self.mount.tree.nodes.len() <= LowerTree::NUMBERS as usize;
+        (has_roles && !self.roles.contains(&Role::Driver) && fits).then_some(node)
+    }
+}
+
+/// What a command is to a run.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
+    Tested,
+    Dependency,
+    Setup,
+    /// The client, an observer, or a test of a later phase.
+    Driver,
+}
+
+/// Returns a warning for each volume that only one command mounts, if its name is nearly that of another command's.
+/// `commands` has the dotted path of each one's section, and so has each warning.
+pub(super) fn find_misspelt(commands: &[(String, &OwnMounts)]) -> Vec<(String, String)> {
+    let mut warnings = Vec::new();
+    for (section, own) in commands {
+        let others = commands.iter().filter(|(other, _)| other != section);
+        let others: Vec<&str> = others.flat_map(|(_, it)| it.list_names()).collect();
+        for name in own.list_names().filter(|name| !others.contains(name)) {
+            let unlike: Vec<&str> = others.iter().copied().filter(|it| !are_of_series(name, it)).collect();
+            if let Some(meant) = nearest(name, &unlike) {
+                let what = format!("no other command mounts the volume \"{name}\": did you mean \"{meant}\"?");
+                warnings.push((format!("{section}.volumes"), what));
+            }
+        }
+    }
+    warnings
+}
+
+/// Returns whether two names differ on purpose, as `data1` and `data2` do, or `db-a` and `db-b`.
+fn are_of_series(one: &str, other: &str) -> bool {
+    fn list_words(name: &str) -> Vec<&str> {
+        let words = name.split(|it: char| !it.is_ascii_alphabetic());
+        words.filter(|word| word.len() > 1).collect()
+    }
+    fn list_marks(name: &str) -> Vec<char> {
+        name.chars().filter(char::is_ascii_alphanumeric).collect()
+    }
+    list_words(one) == list_words(other) && list_marks(one) != list_marks(other)
 }
 
 /// All volumes of a system.
@@ -273,18 +340,18 @@ pub(crate) struct Volumes(Vec<Volume>);
 
 impl Volumes {
     /// `users` has the mounts of each command, with a machine on which that runs.
-    pub(super) fn new(users: &[(Endpoint, &OwnMounts)]) -> Self {
+    pub(super) fn new(users: &[(Endpoint, Role, &OwnMounts)]) -> Self {
         let mut uses = Vec::new();
-        for &(machine, mounts) in users {
+        for &(machine, role, mounts) in users {
             for mounted in &mounts.0 {
                 let identity = mounted.source.identify(&machine.to_string());
-                uses.extend(identity.map(|identity| (identity, machine, mounted)));
+                uses.extend(identity.map(|identity| (identity, machine, role, mounted)));
             }
         }
         // A real folder inside another is a part of that one's volume. The order of the file stays among equals.
         uses.sort_by_key(|(identity, ..)| identity.len());
         let mut volumes: Vec<Volume> = Vec::new();
-        for (identity, machine, mounted) in uses {
+        for (identity, machine, role, mounted) in uses {
             let mount = mounted.mount_alone(&machine.to_string());
             match volumes
                 .iter_mut()
@@ -292,6 +359,7 @@ impl Volumes {
             {
                 Some(volume) => {
                     volume.machines.insert(machine);
+                    volume.roles.insert(role);
                     // Docker fills a volume from each image that mounts it, as long as it is empty.
                     if volume.mount.tree.nodes.len() == 1
                         && matches!(mounted.source, Source::Named(_))
@@ -304,10 +372,33 @@ impl Volumes {
                     identity,
                     mount,
                     machines: BTreeSet::from([machine]),
+                    roles: BTreeSet::from([role]),
+                    loan: None,
                 }),
             }
         }
+        let lent = volumes.iter_mut().filter_map(|it| Some((it.find_lender()?, it)));
+        for (number, (node, volume)) in (0..LOANS_MAX).zip(lent) {
+            volume.loan = Some((number, node));
+        }
         Self(volumes)
+    }
+
+    /// Returns the numbers of the volumes that a node lends to the tests of `setup`.
+    pub(crate) fn list_loans(&self, node: NodeId) -> impl Iterator<Item = u32> {
+        let loans = self.0.iter().filter_map(|it| it.loan);
+        loans
+            .filter(move |(_, lender)| *lender == node)
+            .map(|(number, _)| number)
+    }
+
+    /// Returns the names of the volumes that a process under test uses, and that no fault reaches.
+    pub(crate) fn list_spared(&self) -> impl Iterator<Item = &str> {
+        let spared = self
+            .0
+            .iter()
+            .filter(|it| it.is_shared() && it.roles.contains(&Role::Tested));
+        spared.map(|it| it.mount.volume.as_str())
     }
 
     /// Returns what a command mounts on a machine, but for its `tmpfs`.
@@ -323,7 +414,14 @@ impl Volumes {
                     Some((volume, rest)) => Mount {
                         path: mounted.path.clone(),
                         part: format!("{}{rest}", volume.mount.part),
-                        is_shared: volume.machines.len() > 1,
+                        is_shared: volume.is_shared(),
+                        // Further clients prepare the tests' files too, but never run them, and may boot at any time.
+                        loan: volume
+                            .loan
+                            .filter(|(_, node)| {
+                                machine == node.to_string() || machine == Endpoint::from(ClientId(0)).to_string()
+                            })
+                            .map(|(number, _)| number),
                         ..volume.mount.clone()
                     },
                     // It is that of a further client alone.

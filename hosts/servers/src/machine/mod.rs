@@ -104,6 +104,9 @@ impl Machine {
             Stream::new(start.seed, "server-disk", index),
         );
         disk.prepare(setup, me, boots, start.is_new, commands);
+        if start.is_new {
+            setup.containers.borrow_mut().note_wipe(me);
+        }
         let readable = commands.iter().flat_map(|command| command.readable.iter().cloned());
         let boot = Boot {
             node: number,
@@ -218,15 +221,32 @@ impl Machine {
         &mut self,
         id: JobId,
         name: &'static str,
-        command: squall_linux::Command,
+        mut command: squall_linux::Command,
         process: Option<&'static Process>,
     ) {
+        if let Some(process) = process.filter(|_| command.joins.is_none()) {
+            self.renew_container(id, process);
+        }
+        if let Some(container) = &mut command.container {
+            let owner = command.joins.unwrap_or(id);
+            container.generation = self.setup.containers.borrow().find_generation(self.me, owner);
+        }
         let is_ready = process.is_none_or(|process| matches!(process.ready, Readiness::AtOnce));
         self.jobs
             .insert(id, Job::new(name, process, command.has_input, is_ready));
         let launcher = self.setup.launcher().expect("this machine has booted");
         if let Err(failure) = self.kernel.start_job(id, command, launcher) {
             self.setup.record().halt(*failure);
+        }
+    }
+
+    /// Gives a process that is about to start a new container, if its last start was with another image.
+    fn renew_container(&self, job: JobId, process: &Process) {
+        let mut containers = self.setup.containers.borrow_mut();
+        if let Some(command) = containers.note_start(self.me, job, process, self.version) {
+            let unused = Stream::new(0, "server-disk", 0);
+            let mut disk = IdealDisk::new(&self.volume, self.setup.scenario.disk.model, unused);
+            disk.fill_container(&self.setup, self.me, command, containers.find_generation(self.me, job));
         }
     }
 

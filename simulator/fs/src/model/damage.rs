@@ -36,7 +36,9 @@ impl FileSystem {
         files.retain(|inode| !self.is_of_image_alone(*inode));
         stream.shuffle(&mut files);
         let (file, offset) = files.into_iter().find_map(|inode| {
-            let by_age = self.decays_after.is_some_and(|last| inode > last) && !is_lower(inode);
+            let by_age = self.decays_after.is_some_and(|last| inode > last)
+                && !is_lower(inode)
+                && !self.provided.contains(&inode);
             let offset = self.change_content(inode, |content| content.decay(fault, aim, by_age, stream, drive))??;
             Some((inode, offset))
         })?;

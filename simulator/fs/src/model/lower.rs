@@ -8,6 +8,7 @@
 //! A volume is such a tree too. It begins empty, as a part of an image, or as a real folder.
 
 use super::content::Content;
+use super::lending::{find_loan, find_root};
 use super::shared::SHARED_BIT;
 use super::tree::{Body, Listing, Node, weigh_name};
 use super::{FIRST_LOWER_INODE, FileSystem, Place, Volume, is_lower, lock};
@@ -125,6 +126,8 @@ pub(super) struct Mount {
     first: Inode,
     /// If it is a volume: its name, and the path of its first mount point, by which a trace calls its files.
     volume: Option<(String, String)>,
+    /// Tells the containers of one image apart.
+    generation: u32,
 }
 
 impl Mount {
@@ -157,20 +160,35 @@ impl Mount {
 impl Volume {
     /// Returns the root directory that this disk has for a tree, and makes one if there is none.
     pub fn mount(&self, tree: &Arc<LowerTree>) -> Directory {
+        self.mount_generation(tree, 0)
+    }
+
+    /// The same for one of several containers of an image. Each generation has its own changes.
+    pub fn mount_generation(&self, tree: &Arc<LowerTree>, generation: u32) -> Directory {
         let files = &mut *lock(&self.0);
         let mut images = files.mounts.iter().filter(|it| it.volume.is_none());
-        match images.find(|it| it.tree.contents == tree.contents) {
+        match images.find(|it| it.tree.contents == tree.contents && it.generation == generation) {
             Some(mount) => Directory(mount.first),
-            None => files.add_tree(tree, None),
+            None => files.add_tree(Mount {
+                tree: Arc::clone(tree),
+                first: files.find_free_lower(),
+                volume: None,
+                generation,
+            }),
         }
     }
 
     /// The same for a volume, which is about to be mounted at `path`.
-    pub(crate) fn add_volume(&self, name: &str, path: &str, tree: &Arc<LowerTree>) -> Directory {
+    pub(crate) fn add_volume(&self, name: &str, path: &str, tree: &Arc<LowerTree>, loan: Option<u32>) -> Directory {
         let files = &mut *lock(&self.0);
         match files.mounts.iter().find(|it| it.name() == Some(name)) {
             Some(mount) => Directory(mount.first),
-            None => files.add_tree(tree, Some((name.to_owned(), path[1..].to_owned()))),
+            None => files.add_tree(Mount {
+                tree: Arc::clone(tree),
+                first: loan.map_or_else(|| files.find_free_lower(), find_root),
+                volume: Some((name.to_owned(), path[1..].to_owned())),
+                generation: 0,
+            }),
         }
     }
 
@@ -200,17 +218,19 @@ impl Volume {
 }
 
 impl FileSystem {
-    fn add_tree(&mut self, tree: &Arc<LowerTree>, volume: Option<(String, String)>) -> Directory {
+    /// Returns the first inode for a further tree that is not lent.
+    fn find_free_lower(&self) -> Inode {
         let lowest = FIRST_LOWER_INODE | self.last_inode & SHARED_BIT;
-        let mount = Mount {
-            tree: Arc::clone(tree),
-            first: self.mounts.last().map_or(lowest, Mount::end),
-            volume,
-        };
+        let last = self.mounts.iter().rfind(|it| find_loan(it.first).is_none());
+        last.map_or(lowest, Mount::end)
+    }
+
+    fn add_tree(&mut self, mount: Mount) -> Directory {
+        let root = Directory(mount.first);
         self.has_made_links = true;
         self.add_lower(&mount, 0, None);
-        self.mounts.push(mount.clone());
-        Directory(mount.first)
+        self.mounts.push(mount);
+        root
     }
 
     /// Returns the path at which a directory was first mounted, if it is the root of a volume.

@@ -14,6 +14,7 @@
 //! | `spared` | the files that no fault reaches |
 //! | `lower` | the files of container images, and those that a volume begins with |
 //! | `shared` | the file system of the volumes that several machines use |
+//! | `lending` | the volumes of a node that the tests of `setup` use too |
 
 mod content;
 mod copy;
@@ -23,6 +24,7 @@ mod fate;
 mod fresh;
 mod image;
 mod journal;
+mod lending;
 mod lower;
 mod power;
 mod ranges;
@@ -37,6 +39,8 @@ pub(crate) use image::Layout;
 pub(crate) use tree::NewFile;
 
 pub use copy::VolumeCopy;
+pub(crate) use lending::find_loan;
+pub use lending::{LOANS_MAX, Lenders, is_global};
 pub use lower::{LowerBody, LowerFile, LowerNode, LowerTree};
 pub use shared::is_shared;
 
@@ -165,6 +169,8 @@ pub(crate) struct FileSystem {
     broken_promises: u64,
     /// The files with a higher inode can decay by their age alone.
     decays_after: Option<Inode>,
+    /// The exceptions: files that the host has put there later.
+    provided: BTreeSet<Inode>,
     /// The files that no fault reaches, and whether the current operation is on behalf of such a file or program.
     spared: BTreeSet<Inode>,
     is_sparing: bool,
@@ -199,6 +205,7 @@ impl Default for FileSystem {
             torn: BTreeSet::new(),
             broken_promises: 0,
             decays_after: None,
+            provided: BTreeSet::new(),
             spared: BTreeSet::new(),
             is_sparing: false,
         }

@@ -40,7 +40,7 @@ impl Volume {
 impl FileSystem {
     /// Carries out an operation on the shared file system. Its changes are durable at once.
     pub(crate) fn operate_at_once<T>(&mut self, work: impl FnOnce(&mut Self, &mut dyn Drive) -> T) -> T {
-        let drive = &mut NoDrive { misdirects: false };
+        let drive = &mut NoDrive::default();
         let is_spared = true;
         let result = self.operate(is_spared, drive, work);
         self.tidy(drive);
@@ -60,7 +60,8 @@ impl FileSystem {
 }
 
 /// A drive without faults, decisions or a trace.
-struct NoDrive {
+#[derive(Default)]
+pub(super) struct NoDrive {
     misdirects: bool,
 }
 

@@ -83,6 +83,7 @@ impl Kernel {
     pub(crate) fn view_files(&self) -> Files {
         Files::new(&self.files.volume)
             .sharing(self.files.shared_volume())
+            .borrowing(self.files.list_lenders())
             .at(self.clock.local())
     }
 
@@ -174,7 +175,7 @@ impl Vfs<'_> {
         self.begin_changing();
         // A sync covers the stores to shared mappings too, since those are in the same page cache.
         self.kernel.write_back_mappings(self.host);
-        if extent.is_shared() {
+        if self.kernel.view_files().is_remote(&extent) {
             return Ok(result);
         }
         let files = self.kernel.view_files().spared(self.is_spared());

@@ -156,8 +156,12 @@ impl FileSystem {
     }
 
     /// Returns the root directory that the disk has for an image.
-    pub(crate) fn mount_image(&self, tree: &Arc<LowerTree>) -> Directory {
-        self.volume.mount(tree)
+    pub(crate) fn mount_image(&self, tree: &Arc<LowerTree>, generation: u32) -> Directory {
+        self.volume.mount_generation(tree, generation)
+    }
+
+    fn list_lenders(&self) -> squall_fs::Lenders {
+        self.share.as_ref().map(Share::list_lenders).unwrap_or_default()
     }
 
     pub(crate) fn shared_volume(&self) -> Option<&Volume> {

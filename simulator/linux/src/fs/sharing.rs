@@ -17,7 +17,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Outcome, refuse};
 use crate::thread::{State, Wait};
 use simulator::internal::volume::VOLUME_BYTES_MAX;
-use squall_fs::{MountTable, Volume, VolumeCopy};
+use squall_fs::{Lenders, MountTable, Volume, VolumeCopy};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -30,6 +30,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 pub struct SharedDisk {
     volume: Volume,
     board: Rc<RefCell<Board>>,
+    lenders: Rc<RefCell<Lenders>>,
 }
 
 #[derive(Clone, Default)]
@@ -56,12 +57,23 @@ impl SharedDisk {
         Self {
             volume: Volume::for_sharing(has_ordered_listings),
             board: Rc::default(),
+            lenders: Rc::default(),
         }
     }
 
     /// Returns its files.
     pub fn volume(&self) -> &Volume {
         &self.volume
+    }
+
+    /// See [`Lenders::add`].
+    pub fn add_lender(&self, loan: u32, disk: &Volume) {
+        self.lenders.borrow_mut().add(loan, disk);
+    }
+
+    /// Returns the disks of nodes that other machines can reach too.
+    pub fn list_lenders(&self) -> Lenders {
+        self.lenders.borrow().clone()
     }
 
     /// Makes it a copy of another, for the [copies](Kernel::copy) of that one's kernels. No kernel may use it yet.
@@ -83,6 +95,10 @@ pub(crate) struct Share {
 impl Share {
     pub(super) fn volume(&self) -> &Volume {
         &self.disk.volume
+    }
+
+    pub(super) fn list_lenders(&self) -> Lenders {
+        self.disk.list_lenders()
     }
 
     pub(super) fn copy(&self, disk: &SharedDisk) -> Self {

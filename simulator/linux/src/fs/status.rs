@@ -28,7 +28,7 @@ pub(crate) struct FileKey {
 impl FileKey {
     /// Returns whether the file is on the shared disk.
     pub(crate) fn is_shared(self) -> bool {
-        self.device == DISK && squall_fs::is_shared((self.inode - show_inode(0)) as u32)
+        self.device == DISK && squall_fs::is_global((self.inode - show_inode(0)) as u32)
     }
 }
 

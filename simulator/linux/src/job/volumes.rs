@@ -21,7 +21,7 @@ impl Kernel {
     /// Returns what the processes of a job see of the files.
     pub(super) fn mount_for_job(&self, id: JobId, command: &Command) -> io::Result<MountTable> {
         let image = command.container.as_ref();
-        let root = image.map_or(Directory::ROOT, |it| self.files.mount_image(&it.tree));
+        let root = image.map_or(Directory::ROOT, |it| self.files.mount_image(&it.tree, it.generation));
         let mut mounts = command.mounts.clone();
         for tmpfs in &command.tmpfs {
             let volume = format!("tmpfs/{}/{id}{}", self.node, tmpfs.path);
@@ -33,6 +33,7 @@ impl Kernel {
                 tree: Arc::new(LowerTree::empty(0o1777)),
                 part: String::new(),
                 is_shared: true,
+                loan: None,
             });
         }
         let describe = |error: FileError| io::Error::other(format!("a file is in the way of a mount ({error:?})"));

@@ -192,6 +192,119 @@ fn only_a_volume_carries_data_over_to_a_second_image() {
 }
 
 #[test]
+fn a_rollback_starts_a_new_container_even_across_a_crash_and_leaves_a_neighbour_its_files() {
+    let script =
+        "echo up $(cat /given /data/* 2>/dev/null); echo changed >/given; cat /version >/data/last; sync; sleep 999";
+    let app = run_script(
+        "app",
+        script,
+        "upgrade.image = 'next'\ninit = true\nfiles.'/given' = \"given\\n\"",
+    );
+    let other = run_script(
+        "other",
+        "echo up $(cat /own 2>/dev/null); echo own >/own; sync; sleep 999",
+        "",
+    );
+    let lab = Lab::new(&[app, other, test("last", ":", "")].concat());
+    let root = Root::new(&lab);
+    for (version, name) in [("1\n", "image"), ("2\n", "next")] {
+        root.write("/version", version);
+        root.save(&lab, name, &json!({}));
+    }
+    let upgrades = "{ kind = 'upgrade', at = '2s', for = '1s' }, { kind = 'upgrade', at = '6s', for = '3s' }";
+    let crash = |at: &str| format!("{{ kind = 'crash', target = 'n0', at = '{at}', for = '1s' }}");
+    for (first_crash, lines) in [
+        (
+            "12s",
+            &["up given", "up given", "up given", "up changed 1", "up changed 1"][..],
+        ),
+        ("7s", &["up given", "up given", "up given", "up changed 1"]),
+    ] {
+        let called = run_faults(&lab, &format!("{upgrades}, {}, {}", crash(first_crash), crash("16s")));
+        called.assert_ends(0, &[]);
+        assert_eq!(list_lines(&called, "app"), lines);
+        assert_eq!(list_lines(&called, "other"), ["up", "up own", "up own"]);
+    }
+}
+
+#[test]
+fn a_power_cut_reaches_a_volume_that_the_setup_has_filled_and_a_shared_one_is_named() {
+    let script = ": >/data/hello; echo up $(ls /data); sleep 1; echo more >>/data/seed; : >/data/new; sleep 999";
+    let app = run_script(
+        "app",
+        &format!("cat /data/seed 2>/dev/null; {script}"),
+        "volumes.'/data' = 'data'",
+    );
+    let job = test(
+        "fill",
+        "[ -e /out/hello ]; echo seed >/out/seed",
+        "volumes.'/out' = 'data'",
+    )
+    .replace("'end'", "'setup'");
+    let describe = |keys: &str| format!("disk.lost = '100%'\n{app}{job}{}", test("last", ":", keys));
+    let crash = "{ kind = 'crash', target = 'app', at = '2s', for = '1s' }";
+    let lab = lab_with_image(&describe(""));
+    let called = run_faults(&lab, crash);
+    called.assert_ends(0, &["fill 1 of 1"]);
+    assert_eq!(list_lines(&called, "app"), ["up hello", "seed", "up hello seed"]);
+    assert!(!called.err.contains("on the volume"), "{}", called.err);
+
+    lab.describe(&describe("volumes.'/data' = 'data'"));
+    let called = run_faults(&lab, crash);
+    assert_eq!(
+        list_lines(&called, "app"),
+        ["up hello", "seed", "more", "up hello new seed"]
+    );
+    let warning = "not tested: disk faults and power cuts on the volume \"data\"";
+    assert!(called.err.contains(warning), "{}", called.err);
+    assert!(!lab.run_calm().err.contains(warning));
+}
+
+#[test]
+fn a_volume_of_the_setup_has_its_locks_and_is_there_in_snapshots_and_in_a_first_boot() {
+    let holder = run_script("holder", "exec contained lock stay", "volumes.'/data' = 'data'").replace("^up", "^done");
+    let job = test("fill", "echo seed >/data/seed", "volumes.'/data' = 'data'\nafter = []").replace("'end'", "'setup'");
+    let store = run_script(
+        "app",
+        "cat /data/seed && echo up; sleep 999",
+        "volumes.'/data' = 'data'\nafter = ['fill']",
+    );
+    let last = "[[test]]\nname = 'last'\nphase = 'end'\ncommand = 'bash -ec \": </dev/tcp/store/7000\"'\n";
+    let (lab, _) = open_lab(&[SERVER, &store, &job, last].concat());
+    let swept = lab.squall("sweep calm first-boot --seeds 0..3 -j1 --shrink off");
+    swept.assert_ends(0, &["fill 6 of 6"]);
+
+    let waiter = test("waiter", "contained lock", "volumes.'/data' = 'data'").replace("'end'", "'setup'");
+    lab.describe(&[holder.as_str(), &waiter, last].concat());
+    lab.run_calm().assert_ends(102, &["test/waiter/hang"]);
+}
+
+#[test]
+fn a_remedy_names_the_key_that_is_wrong_and_a_misspelt_volume_gets_a_warning() {
+    let lab = lab_with_image("");
+    lab.write("next.tar", "");
+    for (keys, remedy) in [
+        ("health = 'curl'", "set `health` to a program"),
+        (
+            "upgrade = '{here}/next.tar'",
+            "write upgrade = { image = \"{here}/next.tar\" }",
+        ),
+    ] {
+        lab.describe(&format!("[[process]]\nname = 'store'\nimage = 'image'\n{keys}\n"));
+        lab.run_calm().assert_ends(3, &["system.toml:", remedy]);
+    }
+    let app = run_script(
+        "app",
+        "echo up; sleep 999",
+        "volumes = { '/a' = 'spool', '/b' = 'data1' }",
+    );
+    lab.describe(&(app + &test("last", ":", "volumes = { '/a' = 'spol', '/b' = 'data2' }")));
+    let called = lab.run_calm();
+    called.assert_ends(0, &["mounts the volume \"spol\": did you mean \"spool\"?"]);
+    assert!(!called.err.contains("data1"), "{}", called.err);
+}
+
+#[test]
 fn a_mounted_folder_shows_nothing_else_and_no_unrelated_file_changes_a_run() {
     let write = "echo new >>/conf/site; [ ! -e /conf/out ]; [ ! -e /conf/../system.toml ]; /conf/program /conf/site";
     let read = "[ $(cat /all/conf/site) = sitenew ]";
