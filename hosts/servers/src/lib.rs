@@ -21,7 +21,7 @@
 //! | `doubts` | the requests of the system file that have never worked |
 //! | `record`, `real_view` | all that a run notes, and what it has seen of the real machine |
 //! | `calls` | the calls that programs make, and the faults that strike them |
-//! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
+//! | `setup`, `containers`, `disk` | what the machines of a run share, their containers, and a disk without faults |
 //! | `drains` | the requests that servers have read and not answered |
 //! | `console` | the output and the end of the command of `replay --exec` |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
@@ -54,6 +54,7 @@ cfg_select! {
         mod compose;
         mod console;
         mod contacts;
+mod containers;
         mod dependencies;
         mod disk;
         mod doubts;

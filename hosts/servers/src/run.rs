@@ -197,6 +197,7 @@ impl HostedCluster for Run {
         if self.setup.is_booting() {
             // The cluster starts under faults, and this is its first node. The tests must wait on their machine.
             self.setup.head_start.set(1);
+            self.setup.lend_volumes(&self.volumes, &self.setup.shared_disk);
             if !self.setup.file.tests.is_empty() {
                 self.start_client(ClientId(0), 0, Time::ZERO);
             }

@@ -1,11 +1,13 @@
 //! What the machines of one run share.
 
 use crate::calls::{Calls, Surroundings};
+use crate::containers::Containers;
 use crate::file::{File, Names, Process, Volumes};
 use crate::record::Record;
 use crate::{packets, real_view, shown};
 use simulator::internal::supervisor::Restart;
-use simulator::{Duration, Endpoint, Time};
+use simulator::{Duration, Endpoint, NodeId, Time};
+use squall_fs::Volume;
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux;
 use squall_hosting::network::Network;
@@ -28,6 +30,7 @@ pub(crate) struct Setup {
     pub network: Network,
     volumes: Volumes,
     pub shared_disk: SharedDisk,
+    pub containers: RefCell<Containers>,
     /// A run that starts from a copy has the launcher of its original.
     launcher: OnceCell<io::Result<Rc<Launcher>>>,
     /// The nanoseconds that the boot has taken, by which all clocks are ahead of the run's.
@@ -59,6 +62,7 @@ impl Setup {
             network: Network::new(directory, packets::describe),
             volumes: file.find_volumes(),
             shared_disk: SharedDisk::new(cluster.scenario.disk.model.ordered_listings),
+            containers: RefCell::default(),
             launcher: OnceCell::new(),
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
@@ -71,6 +75,15 @@ impl Setup {
     /// Returns the setup of another run like this one, in which nothing has happened yet.
     pub(crate) fn renew(&self) -> Self {
         Self::new(self.file, self.names, &Cluster::new(&self.scenario, &self.draw))
+    }
+
+    /// Lets the tests of `setup` reach their volumes on the `disks` of the nodes, through `shared`.
+    pub(crate) fn lend_volumes(&self, disks: &[Volume], shared: &SharedDisk) {
+        for (node, disk) in (0..).map(NodeId).zip(disks) {
+            for loan in self.volumes.list_loans(node) {
+                shared.add_lender(loan, disk);
+            }
+        }
     }
 
     pub(crate) fn launcher(&self) -> Result<&Rc<Launcher>, &io::Error> {

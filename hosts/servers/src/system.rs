@@ -162,9 +162,12 @@ the usual causes:
             self.variants.record_in(scenario);
         }
         let Variant { file, catalogue, .. } = self.variants.find(scenario)?;
+        let is_builtin = catalogue.fitted.iter().any(|(name, _)| *name == scenario.name);
         if origin == Origin::Scenario {
-            let is_builtin = catalogue.fitted.iter().any(|(name, _)| *name == scenario.name);
             fixtures::check(file, scenario, is_builtin)?;
+        }
+        if matches!(origin, Origin::Scenario | Origin::Sweep) {
+            binding::warn_of_shared_volumes(file, scenario, is_builtin);
         }
         binding::bind(file, scenario, origin)
     }
