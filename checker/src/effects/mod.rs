@@ -308,7 +308,8 @@ impl Judge<'_> {
         if let Some(Proof { effect, .. }) = proof {
             let count = rule.count(Outcome::Confirmed).describe();
             return format!(
-                "Its request {ending}{repeats}, but `{effect}` shows that it has succeeded, so that must happen {count}."
+                "Its request {ending}{repeats}, but `{effect}` shows that it has succeeded, so that must \
+                 happen {count}."
             );
         }
         let count = rule.count(outcome).describe();

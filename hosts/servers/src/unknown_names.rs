@@ -19,8 +19,8 @@ impl UnknownNames {
     }
 
     pub(crate) fn add_hint(&self, failure: &mut Failure) {
-        let heading = "These host names were looked up, but nobody has them. If one is needed, add it to the `hosts` of \
-                       a [[process]]";
+        let heading = "These host names were looked up, but nobody has them. If one is needed, add it to the `hosts` \
+                       of a [[process]]";
         add_lines(&mut failure.details, heading, &self.0);
     }
 }
