@@ -111,10 +111,15 @@ struct Occasion<'a> {
     context: &'a mut dyn MachineContext,
 }
 
-/// Returns whether the run has any fault that waits for a call.
+/// Returns whether the run has a fault that waits for a call even in a first boot. A follow-up must count the same
+/// calls as the run that it repeats.
 fn is_awaited(context: &mut dyn MachineContext) -> bool {
     let (faults, _) = context.call_faults();
-    !faults.orders.is_empty() || !faults.waiting.is_empty()
+    if faults.orders.is_empty() {
+        return !faults.waiting.is_empty();
+    }
+    let mut orders = faults.orders.iter();
+    orders.any(|it| it.order.pattern.text.as_deref() != Some(WANTED))
 }
 
 impl Calls {

@@ -26,7 +26,7 @@
 //! scenarios with finds at seed 0, between the first seeds of `calls`. To renew the tally, sweep each row of those
 //! folders, and note the first run whose cause is the bug's.
 
-use super::{CALLS, Catalogue, FIRST_BOOT};
+use super::{CALLS, Catalogue};
 use crate::file::File;
 
 /// The seeds of each scenario in a round: on one node, and on several.
@@ -54,8 +54,8 @@ const SEEDS: [(&str, u32, u32); 17] = [
 ];
 const SEEDS_USUAL: u32 = 2;
 
-/// Nothing goes wrong in `calm`, and the calls of a first boot are not struck.
-pub(crate) const UNFOLLOWED: &[&str] = &["calm", FIRST_BOOT.0];
+/// Nothing goes wrong in `calm`.
+pub(crate) const UNFOLLOWED: &[&str] = &["calm"];
 
 // The first runs of a round. A name that comes again stands for the next seed. Seed 0 of all other scenarios follows,
 // and a sweep whose time is up before that is inconclusive, so openings are short. A run of `calls` costs as much

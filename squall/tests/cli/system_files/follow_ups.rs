@@ -59,6 +59,19 @@ fn the_failure_of_a_follow_up_has_a_replay_line_and_a_capsule_of_its_own() {
 }
 
 #[test]
+fn what_a_ready_server_does_only_in_its_first_start_is_followed_up() {
+    let lab = Lab::new(
+        "time.chaos = '1s'\nsystem.soak = '0s'\nsystem.holds = false\n\
+         [[process]]\nname = 'app'\nready = 'up'\n\
+         command = 'sh -c \"echo up; sleep 0.02; [ -e once ] || mkdir once; exec sleep 999\"'\n\
+         [[test]]\nname = 'ticks'\nphase = 'faults'\ncommand = 'sh -c \"sleep 0.01; sleep 0.005\"'\n",
+    );
+    let (_, calls) = sweep(&lab, "-j2");
+    assert_eq!(calls["rows"][0]["name"], "app: mkdir once", "{calls}");
+    assert_eq!(calls["pairs_never_tried"], 0, "{calls}");
+}
+
+#[test]
 fn an_edited_follow_up_is_refused() {
     let lab = open_lab("safely");
     for pairs in ["app", "abc+1", "abcdef+0", "abcdef+ffffffff", "abcdef+1,,"] {
