@@ -60,7 +60,8 @@ pub(crate) struct ExplainArgs {
     /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures
     #[arg(long, conflicts_with_all = ["at", "why", "columns"])]
     when: bool,
-    /// With --when: number of futures per moment (default: 100; with a system file, 8 at the moment that is found)
+    /// With --when: number of futures per moment (default: 100; with a system file, 8 at the moment that is found,
+    /// and five times as many if they mostly fail before it too)
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
     futures: Option<u32>,
     /// With --when: stop starting futures after this long
@@ -97,6 +98,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
             schema: "squall-follow/1",
             word,
             story: chronicle.follow(word),
+            cut_messages: chronicle.count_cut_messages(),
         };
         output::result(global, &followed, || followed.text(&chronicle, layout()))?;
         return Ok(exit::PASSED);
@@ -227,15 +229,24 @@ struct FollowResult<'w> {
     word: &'w str,
     /// The steps that have the word, in order.
     story: Vec<Sentence>,
+    /// How many messages are cut or unreadable in the trace, and so were not searched whole.
+    cut_messages: u64,
 }
 
 impl FollowResult<'_> {
     fn text(&self, chronicle: &Chronicle, layout: Layout) -> String {
-        if self.story.is_empty() {
+        let mut text = if self.story.is_empty() {
             let word = squall_base::plain::line(self.word);
-            return format!("Nothing in this run has `{word}` as a whole word, in these very letters.\n");
+            format!("Nothing in this trace has `{word}` as a whole word, in these very letters.\n")
+        } else {
+            render_named(&self.story, chronicle, layout)
+        };
+        if self.cut_messages > 0 {
+            text += "Not searched whole: ";
+            text += &squall_base::text::counted(self.cut_messages, "message");
+            text += " that the trace has cut, or cannot read.\n";
         }
-        render_named(&self.story, chronicle, layout)
+        text
     }
 }
 

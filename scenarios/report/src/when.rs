@@ -1,6 +1,7 @@
 //! The moment at which a failure became inevitable, as JSON and as text.
 
 use serde::Serialize;
+use squall_base::text::counted;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::DIM;
 use squall_base::text::table::Table;
@@ -30,7 +31,7 @@ pub struct WhenResult {
     inevitable_from: Option<u64>,
     /// The last checkpoint at which some future avoided the failure; null if there is none.
     avoidable_until: Option<u64>,
-    /// The events between those two checkpoints.
+    /// The events between those two checkpoints, and the strikes at the requests that were sent between them.
     between: Vec<Sentence>,
     /// Whether the time was up before all futures had been tried.
     incomplete: bool,
@@ -39,6 +40,17 @@ pub struct WhenResult {
 impl WhenResult {
     /// Builds the result of a search in the run that `chronicle` shows.
     pub fn new(forks: Forks, chronicle: &Chronicle, failed_at: u64) -> Self {
+        let mut between = match (forks.avoidable, forks.inevitable) {
+            (Some(low), Some(high)) => chronicle.between(low, high),
+            _ => Vec::new(),
+        };
+        for (chosen_at, call) in &forks.strikes {
+            if let Some(strike) = chronicle.describe_strike(call, *chosen_at)
+                && let Err(place) = between.binary_search_by_key(&strike.seq, |it| it.seq)
+            {
+                between.insert(place, strike);
+            }
+        }
         Self {
             schema: "squall-when/1",
             signature: chronicle.footer.verdict.clone(),
@@ -48,10 +60,7 @@ impl WhenResult {
             checkpoints: forks.checkpoints,
             inevitable_from: forks.inevitable,
             avoidable_until: forks.avoidable,
-            between: match (forks.avoidable, forks.inevitable) {
-                (Some(low), Some(high)) => chronicle.between(low, high),
-                _ => Vec::new(),
-            },
+            between,
             incomplete: forks.incomplete,
         }
     }
@@ -88,26 +97,42 @@ impl WhenResult {
             let _ = writeln!(text, "  {}", format!("{line}  {bar}").trim_end());
         }
         text.push('\n');
-        match (self.avoidable_until, self.inevitable_from) {
+        let find = |t| self.checkpoints.iter().find(|it| Some(it.t) == t);
+        match (find(self.avoidable_until), find(self.inevitable_from)) {
             (Some(low), Some(high)) => {
-                let _ = writeln!(
-                    text,
-                    "Inevitable from {} on, {} before the failure; at {} it could still be avoided. In between:",
-                    self.format_time(high),
-                    span(self.failed_at - high),
-                    self.format_time(low)
-                );
+                text += &self.describe_turning_point(low, high);
                 let between = fold_repeats(&self.between);
                 text += &render_sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
             }
-            (None, Some(high @ 1..)) => {
-                _ = writeln!(text, "Inevitable from {} on, or earlier.", self.format_time(high));
+            (None, Some(high)) if high.t > 0 => {
+                let from = self.format_time(high.t);
+                _ = writeln!(text, "Inevitable from {from} on, or earlier: {}.", count_failures(high));
             }
-            (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
+            (None, Some(high)) => _ = writeln!(text, "Inevitable from the start: {}.", count_failures(high)),
             _ if self.incomplete => text += "Not inevitable at any checkpoint that was tried.\n",
             _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",
         }
         text
+    }
+
+    /// Says what the futures show of the last checkpoint with a way out, and of the one after it.
+    fn describe_turning_point(&self, low: &Checkpoint, high: &Checkpoint) -> String {
+        let earlier = self.format_time(low.t);
+        let from = format!(
+            "{} on, {} before the failure",
+            self.format_time(high.t),
+            span(self.failed_at - high.t)
+        );
+        let evidence = count_failures(high);
+        if low.mostly_fails() {
+            let already = count_failures(low);
+            return format!(
+                "No sharp turning point: at {earlier}, {already} already.\n\
+                 From {from}, {evidence}.\n\
+                 More futures might find a way out. In between:\n"
+            );
+        }
+        format!("Inevitable from {from}: {evidence}.\nAt {earlier} it could still be avoided. In between:\n")
     }
 
     fn format_time(&self, t: u64) -> String {
@@ -117,5 +142,59 @@ impl WhenResult {
         } else {
             format!("{}.{:06} s", t / 1_000_000_000, t % 1_000_000_000 / 1_000)
         }
+    }
+}
+
+fn count_failures(checkpoint: &Checkpoint) -> String {
+    format!(
+        "{} of {} failed this way",
+        checkpoint.same,
+        counted(checkpoint.futures, "future")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the text of a search in which so many of 4 futures fail before the moment at which all 40 do.
+    fn conclude(same: u64) -> String {
+        let checkpoints = [(1, 4, same), (2, 40, 40)].map(|(t, futures, same)| Checkpoint {
+            t,
+            futures,
+            same,
+            otherwise: 0,
+        });
+        let when = WhenResult {
+            schema: "",
+            signature: String::new(),
+            failed_at: 9,
+            until: None,
+            are_faults_varied: true,
+            checkpoints: checkpoints.into(),
+            inevitable_from: Some(2),
+            avoidable_until: Some(1),
+            between: Vec::new(),
+            incomplete: false,
+        };
+        when.describe_turning_point(&when.checkpoints[0], &when.checkpoints[1])
+    }
+
+    #[test]
+    fn a_failure_is_called_inevitable_only_after_a_sharp_turn_and_with_the_number_of_futures() {
+        let sharp = conclude(1);
+        assert!(
+            sharp.starts_with("Inevitable") && sharp.contains("40 of 40 futures"),
+            "{sharp}"
+        );
+        let gradual = conclude(3);
+        assert!(
+            gradual.starts_with("No sharp turning point") && !gradual.contains("Inevitable"),
+            "{gradual}"
+        );
+        assert!(
+            gradual.contains("3 of 4 futures") && gradual.contains("40 of 40 futures"),
+            "{gradual}"
+        );
     }
 }

@@ -61,6 +61,11 @@ impl Checkpoint {
     fn is_certain(&self) -> bool {
         self.futures > 0 && self.same == self.futures
     }
+
+    /// Returns whether more than half of the futures from here had the original failure.
+    pub fn mostly_fails(&self) -> bool {
+        self.same * 2 > self.futures
+    }
 }
 
 /// What the futures of a run's checkpoints have shown. Times are true time in nanoseconds.
@@ -76,6 +81,8 @@ pub struct Forks {
     pub avoidable: Option<u64>,
     /// The first checkpoint from which every future had the same failure.
     pub inevitable: Option<u64>,
+    /// The strikes that were chosen between those two checkpoints, each with that time and the name of its call.
+    pub strikes: Vec<(u64, String)>,
     /// Whether the search ended before all futures had been tried.
     pub incomplete: bool,
 }
@@ -144,6 +151,7 @@ pub fn search_forks(
         checkpoints,
         avoidable,
         inevitable,
+        strikes: Vec::new(),
         incomplete,
     }
 }

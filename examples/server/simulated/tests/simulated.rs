@@ -38,7 +38,7 @@ fn each_mistake_is_found_where_the_server_passes() {
             "unsynced-names --set cluster.nodes=1 --set disk.sync=40ms",
             "linearizable/kv",
         ),
-        ("no-directory-sync", "unsynced-names", "`disk.directory_sync=false`"),
+        ("no-directory-sync", "unsynced-names", "linearizable/"),
         (
             "short-read",
             "unsynced-names --set cluster.nodes=1 --set system.partial_io=100%",

@@ -27,8 +27,6 @@ impl<S: Runnable> Run<'_, S> {
     /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         let is_stall = failure.kind == FailureKind::Liveness;
-        // No file system excuses a server's crash, so the report names no setting that would hide it.
-        let names_settings = !(failure.is_crash() && self.system.description().traits.must_survive_any_disk);
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
@@ -38,11 +36,6 @@ impl<S: Runnable> Run<'_, S> {
         };
         // A small limit of the program's own may be what has brought the bug within reach.
         if let Some(note) = self.scenario.named_choices().describe() {
-            add_sentence(text, &note);
-        }
-        // Real servers meet some rule of the file system in most runs. Shrinking names those that a failure needs.
-        let names_rules = !self.system.description().traits.has_real_servers;
-        for note in self.describe_disk_losses(names_settings).filter(|_| names_rules) {
             add_sentence(text, &note);
         }
         if self.may_be_volatile() {
@@ -70,13 +63,6 @@ impl<S: Runnable> Run<'_, S> {
                 );
                 said.push(warning);
             }
-        }
-        // Most servers list a directory, and few of their failures depend on that. So it stays out of the message.
-        if let Some(note) = self.describe_listing_order(names_settings).filter(|_| names_rules) {
-            if !failure.details.is_empty() && !failure.details.ends_with('\n') {
-                failure.details.push('\n');
-            }
-            failure.details += &note;
         }
     }
 

@@ -24,8 +24,6 @@ pub struct Traits {
     pub has_real_servers: bool,
     /// Whether a swarm may make extra runs to measure how fast the system elects a leader.
     pub is_pace_probed: bool,
-    /// Whether a report may give advice about the Rust interface, such as a method to call.
-    pub is_in_rust: bool,
     /// Whether the hash of the build covers all code under test, so that an equal hash means the same run.
     pub hashes_all_code: bool,
     /// Whether the keys of `[workload]` that size a model's operations, such as `keys`, mean anything for it.
@@ -66,7 +64,6 @@ impl Traits {
         unfollowed_scenarios: &[],
         has_real_servers: false,
         is_pace_probed: true,
-        is_in_rust: true,
         hashes_all_code: true,
         uses_models: true,
         clients_back_off: true,

@@ -2,7 +2,7 @@
 //!
 //! One future that avoids the failure proves that it was avoidable, and one that fails proves little. So the search
 //! bisects with one future at each moment, and spends the rest on the moment at which it ends. If one of those avoids
-//! the failure after all, it goes on from there.
+//! the failure after all, it goes on from there. Where futures mostly fail before that moment too, it takes more.
 //!
 //! Every other future has no further faults. It is the likeliest to pass, and a later fault cannot then stand in for
 //! the one that the failure needs. The moments tried first are those around the faults, so none falls into the tests
@@ -22,6 +22,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The nanoseconds to which the moment is narrowed down, unless it is that of a fault.
 const RESOLUTION: u64 = 5_000_000;
+
+/// How many times as many futures must fail if they mostly fail at an earlier moment too. Where 3 of 4 fail, 8 in a row
+/// do so by chance one time in ten, and 40 hardly ever.
+const DOUBT_FACTOR: u64 = 5;
 
 impl ForkSource {
     /// Returns whether each future must repeat the run from its start.
@@ -77,6 +81,15 @@ impl PlannedRun {
             moments.extend([onset.saturating_sub(1), onset]);
         }
         sort::distinct(moments.into_iter())
+    }
+
+    /// Lists the strikes that are chosen in `(after, until]`, each with that time and the name of its call.
+    fn list_strikes(&self, after: u64, until: u64) -> Vec<(u64, String)> {
+        let strikes = self.plan.faults.iter().filter_map(|fault| match &fault.action {
+            FaultAction::Call(strike) => Some((find_onset(fault), strike.call.clone())),
+            _ => None,
+        });
+        strikes.filter(|(onset, _)| after < *onset && *onset <= until).collect()
     }
 
     /// Follows the future `number` from the time `t`, and returns the signature of its failure.
@@ -143,6 +156,9 @@ pub(super) fn search(
         checkpoints,
         avoidable,
         inevitable,
+        strikes: avoidable
+            .zip(inevitable)
+            .map_or_default(|(low, high)| run.list_strikes(low, high)),
         incomplete,
     })
 }
@@ -176,6 +192,8 @@ fn choose_moment(checkpoints: &[Checkpoint], landmarks: &[u64], last: u64, futur
     if let Some(low) = low.filter(|low| high - low > RESOLUTION) {
         return Some(low.midpoint(high));
     }
+    let is_doubtful = checkpoints.iter().any(|it| it.t < high && it.mostly_fails());
+    let futures = if is_doubtful { futures * DOUBT_FACTOR } else { futures };
     (count_futures(Some(high)) < futures).then_some(high)
 }
 
@@ -222,7 +240,16 @@ mod tests {
     fn a_future_that_fails_by_chance_does_not_end_the_search() {
         let tried = search(|t, number| t >= 5 * SECOND || t >= SECOND && number < 3);
         assert_eq!(find_turning_point(&tried), (Some(5 * SECOND - 1), Some(5 * SECOND)));
-        assert!(tried.iter().map(|it| it.futures).sum::<u64>() <= 30, "{tried:?}");
+        let (found, others): (Vec<_>, Vec<_>) = tried.into_iter().partition(|it| it.t == 5 * SECOND);
+        assert_eq!(found[0].futures, 6 * DOUBT_FACTOR);
+        assert!(others.iter().map(|it| it.futures).sum::<u64>() <= 24, "{others:?}");
+    }
+
+    #[test]
+    fn a_rare_way_out_is_found_after_a_moment_that_mostly_fails() {
+        let way_out = |t| if t < 3 * SECOND { 3 } else { 20 };
+        let tried = search(|t, number| t >= 5 * SECOND || t >= SECOND && number != way_out(t));
+        assert_eq!(find_turning_point(&tried), (Some(5 * SECOND - 1), Some(5 * SECOND)));
     }
 
     #[test]

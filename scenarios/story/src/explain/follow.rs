@@ -8,6 +8,17 @@ use crate::chronicle::Chronicle;
 use checker::internal::sort;
 
 impl Chronicle {
+    /// Counts the messages of real servers that are cut or unreadable in the trace, so that [`Self::follow`] may miss a
+    /// word in them.
+    pub fn count_cut_messages(&self) -> u64 {
+        match self.events.len().checked_sub(1) {
+            Some(last) if self.scenario.is_of_servers() => {
+                servers::follow::count_cut_messages(Scene::new(self).past(last))
+            }
+            _ => 0,
+        }
+    }
+
     /// Tells each step that has `word`. It must stand by itself, so `job-1` is not in `job-17`.
     pub fn follow(&self, word: &str) -> Vec<Sentence> {
         let scene = Scene::new(self);

@@ -327,6 +327,22 @@ impl Chronicle {
         }
         steps.sentences(&told)
     }
+
+    /// Describes the strike at `call` that was chosen at the time `chosen_at`.
+    pub fn describe_strike(&self, call: &str, chosen_at: u64) -> Option<Sentence> {
+        let steps = Steps::new(self);
+        let is_of_call = |event: &crate::chronicle::Event| {
+            event.kind == names::CALL_STRUCK && event.fields.text("call").is_some_and(|it| it == call)
+        };
+        let strikes =
+            (0..self.events.len()).filter(|row| self.events[*row].t >= chosen_at && is_of_call(&self.events[*row]));
+        // A strike at a request is chosen when that is sent, but may act only when it arrives or is answered. So the
+        // strike at an earlier request may come first.
+        let is_its_arrival = |root: Row| self.cause(root).is_some_and(|send| self.events[send].t == chosen_at);
+        let roots = strikes.map(|row| steps.root(row));
+        let root = roots.min_by_key(|root| !is_its_arrival(*root))?;
+        steps.sentences(&[root]).pop()
+    }
 }
 
 fn property(signature: &str) -> PropertyDescription {

@@ -15,7 +15,7 @@ use squall_base::text::grouped;
 /// The target of the lines of a Tokio service or of its binary.
 const PRINTED: &str = "printed";
 /// The most characters of a line that are shown.
-const SHOWN_MAX: usize = 200;
+pub(crate) const SHOWN_MAX: usize = 200;
 /// A word of hexadecimal digits is cut to the first length if it has more than the second.
 const HEX_SHOWN: usize = 6;
 const HEX_MAX: usize = 11;
@@ -106,7 +106,12 @@ impl Printed {
         if shown.len() < text.len() {
             shown.push('…');
         }
-        let shown = shown.replace(char::is_control, " ");
+        self.attribute(&shown)
+    }
+
+    /// Puts the name of the process before a part of the line.
+    pub(crate) fn attribute(&self, part: &str) -> String {
+        let shown = part.replace(char::is_control, " ");
         match &self.process {
             Some(process) => format!("{}: {shown}", super::phrases::plain(process)),
             None => shown,

@@ -72,6 +72,20 @@ fn a_program_gets_each_error_of_a_file_once() {
 }
 
 #[test]
+fn a_strike_at_a_request_is_told_as_the_step_that_makes_a_failure_inevitable() {
+    let lab = new_lab("requests busy'\nsituations.refused = 'first busy 429");
+    lab.write(
+        "script.toml",
+        "schema = 'squall-scenario/1'\nname = 'script'\ntime.chaos = '3s'\nexpect.never = ['refused']\n\
+         fault = [{ kind = 'call', match = 'POST /busy', do = 429 }]\n",
+    );
+    lab.squall("run script.toml --seed 0 --trace t.jsonl")
+        .assert_ends(100, &[]);
+    let when = lab.squall("explain t.jsonl --when --futures 1 --time 1h");
+    when.assert_ends(0, &["Inevitable from", "1 of 1 future", "is answered with 429"]);
+}
+
+#[test]
 fn a_request_is_delivered_and_answered_as_its_effect_says() {
     let lab = new_lab("requests busy down broken timeout lost unanswered slow");
     let faults = [

@@ -36,18 +36,20 @@ fn name_operation(past: Past<'_>, row: Row) -> Option<String> {
         // A crash may have cut the write short, or have come just after it.
         "write" => Some(format!(" at a write to {}", phrases::name_file(&event.restore())?)),
         "sync" => Some(format!(" as it syncs {}", phrases::name_file(&event.restore())?)),
-        "squall:change" => Some(format!(" after it has {}", describe_change(event)?)),
+        "squall:change" => describe_change(event).map(|([_, done], paths)| format!(" after it has {done} {paths}")),
         _ => None,
     })
 }
 
-fn describe_change(event: &Event) -> Option<String> {
+/// Returns the verb of a `squall:change` in the present and in the perfect tense, and its paths.
+pub(super) fn describe_change(event: &Event) -> Option<([&'static str; 2], String)> {
     let [from, to] = ["from", "to"].map(|end| event.fields.text(end).map(|path| phrases::show_path(&path)));
     Some(match &*event.fields.text("change")? {
-        "create" => format!("created {}", to?),
-        "remove" => format!("removed {}", from?),
-        "rename" => format!("renamed {} to {}", from?, to?),
-        "resize" => format!("truncated {}", to?),
-        _ => format!("changed {}", to?),
+        "create" => (["creates", "created"], to?),
+        "remove" => (["removes", "removed"], from?),
+        "rename" => (["renames", "renamed"], format!("{} to {}", from?, to?)),
+        "exchange" => (["exchanges", "exchanged"], format!("{} and {}", from?, to?)),
+        "resize" => (["truncates", "truncated"], to?),
+        _ => (["changes", "changed"], to?),
     })
 }

@@ -7,12 +7,12 @@ use super::traffic::{Exchange, Message, PROMPT_MAX};
 use super::{Fact, deed};
 use crate::explain::past::Past;
 use crate::explain::phrases::span;
-use crate::explain::word::has_word;
+use crate::explain::word::{find_word, has_word};
 use checker::internal::sort;
 use squall_base::plain;
 
 /// The most characters of a request, of an answer, and of a request that is only recalled with its answer.
-const REQUEST_MAX: usize = 160;
+pub(super) const REQUEST_MAX: usize = 160;
 const ANSWER_MAX: usize = 100;
 const RECALLED_MAX: usize = 70;
 
@@ -132,7 +132,7 @@ fn quote(message: &Message, word: Option<&str>, length_max: usize) -> String {
 }
 
 /// Returns about `length_max` characters of a message on one line, with `word` among them if it is in the message.
-fn excerpt(text: &str, word: Option<&str>, length_max: usize) -> String {
+pub(super) fn excerpt(text: &str, word: Option<&str>, length_max: usize) -> String {
     let lines: Vec<&str> = text.lines().collect();
     // A pipeline of Redis is answered by a row of `QUEUED`. But a repeated command may be the very cause.
     let rows = lines.chunk_by(|one, next| one == next).map(|row| match row {
@@ -147,6 +147,10 @@ fn excerpt(text: &str, word: Option<&str>, length_max: usize) -> String {
     }
     let converted = word.and_then(convert_base);
     let found = split_words(&joined).find(|it| Some(*it) == word || Some(*it) == converted.as_deref());
+    let found = found.or_else(|| {
+        let start = find_word(&joined, word?).next()?;
+        Some(&joined[start..start + word?.len()])
+    });
     // A part of a message, such as an event that is repeated, is several words.
     let part = word.filter(|word| split_words(word).nth(1).is_some());
     let found = found.or_else(|| joined.matches(part?).next());

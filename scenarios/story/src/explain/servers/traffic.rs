@@ -106,6 +106,28 @@ struct Connection {
 
 /// Returns the exchanges up to the explained event that are large or have any text, in order.
 pub(super) fn list_exchanges(past: Past<'_>) -> Vec<Exchange> {
+    let mut exchanges = Vec::new();
+    for (id, connection) in read_connections(past) {
+        exchanges.extend(connection.into_exchanges(past, id));
+    }
+    exchanges.retain(|exchange| exchange.first.is_large || exchange.messages().any(|it| !it.text.is_empty()));
+    sort::by_any_key(&mut exchanges, |exchange| exchange.first.row);
+    exchanges
+}
+
+/// Returns the packets as the trace has them, grouped into those that one end of a connection has sent in a row.
+pub(super) fn list_turns(past: Past<'_>) -> Vec<Vec<Message>> {
+    let mut turns = Vec::new();
+    for (id, connection) in read_connections(past) {
+        let of_connection = connection
+            .messages
+            .chunk_by(|one, next| id.is_some() && one.from == next.from);
+        turns.extend(of_connection.map(<[Message]>::to_vec));
+    }
+    turns
+}
+
+fn read_connections(past: Past<'_>) -> LookupMap<Option<u64>, Connection> {
     let timeline = past.scene.timeline;
     // All datagrams are filed under `None`.
     let mut connections: LookupMap<Option<u64>, Connection> = LookupMap::default();
@@ -127,13 +149,7 @@ pub(super) fn list_exchanges(past: Past<'_>) -> Vec<Exchange> {
             _ => {}
         }
     }
-    let mut exchanges = Vec::new();
-    for (id, connection) in connections {
-        exchanges.extend(connection.into_exchanges(past, id));
-    }
-    exchanges.retain(|exchange| exchange.first.is_large || exchange.messages().any(|it| !it.text.is_empty()));
-    sort::by_any_key(&mut exchanges, |exchange| exchange.first.row);
-    exchanges
+    connections
 }
 
 /// Notes a packet that is sent. If it has data, returns its connection.
@@ -352,7 +368,7 @@ fn remove_fragments(messages: &mut [Message]) {
 }
 
 /// Returns the method and the path with which a request of HTTP begins.
-fn find_request_line(text: &str) -> Option<&str> {
+pub(super) fn find_request_line(text: &str) -> Option<&str> {
     let (method, rest) = text.split_once(' ')?;
     let path = rest.split([' ', '\n']).next().filter(|path| path.starts_with('/'))?;
     let is_method = matches!(method, "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE");

@@ -723,3 +723,73 @@ fn following_a_word_tells_all_that_has_it_and_nothing_else() {
     assert_in_order(&steps.join("\n"), &parts);
     assert_eq!(steps.len(), parts.len(), "{steps:?}");
 }
+
+fn follow(chronicle: &Chronicle, word: &str) -> String {
+    Vec::from_iter(chronicle.follow(word).iter().map(ToString::to_string)).join("\n")
+}
+
+#[test]
+fn a_word_is_followed_through_the_changes_of_names() {
+    let mut run = Run::default();
+    for (change, from, to) in [
+        ("create", None, Some("job-1/")),
+        ("rename", Some("tmp"), Some("job-1/a")),
+        ("rename", Some("job-1/a"), Some("done")),
+        ("create", None, Some("job-17")),
+        ("remove", Some("job-1/"), None),
+    ] {
+        let step = run.add("n1", "timer", None, json!({}));
+        run.add(
+            "n1",
+            "squall:change",
+            Some(step),
+            json!({ "change": change, "from": from, "to": to }),
+        );
+    }
+    let told = follow(&run.fail_test(None, "no matter").chronicle, "job-1");
+    assert_in_order(
+        &told,
+        &[
+            "creates job-1/",
+            "renames tmp to job-1/a",
+            "renames job-1/a to done",
+            "removes job-1/",
+        ],
+    );
+    assert!(!told.contains("job-17"), "{told}");
+}
+
+#[test]
+fn a_word_is_found_across_packets_and_late_in_a_line_and_cut_messages_are_counted() {
+    let mut run = Run::default();
+    for part in ["SET re", "q-", "77 done"] {
+        run.say(["n0", "n1"], 1, part, None);
+    }
+    // A request and its answer are not one text.
+    run.ask(["n0", "n1"], 2, "GET req-", "78");
+    run.ask(["n0", "n1"], 3, "GET /list", "200 OK ord-1 …");
+    run.say(["n0", "n1"], 4, "GET /cut", None);
+    run.say(["n0", "n1"], 4, "rest of a header", None);
+    run.print("n1", &format!("listed {}ord-299.json", "ord-1 ".repeat(99)));
+    let chronicle = run.fail_test(None, "no matter").chronicle;
+    assert_in_order(&follow(&chronicle, "req-77"), &["`SET req-77 done` in 3 packets"]);
+    assert_eq!(follow(&chronicle, "req-7") + &follow(&chronicle, "req-78"), "");
+    assert_in_order(&follow(&chronicle, "ord-299"), &["db: listed", "…", "ord-299.json"]);
+    assert_eq!(chronicle.count_cut_messages(), 2);
+}
+
+#[test]
+fn a_strike_is_found_by_the_time_at_which_its_request_was_sent() {
+    let mut run = Run::default();
+    for status in ["500", "429"] {
+        let arrival = run.say(["n0", "n1"], 1, "POST /a", None);
+        let fields =
+            json!({ "call": "app → db: POST /a", "do": status, "disturbance": format!("is answered with {status}") });
+        run.add("n1", "call-struck", Some(arrival), fields);
+    }
+    let chronicle = run.fail_test(None, "no matter").chronicle;
+    for (sent, status) in [(0, "with 500"), (MILLISECOND, "with 429")] {
+        let strike = chronicle.describe_strike("app → db: POST /a", sent).unwrap();
+        assert_in_order(&strike.to_string(), &[status]);
+    }
+}

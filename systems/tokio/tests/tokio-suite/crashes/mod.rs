@@ -169,9 +169,9 @@ fn explain(mistake: Mistake, scenario: &str) -> (String, String) {
 #[test]
 fn a_report_tells_a_bug_on_ext4_from_one_that_only_posix_allows() {
     let (message, needs) = explain(Mistake::NoSyncOfNewDirectory, "unsynced-names");
-    assert_has(
-        &message,
-        &["met these rules, which may be unrelated", "`disk.directory_sync=false`"],
+    assert!(
+        !message.contains("unrelated") && !message.contains("`disk."),
+        "{message}"
     );
     assert_has(
         &needs,

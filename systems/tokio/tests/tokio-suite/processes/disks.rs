@@ -154,6 +154,6 @@ while True:
             .binary("a", python)
             .client("c", count_across_a_crash)
     };
-    assert_fails(tickets(), &["a ticket was given twice", "`disk.range_sync=true`"]);
+    assert_fails(tickets(), &["a ticket was given twice"]);
     try_sim(tickets().set("disk.range_sync", "true")).unwrap();
 }
