@@ -97,7 +97,6 @@ fn describe_traits(file: &'static File, declaration: Declaration) -> Traits {
     traits.unfollowed_scenarios = plan::UNFOLLOWED;
     // The file states its election timeout, and each probe of real servers would take many seconds.
     traits.is_pace_probed = false;
-    traits.is_in_rust = false;
     // The servers are installed packages.
     traits.hashes_all_code = false;
     traits.uses_models = false;
