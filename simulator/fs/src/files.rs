@@ -1,12 +1,15 @@
 //! A task's view of its node's files. What only looks is answered at once. What changes something, or may meet a fault,
 //! goes through the task's [`Device`], and only a sync takes simulated time.
 
+mod routing;
+
 use crate::device::Device;
 use crate::model::{FileSystem, Layout, Lenders, LowerFile, LowerTree, NewFile, Volume, find_loan, is_shared, lock};
-use crate::mounts::{MountTable, Route};
+use crate::mounts::MountTable;
 use crate::{
     Directory, Entry, Extent, FileError, FileTime, Handle, Inode, Listed, Opening, REGULAR, Renaming, Result, Status,
 };
+use routing::Route;
 use simulator::LocalTime;
 use simulator::internal::volume::Drive;
 use std::ops::Range;

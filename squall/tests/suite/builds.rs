@@ -24,7 +24,7 @@ const DEMO: Limits = Limits {
 };
 const FIRST_TIER: Limits = Limits {
     dependencies: 219,
-    lines: 443_000,
+    lines: 445_000,
 };
 
 /// A call of `cargo build` or `cargo test`, without the arguments of the test programs.

@@ -1,14 +1,11 @@
 //! Finds credentials by their place in a text, whatever their value and their length.
 
-use super::{compile, headers};
+use super::{MASK, compile, headers};
 use memchr::memmem;
 use regex_lite::Regex;
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::LazyLock;
-
-/// What is shown in place of a credential that the system file does not have.
-pub(super) const MASK: &str = "<credential>";
 
 /// The ends of the names under which a password stands.
 pub(super) const PASSWORD: &str = r"(?:password|passwd|passphrase|requirepass|masterauth|primaryauth|secret|[_.-]pwd)";

@@ -2,8 +2,7 @@
 //!
 //! Each API has its own names for credentials, so a value is hidden unless its name or its form says that it is none.
 
-use super::compile;
-use super::credentials::MASK;
+use super::{MASK, compile};
 use regex_lite::Regex;
 use sha2::{Digest as _, Sha256};
 use squall_hosting::workload::effects::has_identifier;

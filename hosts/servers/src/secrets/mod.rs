@@ -27,6 +27,9 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 use std::sync::{LazyLock, PoisonError, RwLock};
 
+/// What is shown in place of a credential that the system file does not have.
+const MASK: &str = "<credential>";
+
 /// Those of all system files that the process has read. To mask another file's secret too does no harm.
 static DECLARED: LazyLock<RwLock<KnownSecrets>> = LazyLock::new(RwLock::default);
 

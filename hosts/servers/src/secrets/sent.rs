@@ -3,8 +3,9 @@
 //!
 //! Every run does this, traced or not, so that a failure has one signature.
 
+use super::MASK;
 use super::compile;
-use super::credentials::{self, MASK, Origin};
+use super::credentials::{self, Origin};
 use super::known::KnownSecrets;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

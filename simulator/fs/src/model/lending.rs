@@ -3,32 +3,12 @@
 //! A [view](crate::Files) tells by an inode whom to ask. So each lent volume has a number, and with it two ranges of
 //! inodes that no other disk uses: one for the files that it begins with, and one for those that its disk creates.
 
+use super::lower::{CREATED_PER_LOAN, find_loan};
 use super::shared::NoDrive;
-use super::{FIRST_LOWER_INODE, FileSystem, LowerTree, Volume, is_shared, lock};
-use crate::Inode;
+use super::{FileSystem, Volume, is_shared, lock};
 use simulator::internal::volume::Drive;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// How many volumes of a run can be lent. Their ranges end below [`Directory::TMP`](crate::Directory).
-pub const LOANS_MAX: u32 = 120;
-const CREATED_PER_LOAN: Inode = 1 << 23;
-/// This lies above the images and the real folders of any disk.
-const FIRST_LENT_LOWER: Inode = FIRST_LOWER_INODE + (3 << 28);
-
-/// Returns the inode of the root of a lent volume.
-pub(super) fn find_root(loan: u32) -> Inode {
-    FIRST_LENT_LOWER + loan * LowerTree::NUMBERS
-}
-
-/// Returns the number of the lent volume in whose ranges an inode is.
-pub(crate) fn find_loan(inode: Inode) -> Option<u32> {
-    let loan = match inode.checked_sub(FIRST_LENT_LOWER) {
-        Some(offset) => offset / LowerTree::NUMBERS,
-        None => (inode / CREATED_PER_LOAN).checked_sub(1)?,
-    };
-    (loan < LOANS_MAX).then_some(loan)
-}
 
 /// Returns whether an inode means the same file on all machines, so that several of them may use it.
 pub fn is_global(inode: u32) -> bool {

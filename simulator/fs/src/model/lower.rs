@@ -8,7 +8,6 @@
 //! A volume is such a tree too. It begins empty, as a part of an image, or as a real folder.
 
 use super::content::Content;
-use super::lending::{find_loan, find_root};
 use super::shared::SHARED_BIT;
 use super::tree::{Body, Listing, Node, weigh_name};
 use super::{FIRST_LOWER_INODE, FileSystem, Place, Volume, is_lower, lock};
@@ -17,6 +16,26 @@ use simulator::LocalTime;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
+
+/// How many volumes of a run can be lent. Their ranges end below [`Directory::TMP`](crate::Directory).
+pub const LOANS_MAX: u32 = 120;
+pub(super) const CREATED_PER_LOAN: Inode = 1 << 23;
+/// This lies above the images and the real folders of any disk.
+const FIRST_LENT_LOWER: Inode = FIRST_LOWER_INODE + (3 << 28);
+
+/// Returns the inode of the root of a lent volume.
+pub(super) fn find_root(loan: u32) -> Inode {
+    FIRST_LENT_LOWER + loan * LowerTree::NUMBERS
+}
+
+/// Returns the number of the lent volume in whose ranges an inode is.
+pub(crate) fn find_loan(inode: Inode) -> Option<u32> {
+    let loan = match inode.checked_sub(FIRST_LENT_LOWER) {
+        Some(offset) => offset / LowerTree::NUMBERS,
+        None => (inode / CREATED_PER_LOAN).checked_sub(1)?,
+    };
+    (loan < LOANS_MAX).then_some(loan)
+}
 
 /// The names of a lower tree are listed from this position on, which lies above those of the names that programs make.
 const FIRST_POSITION: u64 = 1 << 61;

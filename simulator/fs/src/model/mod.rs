@@ -39,8 +39,9 @@ pub(crate) use image::Layout;
 pub(crate) use tree::NewFile;
 
 pub use copy::VolumeCopy;
-pub(crate) use lending::find_loan;
-pub use lending::{LOANS_MAX, Lenders, is_global};
+pub use lending::{Lenders, is_global};
+pub use lower::LOANS_MAX;
+pub(crate) use lower::find_loan;
 pub use lower::{LowerBody, LowerFile, LowerNode, LowerTree};
 pub use shared::is_shared;
 

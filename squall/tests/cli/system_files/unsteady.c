@@ -49,7 +49,7 @@ static void *serve(void *argument) {
     int connection = (int)(intptr_t)argument;
     FILE *input = fdopen(connection, "r");
     char line[512], path[512], body[64];
-    while (fgets(line, sizeof line, input) && sscanf(line, "%*s %s", path) == 1) {
+    while (fgets(line, sizeof line, input) && sscanf(line, "%*s %511s", path) == 1) {
         while (fgets(line, sizeof line, input) && line[0] != '\r') {
         }
         pthread_mutex_lock(&lock);
