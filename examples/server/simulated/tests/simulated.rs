@@ -38,7 +38,7 @@ fn each_mistake_is_found_where_the_server_passes() {
             "unsynced-names --set cluster.nodes=1 --set disk.sync=40ms",
             "linearizable/kv",
         ),
-        ("no-directory-sync", "unsynced-names", "linearizable/"),
+        ("no-directory-sync", "unsynced-names", "data/peers: it is gone"),
         (
             "short-read",
             "unsynced-names --set cluster.nodes=1 --set system.partial_io=100%",
