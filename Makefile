@@ -3,11 +3,6 @@
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
-# With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
-ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
-export MALLOC_CONF ?= thp:always,metadata_thp:always
-endif
-
 # Settings that you have exported for your own runs must not change the demo or the tests. These five are meant for them.
 FOR_TESTS = SQUALL_BINARY SQUALL_FREEZE SQUALL_PUBLIC PROPTEST_RNG_SEED PROPTEST_RNG_ALGORITHM
 SETTINGS := $(filter-out $(FOR_TESTS),$(filter SQUALL_% PROPTEST_%,$(.VARIABLES)))
@@ -46,8 +41,10 @@ TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
 SLOW = $(shell grep '^[a-z]' .ci/slow-tests)
 NOT_SLOW = -- $(addprefix --skip ,$(SLOW))
 
-# With these two packages, each crate gets the features that it has in $(TEST), so no later target compiles it again.
-FIRST_TIER = TEST_TIER=first $(CARGO_TEST) -p squall-cli -p same-features
+# CI sets this to nothing, because it has already built all tests with the whole profile.
+LESS_OPTIMISED = --config .ci/first-tier.toml
+# With these two packages, each crate gets the features that it has in $(TEST), so later targets can reuse it.
+FIRST_TIER = TEST_TIER=first $(CARGO_TEST) $(LESS_OPTIMISED) -p squall-cli -p same-features
 FIRST_LIBRARIES = $(shell awk '/^[a-z]/ && $$2 == "lib" { print "-p", $$1 }' .ci/first-tier)
 FIRST_PROGRAMS = $(shell awk '/^[a-z]/ && $$2 != "lib" { print "-p", $$1, "--test", $$2 }' .ci/first-tier)
 

@@ -243,7 +243,7 @@ fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
         );
         let file = read_json(capsule);
         let text = file["scenario"].as_str().unwrap();
-        let has = |pattern: &str| regex::Regex::new(pattern).unwrap().is_match(text);
+        let has = |pattern: &str| regex_lite::Regex::new(pattern).unwrap().is_match(text);
         (has(r"max_inflight\W+1\b"), has(r"pre_vote\W+false"))
     };
     let runs: Vec<_> = (0..12).map(drawn).collect();

@@ -1,6 +1,6 @@
 //! Compares the excerpt that a page shows with a command's whole output, and makes a new excerpt if the two differ.
 
-use regex::Regex;
+use regex_lite::Regex;
 use std::ops::Range;
 use std::sync::LazyLock;
 
@@ -12,7 +12,7 @@ pub(super) fn is_shown_as(printed: &str, shown: &str) -> bool {
         .lines()
         .map(|line| match line {
             "…" => "(.+ )".to_owned(),
-            _ => regex::escape(&join_words(line)),
+            _ => regex_lite::escape(&join_words(line)),
         })
         .collect();
     let pattern = Regex::new(&format!("^{pattern}$")).expect("a valid pattern");

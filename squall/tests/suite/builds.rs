@@ -23,7 +23,7 @@ const DEMO: Limits = Limits {
     lines: 245_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 219,
+    dependencies: 1,
     lines: 445_000,
 };
 
@@ -182,7 +182,7 @@ fn the_first_tier_compiles_no_more_than_its_limits() {
 }
 
 #[test]
-fn the_rest_compiles_no_crate_of_the_first_tier_again() {
+fn the_rest_gives_each_crate_the_features_that_it_has_in_the_first_tier() {
     let rest = CargoCall::list(&["test-rest"])[0].list_edges();
     for call in CargoCall::list(&["test"]) {
         let first = call.list_edges();
@@ -229,6 +229,29 @@ fn the_first_tier_builds_each_program_of_its_table() {
         }
         assert!(is_built, "`make test` does not build `{line}`");
     }
+}
+
+/// A module whose tests are all ignored needs more than Rust and a C compiler, and so has no place in the first tier.
+/// A comment in the table may name a module that has no quick test.
+#[test]
+fn the_first_tier_has_a_test_of_each_area_of_system_files() {
+    let table = fs::read_to_string(root().join(".ci/first-tier")).unwrap();
+    let mut missing = BTreeSet::new();
+    for entry in fs::read_dir(root().join("squall/tests/cli/system_files")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.extension().is_none_or(|extension| extension != "rs") {
+            continue;
+        }
+        let source = fs::read_to_string(&path).unwrap();
+        let area = format!(" system_files::{}::", path.file_stem().unwrap().display());
+        if source.matches("#[test]").count() > source.matches("#[ignore").count() && !table.contains(&area) {
+            missing.insert(area);
+        }
+    }
+    assert!(
+        missing.is_empty(),
+        "name a quick test of each in .ci/first-tier: {missing:?}"
+    );
 }
 
 /// Returns the tests of this program that the runner selects for `tier` by `table`, or its error.

@@ -3,7 +3,7 @@
 //!
 //! The claims are parsed from the sentences, and counted again in the trace's events without any code of the story.
 
-use regex::Regex;
+use regex_lite::Regex;
 use simulator::TraceEvent;
 use squall_story::explain::{Sentence, fold_repeats};
 use std::collections::{BTreeMap, BTreeSet};
