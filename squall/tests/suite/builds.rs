@@ -23,8 +23,8 @@ const DEMO: Limits = Limits {
     lines: 245_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 1,
-    lines: 445_000,
+    dependencies: 217,
+    lines: 440_000,
 };
 
 /// A call of `cargo build` or `cargo test`, without the arguments of the test programs.
