@@ -45,14 +45,6 @@ const TIMER_SLACK: Setting = settings::TIMER_SLACK.drawn_at_boot(&[
     Number(4_000_000),
 ]);
 
-pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
-    "first_boot_faults",
-    false,
-    "whether the run and its faults begin with the very first start of the servers, as in `first-boot`. \
-     A system file that says false is swept without that scenario",
-)
-.fixed();
-
 pub(crate) const HOLDS: Setting = Setting::flag(
     "holds",
     false,
@@ -69,7 +61,7 @@ const OF_MACHINES: [Setting; 17] = [
     SOAK,
     Setting::CHOICES,
     Setting::BOOT,
-    FIRST_BOOT_FAULTS,
+    Setting::FIRST_BOOT_FAULTS,
     HOLDS,
     squall_run::watchdog::LOOPS,
     squall_run::follow_up::FOLLOW_UP,
@@ -113,5 +105,5 @@ pub(crate) fn is_durable(scenario: &Scenario) -> bool {
 }
 
 pub(crate) fn has_first_boot_faults(scenario: &Scenario) -> bool {
-    scenario.setting(&FIRST_BOOT_FAULTS) == SettingValue::Flag(true)
+    scenario.setting(&Setting::FIRST_BOOT_FAULTS) == SettingValue::Flag(true)
 }

@@ -26,8 +26,14 @@ use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// The runs of one boot come in a row, except for those whose clocks differ. A cluster can take hundreds of megabytes.
-const KEPT_MAX: usize = 2;
+/// The first seeds share four boots, or more for long lists of choices. A default sweep goes back and forth between
+/// those, and a run whose clocks differ needs one more.
+const KEPT_MAX: usize = 6;
+/// A cluster can take hundreds of megabytes. Beyond this much memory, only `KEPT_MIN` are kept.
+const KEPT_BYTES_MAX: u64 = 512 << 20;
+const KEPT_MIN: usize = 2;
+/// A cluster is dropped when this many runs have done without it. A long sweep never comes back to a boot.
+const UNUSED_RUNS_MAX: u32 = 64;
 
 /// Each run with clocks that differ has a key of its own.
 const STUCK_BOOTS_MAX: usize = 256;
@@ -61,6 +67,10 @@ pub(crate) struct Key {
 /// Its processes never run.
 struct Kept {
     key: Key,
+    /// The real memory of its processes.
+    bytes: u64,
+    /// How many runs have looked for another cluster since this one was last used.
+    unused_runs: u32,
     cluster: Booted,
     shared_disk: SharedDisk,
     report: BootReport,
@@ -139,8 +149,15 @@ pub(crate) fn remember_loop(key: Key, found: KnownLoop) {
 
 /// Returns a copy of the cluster with this key, if there is one. Its nodes get the run's `volumes` as their disks.
 pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<(Booted, BootReport)> {
+    if !IS_ALLOWED.get() {
+        return None;
+    }
     let mut kept = KEPT.with_borrow_mut(|all| {
-        let place = all.iter().position(|kept| kept.key == *key && IS_ALLOWED.get())?;
+        for kept in all.iter_mut() {
+            kept.unused_runs = if kept.key == *key { 0 } else { kept.unused_runs + 1 };
+        }
+        all.retain(|kept| kept.unused_runs < UNUSED_RUNS_MAX);
+        let place = all.iter().position(|kept| kept.key == *key)?;
         Some(all.remove(place))
     })?;
     kept.launcher.claim_processor();
@@ -177,12 +194,8 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
         return;
     }
     KEPT.with_borrow_mut(|all| {
-        if all.len() == KEPT_MAX {
-            // Each run draws its own offsets, so such a cluster serves only the repeats of that run. It must not push
-            // out the one that the other scenarios share.
-            let of_one_run = all.iter().position(|kept| kept.key.has_offsets());
-            all.remove(of_one_run.unwrap_or(0));
-        }
+        let bytes = cluster.list_machines().map(|it| it.kernel.measure_memory()).sum();
+        make_room(all, bytes);
         let volumes: Vec<Volume> = cluster.nodes.iter().map(|_| Volume::default()).collect();
         let memory = launcher.save_memory();
         let shared_disk = SharedDisk::new(key.has_ordered_listings);
@@ -190,6 +203,8 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
         match cluster.copy(setup, &volumes, &shared_disk) {
             Ok(cluster) => all.push(Kept {
                 key,
+                bytes,
+                unused_runs: 0,
                 cluster,
                 shared_disk,
                 report,
@@ -204,6 +219,17 @@ pub(crate) fn keep(key: Key, cluster: &mut Booted, report: BootReport, setup: &R
             Err(_) => launcher.restore_memory(&memory),
         }
     });
+}
+
+/// Drops clusters until there is room for another, which takes `bytes`.
+fn make_room(all: &mut Vec<Kept>, bytes: u64) {
+    // Each run draws its own offsets, so such a cluster serves only the repeats of that run, and those are over.
+    all.retain(|kept| !kept.key.has_offsets());
+    while all.len() >= KEPT_MAX
+        || all.len() >= KEPT_MIN && bytes + all.iter().map(|kept| kept.bytes).sum::<u64>() > KEPT_BYTES_MAX
+    {
+        all.remove(0);
+    }
 }
 
 impl Booted {

@@ -22,7 +22,7 @@ pub(crate) mod progress;
 mod world;
 
 use crate::client_machine::ClientMachine;
-use crate::machine::Start;
+use crate::machine::{Machine, Start};
 use crate::servers::{STARTING_FOR, Servers, Slot};
 use crate::setup::Setup;
 use failure::FailedBoot;
@@ -47,6 +47,13 @@ pub(crate) struct Booted {
     pub nodes: Vec<Servers>,
     /// They boot once the servers are ready, or at once if a test has `after`. The first has the tests.
     pub clients: Vec<ClientMachine>,
+}
+
+impl Booted {
+    fn list_machines(&self) -> impl Iterator<Item = &Machine> {
+        let of_clients = self.clients.iter().map(|client| &client.machine);
+        self.nodes.iter().map(|node| &node.machine).chain(of_clients)
+    }
 }
 
 struct Boot<'a> {
@@ -271,10 +278,8 @@ impl Boot<'_> {
 
     /// Returns whether no packet is on its way, and no sync. A machine that waits for one cannot be copied.
     fn is_quiet(&self) -> bool {
-        let Booted { nodes, clients } = &*self.machines.borrow();
-        let of_clients = clients.iter().map(|client| &client.machine);
-        let mut machines = nodes.iter().map(|node| &node.machine).chain(of_clients);
-        self.world.kinds_in_flight().next().is_none() && !machines.any(|machine| machine.kernel.is_syncing())
+        let is_syncing = self.machines.borrow().list_machines().any(|it| it.kernel.is_syncing());
+        self.world.kinds_in_flight().next().is_none() && !is_syncing
     }
 
     fn run_until(&mut self, limit: Time, is_done: impl Fn(&Self) -> bool) {

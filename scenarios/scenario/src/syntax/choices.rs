@@ -54,13 +54,20 @@ impl NamedChoices {
         if self.lists.iter().all(|(_, values)| values.len() == 1) {
             return None;
         }
+        let pairs = self.names().zip(self.draw_values(seed));
+        let drawn: Vec<String> = pairs.map(|(name, value)| format!("{name}={value}")).collect();
+        Some(drawn.join(" "))
+    }
+
+    /// Returns the value that `seed` draws from each list.
+    pub(crate) fn draw_values(&self, seed: u64) -> Vec<&'static str> {
         let mut drawn = Vec::new();
         for (name, values) in &self.lists {
             // With a stream for each name, a further list does not change what a seed draws from the others.
             let mut stream = Stream::new(seed, &format!("system.choices.{name}"), 0);
-            drawn.push(format!("{name}={}", stream.pick(values)?));
+            drawn.extend(stream.pick(values).copied());
         }
-        Some(drawn.join(" "))
+        drawn
     }
 
     fn names(&self) -> impl Iterator<Item = &'static str> {

@@ -57,23 +57,6 @@ impl Scenario {
         Ok(chosen)
     }
 
-    /// Fills in `system.boot` and what is drawn with it, where the scenario leaves them open. Returns that number.
-    fn draw_boot(&mut self, seed: u64) -> u64 {
-        let boot = match self.setting(&Setting::BOOT) {
-            SettingValue::Number(boot) => boot,
-            _ => number_boot(seed),
-        };
-        self.set(&Setting::BOOT, SettingValue::Number(boot));
-        for setting in self.known.settings.iter().filter(|setting| setting.is_fixed()) {
-            if self.setting(setting) == SettingValue::Off
-                && let Some(value) = setting.draw(boot)
-            {
-                self.set(setting, value);
-            }
-        }
-        boot
-    }
-
     /// Returns the lists of `system.choices`. In the scenario of a run, each has one value.
     #[doc(hidden)]
     pub fn named_choices(&self) -> NamedChoices {
@@ -135,12 +118,4 @@ impl Scenario {
         }
         Ok(chosen)
     }
-}
-
-/// Returns the boot of a seed. Each of the first 8 has its own, since a short sweep runs many scenarios with each and
-/// needs their variety. Then 2 seeds in a row share one, then 4, and so on up to 32.
-fn number_boot(seed: u64) -> u64 {
-    let shared_bits = (u64::BITS - seed.leading_zeros()).saturating_sub(3).min(5);
-    let first = seed >> shared_bits << shared_bits;
-    (first ^ first >> 32) & u64::from(u32::MAX)
 }

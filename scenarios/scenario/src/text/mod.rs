@@ -2,6 +2,7 @@
 //! and `schema` describes the format. Each of the three makes one pass over the declarations in `keys`.
 
 pub(crate) mod alternatives;
+mod boots;
 pub(crate) mod catalog;
 pub(crate) mod choose;
 pub(crate) mod derived;

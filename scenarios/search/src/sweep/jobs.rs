@@ -151,6 +151,16 @@ impl Jobs {
         self.verify_every > 1 && is_first_shard && task.index == repeated && self.boots_servers(task.job)
     }
 
+    /// Returns whether the repeat of a job must boot by itself. A boot often costs more than a run, and the first seeds
+    /// share a few, so one such repeat is enough for those. Each later sample has a boot that is new.
+    fn repeats_from_nothing(&self, task: &Task) -> bool {
+        let since_first = self
+            .seeds
+            .number(task.job.seed_index)
+            .wrapping_sub(self.conformance.first);
+        self.verify_every == 1 || since_first >= self.verify_every || self.is_first_repeat(task)
+    }
+
     fn has_opening(&self) -> bool {
         self.schedule.find_end_of_opening().is_some()
     }
@@ -208,7 +218,7 @@ impl Jobs {
         // What a copy of a booted cluster has found must happen without one too. Once for each signature is enough.
         let is_in_doubt = sandbox::has_copied() && failed.is_some_and(|failure| !self.is_confirmed(index, failure));
         if is_verified || is_in_doubt {
-            let has_copied = sandbox::has_copied();
+            let mut has_copied = sandbox::has_copied();
             // The report of a failure comes from a run with all checks. `guarded` makes that run at once, where
             // `screen` would make two.
             let has_failed = failed.is_some();
@@ -219,7 +229,22 @@ impl Jobs {
                     screen(scenario, seed, options, conformance)
                 }
             };
-            let again = sandbox::from_nothing(run_again);
+            let may_copy = !has_failed && self.boots_servers(task.job) && !self.repeats_from_nothing(task);
+            let again = match may_copy.then(run_again) {
+                Some(repeat) if repeat.digest == report.digest => repeat,
+                Some(repeat) => {
+                    // Only a run from nothing can tell whether the snapshot is to blame. It is compared with whichever
+                    // of the two differs from it.
+                    let is_copy = sandbox::has_copied();
+                    let fresh = sandbox::from_nothing(run_again);
+                    if fresh.digest == report.digest {
+                        report = repeat;
+                        has_copied = is_copy;
+                    }
+                    fresh
+                }
+                None => sandbox::from_nothing(run_again),
+            };
             // If the sweep has given up on this thread, the run was cut short, and a difference would mean nothing.
             if watchdog::is_abandoned() {
                 // Nobody reads the outcome.
@@ -232,7 +257,7 @@ impl Jobs {
                 report = again;
             } else {
                 difference = divergence::compare_reports(scenario, self.bug, &report, &again);
-                if let (None, Some(failure)) = (&difference, failed) {
+                if let (None, Some(failure)) = (&difference, &report.failure) {
                     self.confirm(index, failure);
                 }
             }

@@ -3,6 +3,7 @@
 use super::processes::{TEST, script};
 use super::{CLIENT, Lab, SERVER};
 use crate::{Called, unsaved_command};
+use std::collections::BTreeSet;
 
 /// Returns a lab of two nodes, each with a shell, its child and a pipe between them beside the store.
 fn describe_cluster() -> Lab {
@@ -53,7 +54,13 @@ fn one_run_in_twenty_is_repeated_whatever_the_number_of_scenarios() {
     let (swept, boots) = count_boots(&lab, sweep);
     let json = swept.json();
     assert_eq!(json["total"]["verified"], 3, "{swept:?}");
-    assert_eq!(boots, 1 + 3);
+    assert_eq!(boots, 1 + 1, "only the first repeat boots by itself");
+    let (later, boots) = count_boots(
+        &lab,
+        "sweep calm --seeds 160..166 -j1 --verify-determinism 1/2 --format json",
+    );
+    assert_eq!(later.json()["total"]["verified"], 3, "{later:?}");
+    assert_eq!(boots, 1 + 3, "after the first period, each repeat boots");
     // Seed 160 is a multiple of 20, and still is not repeated in each scenario.
     let (opening, _) = count_boots(&lab, &sweep.replace("180", "161"));
     assert_eq!(opening.json()["total"]["verified"], 1, "{opening:?}");
@@ -94,6 +101,29 @@ fn a_boot_draws_the_cores_and_the_slack_unless_they_are_given() {
     }
     let given = draw("--seed 0 --set system.boot=5 --set system.cores=3".to_owned());
     assert_eq!(given, ["5", "3", &drawn[5][2]]);
+}
+
+#[test]
+fn the_first_seeds_share_four_boots_in_any_order() {
+    let lab = Lab::new(&format!("time.chaos = '1s'\n{}{TEST}", script("echo boots; sleep 999")));
+    let (swept, boots) = count_boots(&lab, "sweep calm --seeds 0..32 -j1 --verify-determinism off");
+    assert_eq!(boots, 4, "{swept:?}");
+}
+
+#[test]
+fn shared_boots_try_each_value_that_a_boot_draws() {
+    let server = script("echo boots {size}; sleep 999");
+    let lab = Lab::new(&format!(
+        "time.chaos = '1s'\nsystem.choices = 'size=s,m,l'\n{server}{TEST}"
+    ));
+    let mut values = BTreeSet::new();
+    for seed in 0..12 {
+        let run = lab.squall(&format!("run calm --format json --seed {seed}")).json();
+        for key in ["choices", "cores", "timer_slack"] {
+            values.insert(run["draw"]["settings"][key].as_str().unwrap().to_owned());
+        }
+    }
+    assert_eq!(values.len(), 3 + 3 + 3, "{values:?}");
 }
 
 #[test]
