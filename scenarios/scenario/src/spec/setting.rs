@@ -107,6 +107,16 @@ impl Setting {
     )
     .fixed();
 
+    /// `system.first_boot_faults`, with which a run of such a system has no [boot](Self::BOOT) before its first event.
+    #[doc(hidden)]
+    pub const FIRST_BOOT_FAULTS: Self = Self::flag(
+        "first_boot_faults",
+        false,
+        "whether the run and its faults begin with the very first start of the servers, as in `first-boot`. \
+         A system file that says false is swept without that scenario",
+    )
+    .fixed();
+
     const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
         Self {
             name,

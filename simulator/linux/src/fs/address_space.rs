@@ -169,12 +169,8 @@ impl Kernel {
         inodes
     }
 
-    /// Ends the run if the node uses more real memory than it is told that it has.
-    ///
-    /// When this is called depends on the real machine, so the result is no verdict on the program. A limit of Linux
-    /// would be exact, but counts what is only reserved, as runtimes and sanitizers do by the terabyte.
-    pub(crate) fn check_memory(&self) -> Result<(), End> {
-        self.check_shared_memory()?;
+    /// Returns the bytes of real memory that the node uses. They depend on the real machine.
+    pub fn measure_memory(&self) -> u64 {
         let mut private_pages = 0;
         let mut shared_pages = 0;
         for process in self.processes.list() {
@@ -188,8 +184,16 @@ impl Kernel {
         }
         // A page of these files counts whether or not a process maps it, but only once.
         let of_files: u64 = self.files.list_backings().map(Backing::count_held).sum();
-        let used = PAGE_BYTES * private_pages + of_files.max(PAGE_BYTES * shared_pages);
-        if used <= self.identity.memory_bytes {
+        PAGE_BYTES * private_pages + of_files.max(PAGE_BYTES * shared_pages)
+    }
+
+    /// Ends the run if the node uses more real memory than it is told that it has.
+    ///
+    /// When this is called depends on the real machine, so the result is no verdict on the program. A limit of Linux
+    /// would be exact, but counts what is only reserved, as runtimes and sanitizers do by the terabyte.
+    pub(crate) fn check_memory(&self) -> Result<(), End> {
+        self.check_shared_memory()?;
+        if self.measure_memory() <= self.identity.memory_bytes {
             return Ok(());
         }
         let mebibytes = self.identity.memory_bytes >> 20;
