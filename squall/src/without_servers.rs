@@ -14,7 +14,7 @@ pub fn refuse() -> Option<ExitCode> {
         .collect();
     let option = find_option(&arguments)?;
     eprintln!("error: {option} needs the feature `servers`, which this binary lacks: `make demo` leaves it out");
-    eprintln!("In Squall's checkout, `cargo install --path squall` installs a binary that has it.");
+    eprintln!("In Squall's checkout, `cargo install --locked --path squall` installs a binary that has it.");
     Some(ExitCode::from(USAGE))
 }
 

@@ -1,4 +1,4 @@
-//! Lists the commands in `--help` by their purpose, in the groups of `docs/reference/commands.md`.
+//! Lists the commands in `--help` by their purpose.
 //!
 //! Clap has one heading for all commands, so the list is written here and takes the place of clap's. The commands
 //! themselves are unchanged, for the parser, the man pages and the completions.

@@ -35,6 +35,13 @@ pub(crate) fn is_about_system(option: &Arg) -> bool {
     matches!(option.get_help_heading(), Some(HEADING | MAELSTROM_HEADING))
 }
 
+/// Returns whether an option is only for Maelstrom nodes.
+pub(crate) fn is_for_maelstrom(option: &Arg) -> bool {
+    let of_shorthands = shorthands::find_declared().map(|declared| declared.heading);
+    let heading = option.get_help_heading();
+    heading.is_some_and(|heading| heading == MAELSTROM_HEADING || Some(heading) == of_shorthands)
+}
+
 /// Returns the heading of a setting's option. Only the system of Maelstrom nodes declares shorthands.
 fn choose_heading(setting: &Setting) -> &'static str {
     let maelstrom = shorthands::find_declared().and_then(|declared| registry::find(declared.system).ok());

@@ -95,42 +95,6 @@ fn help_names_the_exit_codes_and_shows_examples() {
 }
 
 #[test]
-fn help_groups_the_commands_as_the_reference_does() {
-    let reference = include_str!("../../../docs/reference/commands.md");
-    let mut expected = Vec::new();
-    for section in reference.split("\n## ").skip(1) {
-        let (heading, body) = section.split_once('\n').unwrap();
-        let cells = body
-            .lines()
-            .filter_map(|line| line.strip_prefix("| `")?.split(" |").next());
-        let names = cells
-            .flat_map(|cell| cell.split(", "))
-            .filter_map(|name| name.trim_matches('`').split(' ').next());
-        expected.extend(names.map(|name| format!("{heading}: {name}")));
-    }
-    // The reference may give each subcommand a row.
-    expected.dedup();
-    let help = squall(&["--help"]).out;
-    let mut shown = Vec::new();
-    for group in help
-        .split("\n\n")
-        .skip(2)
-        .take_while(|group| !group.starts_with("Options:"))
-    {
-        let (heading, body) = group.split_once('\n').unwrap();
-        let names = body
-            .lines()
-            .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-        shown.extend(
-            names
-                .filter(|name| !["", "help"].contains(name))
-                .map(|name| format!("{heading} {name}")),
-        );
-    }
-    assert_eq!(shown, expected);
-}
-
-#[test]
 fn the_ladder_is_listed_apart_from_the_planted_bugs() {
     let text = squall(&["list", "bugs"]).out;
     let (planted, ladder) = text.split_once("\nThe ladder: ").expect("the ladder has a heading");
@@ -182,6 +146,19 @@ fn the_short_help_of_a_sweep_has_ten_options_and_the_long_help_has_the_rest() {
 }
 
 #[test]
+fn the_short_help_of_a_run_leaves_rare_options_to_the_long_help() {
+    let short = squall(&["run", "-h"]).out;
+    let long = squall(&["run", "--help"]).out;
+    assert!(
+        short.contains("--seed <SEED>") && short.contains("--trace <FILE>"),
+        "{short}"
+    );
+    for rare in ["--run-memory <SIZE>", "--junit <FILE>", "--node-count <N>"] {
+        assert!(long.contains(rare) && !short.contains(rare), "{rare}");
+    }
+}
+
+#[test]
 fn each_scenario_has_one_line_unless_more_is_asked_for() {
     let json = squall(&["list", "scenarios", "--format", "json"]).json();
     let short = squall(&["list", "scenarios"]).out;
@@ -224,7 +201,7 @@ fn the_first_examples_show_a_real_server() {
 }
 
 #[test]
-fn the_system_comes_before_the_options_of_maelstrom_nodes() {
+fn the_options_of_maelstrom_nodes_come_last() {
     for command in ["run", "sweep"] {
         let help = squall(&[command, "-h"]).out;
         let system = lines_under(&help, "System under test").map(first_word);
@@ -233,6 +210,16 @@ fn the_system_comes_before_the_options_of_maelstrom_nodes() {
             ["--system"]
         );
         assert!(lines_under(&help, "Maelstrom nodes").any(|line| first_word(line) == "--program"));
-        assert!(help.find("System under test") < help.find("Maelstrom nodes"), "{help}");
+        for help in [help, squall(&[command, "--help"]).out] {
+            let (before, after) = help.split_once("\nMaelstrom nodes:").expect(&help);
+            assert!(before.contains("\nGlobal options:"), "{help}");
+            let mut headings = after
+                .lines()
+                .filter(|line| line.ends_with(':') && !line.starts_with(' '));
+            assert!(
+                headings.all(|it| it.starts_with("Maelstrom") || it == "Examples:"),
+                "{help}"
+            );
+        }
     }
 }

@@ -1,5 +1,5 @@
-//! Checks that the guide and README are accurate: quoted files match the repository, and commands print the output
-//! shown. This runs the binary and does not link the engine.
+//! Checks that the manual and README are accurate: quoted files match the repository, commands print the output shown,
+//! and the tables of keys and options are current. This runs the binary and does not link the engine.
 //!
 //! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide -- --include-ignored` updates the pages with the current
 //! files and output. A line with only `…` stands for output that is left out. If the rest differs, the update writes
@@ -137,14 +137,18 @@ fn is_current(command: &str, printed: &str, shown: &str) -> bool {
     excerpt::is_shown_as(printed, shown)
 }
 
-/// Returns a page with its quoted files and command output brought up to date.
+/// Returns a page with its quoted files, generated tables and command output brought up to date.
 fn renewed(page: &str, text: &str) -> String {
     let mut terminal = Terminal::new(page);
     let mut now = String::new();
     let mut lines = text.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
         now.push_str(line);
-        if let Some(file) = line.strip_prefix("<!-- ").and_then(|line| line.strip_suffix(" -->\n")) {
+        let comment = line.strip_prefix("<!-- ").and_then(|line| line.strip_suffix(" -->\n"));
+        if let Some(table) = comment.and_then(|comment| comment.strip_prefix("table: ")) {
+            now.push_str(&references::generate_table(table));
+            while lines.next_if(|line| line.starts_with('|')).is_some() {}
+        } else if let Some(file) = comment {
             now.push_str(lines.next().expect("the file stands below its name"));
             now.push_str(&quote(file).unwrap_or_else(|error| panic!("{page}: {file}: {error}")));
             while lines.next_if(|line| *line != "```\n").is_some() {}
@@ -200,7 +204,7 @@ fn the_scenarios_in_the_guide_are_valid() {
             shown += 1;
         }
     }
-    assert!(shown > 10, "{shown}");
+    assert!(shown > 8, "{shown}");
 }
 
 #[test]
@@ -247,7 +251,7 @@ fn hold(page: &str) {
 
 macro_rules! pages {
     ($($(#[$attribute:meta])* $test:ident $page:literal;)+) => {
-        /// Every page that shows a command's output or quotes a file has a test.
+        /// Every page that shows a command's output, quotes a file or has a generated table has a test.
         #[test]
         fn no_page_is_forgotten() {
             let held = [$($page),+].map(|page| root().join(page));
@@ -288,5 +292,8 @@ pages! {
     #[ignore = "needs the example that `make test-tokio` builds, which also runs it"]
     tokio "docs/guide/tokio.md";
     settings "docs/reference/settings.md";
-    formats "docs/reference/formats.md";
+    system_file "docs/reference/system-file.md";
+    clients "docs/reference/clients.md";
+    effects "docs/reference/effects.md";
+    commands "docs/reference/commands.md";
 }

@@ -8,8 +8,7 @@ use squall_scenario::scenario::{FaultKind, Scenario, Setting, SettingValue};
 pub const DURABLE: Setting = Setting::flag_or(
     "durable",
     &["kill", "stop"],
-    "what confirmed writes survive: power cuts (true), SIGKILL (\"kill\"), a gentle stop (\"stop\") or no restart \
-     (false). Without it, a loss at a restart is inconclusive",
+    "what acknowledged writes survive: power cuts (true), SIGKILL, a graceful stop or no restart (false)",
 );
 
 /// What confirmed writes survive. Each claim includes those before it.

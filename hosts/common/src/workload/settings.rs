@@ -36,7 +36,7 @@ pub const CONVERGE: Setting = Setting::duration(
 pub const CURRENT_READS: Setting = Setting::flag(
     "current_reads",
     false,
-    "whether every read of a set or a counter must have all that was confirmed or read before it began",
+    "whether every read of a set or a counter must have all that was acknowledged or read before it began",
 )
 .fixed();
 /// Whether a set may hold an element twice.

@@ -302,9 +302,7 @@ fn refuse<T>(path: &str, what: String, remedy: &str) -> Result<T> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::keys::{Form, Key, TOP};
     use super::super::read;
-    use super::OF_COMMAND;
 
     /// Returns the error for a file whose line 8 begins `text`.
     fn find_error(workload: &str, text: &str) -> String {
@@ -421,26 +419,5 @@ mod tests {
             let text = format!("command = 'true'\n[[effect]]\nname = 'a'\n{keys}");
             assert_error("effects", &text, line, words);
         }
-    }
-
-    #[test]
-    fn the_manual_has_each_key_of_the_client_and_of_a_request() {
-        const MANUAL: &str = include_str!("../../../../docs/reference/clients.md");
-        fn assert_documented(key: &Key) {
-            let mut first_cells = MANUAL
-                .lines()
-                .filter_map(|line| line.split(" | ").next()?.strip_prefix("| "));
-            let is_documented = first_cells.any(|cell| cell.contains(&format!("`{}`", key.name)));
-            assert!(is_documented || OF_COMMAND.contains(&key.name), "{}", key.name);
-            if let Form::Entries(each) = key.form
-                && let Form::TextOr(keys) = each.form
-            {
-                keys.iter().for_each(assert_documented);
-            }
-        }
-        let Some(Form::Section(keys)) = TOP.iter().find(|key| key.name == "client").map(|key| key.form) else {
-            panic!("[client] is a section");
-        };
-        keys.iter().for_each(assert_documented);
     }
 }

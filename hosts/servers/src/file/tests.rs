@@ -1,10 +1,8 @@
-//! A mistake in the file gets its line and a remedy, and the declared keys are those of the schema and the manual.
+//! A mistake in the file gets its line and a remedy, and the declared keys are those of the schema.
 
-use super::keys::{Form, Key, TOP};
 use super::{File, Phase, json_schema, read};
 use crate::settings::KNOWN;
 use serde_json::json;
-use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 
 const HEAD: &str = "schema = \"squall-system/1\"\nname = \"store\"\n";
@@ -290,51 +288,6 @@ fn the_schema_has_the_files_own_keys_and_those_of_a_scenario_that_it_may_set() {
     // A scenario may have a list here, and its default is 3.
     assert_eq!(find("cluster.nodes").unwrap()["type"], "integer");
     assert!(!find("cluster.election").unwrap().to_string().contains("default"));
-}
-
-const MANUAL: &str = include_str!("../../../../docs/reference/system-file.md");
-
-/// Returns what the manual has under a heading.
-fn find_chapter(heading: &str) -> &'static str {
-    let (_, rest) = MANUAL.split_once(&format!("\n## {heading}\n")).expect(heading);
-    rest.split("\n## ").next().unwrap()
-}
-
-/// Returns the keys in the first column of a chapter's table of keys, if it has one.
-fn list_documented(heading: &str) -> BTreeSet<&'static str> {
-    let table = find_chapter(heading)
-        .lines()
-        .skip_while(|line| *line != "| key | meaning |");
-    let cells = table.map_while(|row| row.strip_prefix("| ").or(row.strip_prefix("|-"))?.split(" | ").next());
-    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect()
-}
-
-#[test]
-fn the_manual_has_exactly_the_declared_keys() {
-    let assert_documented = |heading: &str, keys: &[Key]| {
-        let documented = &list_documented(heading) | &list_documented("Commands");
-        assert_eq!(documented, keys.iter().map(|key| key.name).collect(), "{heading}");
-    };
-    let top = "The top of the file";
-    let mut plain = BTreeSet::new();
-    for Key { name, form, .. } in TOP {
-        match form {
-            // These have pages of their own, and `client` tests them.
-            _ if matches!(*name, "client" | "effect") => {}
-            Form::Section(keys) => assert_documented(&format!("`[{name}]`"), keys),
-            Form::Sections(keys) => assert_documented(&format!("`[[{name}]]`"), keys),
-            Form::OfScenario(_) => assert!(find_chapter(top).contains(&format!("`[{name}]`")), "{name}"),
-            _ => plain.extend([*name]),
-        }
-    }
-    let schema = json_schema(&KNOWN);
-    for path in list_documented(top) {
-        match path.split_once('.') {
-            Some((section, key)) => assert!(schema["properties"][section]["properties"][key].is_object(), "{path}"),
-            None => assert!(plain.remove(path), "{path} is not declared"),
-        }
-    }
-    assert!(plain.is_empty(), "the manual lacks {plain:?}");
 }
 
 /// All that follows from a system file follows from the values that its reader has collected.

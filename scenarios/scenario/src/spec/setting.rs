@@ -103,7 +103,7 @@ impl Setting {
         "boot",
         SettingKind::NumberOrOff(SettingUnit::Items, 0, u32::MAX as u64),
         SettingValue::Off,
-        "the number that decides all up to a run's first event; seeds that lie close together draw the same",
+        "the seed of the cluster's boot, which consecutive seeds of a sweep share",
     )
     .fixed();
 

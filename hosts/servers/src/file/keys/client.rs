@@ -28,7 +28,7 @@ pub(super) const CLIENT: &[Key] = &[
             "what the built-in client sends for the operation of this name",
         )),
         r#"{ add = "SADD set {element}", read = "SMEMBERS set" }"#,
-        "with `url`, a request for each operation of the workload",
+        "with `url`, a request for each operation of the workload, as a text or a table",
     ),
     PROGRAM,
     IMAGE,
@@ -65,10 +65,13 @@ pub(super) const EFFECT: &[Key] = &[
     USER,
     INIT,
     count("ok", "how often the effect must happen after a success; default 1"),
-    count("refused", "how often it may happen after a refusal; default 0"),
+    count(
+        "refused",
+        "how often it may happen if every attempt was refused; default 0",
+    ),
     count(
         "unknown",
-        "how often it may happen after an unknown outcome; default \"0..1\"",
+        "how often it may happen after an unknown outcome; default what `ok` and `refused` span",
     ),
     optional(
         "within",
@@ -83,7 +86,7 @@ const REQUEST: &[Key] = &[
         "send",
         Form::Text,
         r#""GET /items/{key}""#,
-        "a command of Redis, statements of SQL, or the method and the path of HTTP",
+        "a Redis command, SQL statements, or an HTTP method and path",
     ),
     optional(
         "headers",
@@ -94,19 +97,19 @@ const REQUEST: &[Key] = &[
             "the value of the header",
         )),
         r#"{ Idempotency-Key = "{id}" }"#,
-        "the headers of a request of HTTP",
+        "the headers of an HTTP request",
     ),
     optional(
         "body",
         Form::Text,
         r#"'{"value": {value}}'"#,
-        "the body of a request of HTTP",
+        "the body of an HTTP request, whose form chooses a default Content-Type",
     ),
     optional(
         "pointer",
         Form::Text,
         r#""/items/*/id""#,
-        "a JSON pointer to the value in an answer of HTTP, in which * stands for all items",
+        "a JSON pointer to the value in an HTTP response, in which * stands for all items",
     ),
     optional(
         "base64",

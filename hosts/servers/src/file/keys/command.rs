@@ -8,7 +8,7 @@ pub(super) const COMMAND: Key = Key {
         "command",
         Form::Text,
         r#""redis-server --port 6379""#,
-        "a program and its arguments, which no shell reads; {node}, {number}, {address} and {here} are replaced",
+        "a program and its arguments, split into words as a shell would; no shell runs it, so use `sh -c` for a pipe",
     )
 };
 pub(super) const IMAGE: Key = optional(
@@ -21,7 +21,7 @@ pub(super) const DIRECTORY: Key = optional(
     "directory",
     Form::Text,
     r#""{here}""#,
-    "the working directory of the command: {here}, a folder in it, or one on the simulated disk; default /",
+    "the working directory and `PWD`: {here}, a path from there, or a directory to create on its disk; default /",
 );
 pub(super) const ENV: Key = optional(
     "env",
@@ -32,7 +32,7 @@ pub(super) const ENV: Key = optional(
         "the value of the variable",
     )),
     r#"{ NAME = "value" }"#,
-    "the environment variables of the command",
+    "environment variables; it inherits none of yours, but has HOME=/ and a usual PATH",
 );
 pub(super) const FILES: Key = optional(
     "files",
@@ -43,7 +43,7 @@ pub(super) const FILES: Key = optional(
         "the text of the file",
     )),
     r#"{ "app.conf" = "port 7000" }"#,
-    "files that are written to the command's disk before its first start",
+    "durable files on its disk before its first start, by path; one that begins with #! is executable",
 );
 
 pub(super) const VOLUMES: Key = optional(
@@ -52,7 +52,7 @@ pub(super) const VOLUMES: Key = optional(
         "PATH",
         Form::Text,
         r#""data""#,
-        "the name of a volume, in which {node} is replaced; a folder or a file that begins with {here}; or tmpfs",
+        "the name of a volume, in which {node} is replaced; a path that begins with {here}; or tmpfs",
     )),
     r#"{ "/var/lib/data" = "data" }"#,
     "what is mounted over the image's own files; commands that name the same volume share it",

@@ -1,7 +1,7 @@
 //! The one declaration of each key of a system file.
 //!
 //! `section` checks a file against these tables, and `schema` makes the JSON Schema of them. To add a key, declare it
-//! here, and take its value in `read`. A test then asks for its row in the manual.
+//! here, and take its value in `read`. The manual's tables are generated from the schema.
 
 mod client;
 mod command;
@@ -38,7 +38,7 @@ pub(super) struct Key {
     pub form: Form,
     /// A valid value in TOML, which the remedy for a wrong or missing one shows.
     pub example: &'static str,
-    /// What an editor says of it.
+    /// What an editor and the manual say of it.
     pub about: &'static str,
     pub is_required: bool,
     /// Another key of its section, with which it is not required.
@@ -86,7 +86,7 @@ pub(super) const TOP: &[Key] = &[
         "schema",
         Form::Word(&[SCHEMA]),
         r#""squall-system/1""#,
-        "the format of this file",
+        r#"the format of this file, "squall-system/1""#,
     ),
     required("name", Form::Name, r#""etcd""#, "the system's name"),
     optional(
@@ -99,7 +99,7 @@ pub(super) const TOP: &[Key] = &[
         "confine_reads",
         Form::Flag,
         "false",
-        "whether commands can read only {here}, their installations and the system's folders; true by default",
+        "whether commands can read only {here}, their installations and the system directories; default true",
     ),
     optional(
         "process",
@@ -162,7 +162,8 @@ const TEST: &[Key] = &[
         "phase",
         Form::Word(&["setup", "faults", "end"]),
         r#""faults""#,
-        "when the test runs: once the servers are ready, under the faults, or after them",
+        "`setup`: once, in the boot; `faults`: from the start of the run; `end`: once, after the faults and the other \
+         tests, in the order of the file",
     ),
     COMMAND,
     IMAGE,
@@ -178,13 +179,13 @@ const TEST: &[Key] = &[
         "copies",
         Form::Count(64),
         "3",
-        "in the phase `faults`, how many copies run at once",
+        "in the phase `faults`, how many copies run at once; default 1",
     ),
     optional(
         "repeat",
         Form::Flag,
         "true",
-        "in the phase `faults`, whether the test is started again after each exit",
+        "in the phase `faults`, whether the test is started again after each exit, until the faults end",
     ),
 ];
 

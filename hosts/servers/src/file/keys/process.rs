@@ -23,7 +23,7 @@ pub(super) const PROCESS: &[Key] = &[
         "nodes",
         Form::Nodes,
         r#"["n0", "n1"]"#,
-        "the nodes that run the process; default all that are no replica",
+        "the nodes that run the process; default all of `cluster.nodes`",
     ),
     optional(
         "replicas",
@@ -104,7 +104,7 @@ pub(super) const PROCESS: &[Key] = &[
             "a regular expression for a line that says that the situation is reached, or a table with a `function`",
         )),
         r#"{ failover = "switch-master" }"#,
-        "names for lines and functions, which reports count and faults can wait for",
+        "up to 24 names for lines of output and functions, which reports count and faults can wait for",
     ),
 ];
 
