@@ -228,6 +228,12 @@ fn trace_capsule(capsule: &Path) -> Result<TracePart, LoadError> {
     whole.or_else(|_| TracePart::run_capsule(capsule))
 }
 
+/// Runs a capsule, and returns its story as plain text.
+pub fn tell_capsule(capsule: &Path) -> Result<String, LoadError> {
+    let part = trace_capsule(capsule)?;
+    Ok(explain_part(&part, capsule, None).to_plain_text(Layout::PLAIN))
+}
+
 /// Returns the story of a test's capsule. Also writes it and a page into `stories`, beside the capsule.
 pub fn explain_capsule(capsule: &Path) -> String {
     let warnings = Warnings::default();
@@ -277,10 +283,9 @@ fn write_story(
     let draft = |name: &str| Draft::create(&folder.join(name));
     let mut story = None;
     attempt(notices, || {
-        let command = format_command("explain", &source.display().to_string());
-        let parts = story.insert(Parts::of_trace(&part.trace, files, &command, Layout::PLAIN));
-        parts.before.insert_str(0, &describe_gap(part, &command));
-        let text = parts.to_plain_text(Layout::PLAIN);
+        let text = story
+            .insert(explain_part(part, source, files))
+            .to_plain_text(Layout::PLAIN);
         draft(STORY)?.write(|out| out.write_all(text.as_bytes()))
     });
     attempt(notices, || {
@@ -288,6 +293,13 @@ fn write_story(
         draft(PAGE)?.write(|out| out.write_all(page.html.as_bytes()))
     });
     story
+}
+
+fn explain_part(part: &TracePart, source: &Path, files: Option<&str>) -> Parts {
+    let command = format_command("explain", &source.display().to_string());
+    let mut parts = Parts::of_trace(&part.trace, files, &command, Layout::PLAIN);
+    parts.before.insert_str(0, &describe_gap(part, &command));
+    parts
 }
 
 /// Returns the paragraph that tells the reader of a story what it was not made from, if anything.

@@ -45,6 +45,9 @@ const STORY_LINES_MAX: usize = 200;
 /// The wording of [`Remark::FailedLikeAnother`].
 pub(crate) const LIKE_ANOTHER: &str = "same signature as in another scenario";
 
+/// The wording of [`Remark::OutOfTime`].
+pub const OUT_OF_TIME: &str = "--time was up";
+
 /// A command's results as a test suite.
 #[derive(Debug)]
 pub struct Suite {
@@ -84,6 +87,8 @@ pub enum Remark {
     NotRun,
     /// Runs failed, but only with signatures that are reported under other scenarios.
     FailedLikeAnother,
+    /// The time was up before all its runs were made. The command may pass without them.
+    OutOfTime,
 }
 
 /// The details of a failed case.
@@ -97,6 +102,8 @@ pub struct CaseFailure {
     pub replay: Option<String>,
     /// The directory with the trace and the page.
     pub artefacts: Option<String>,
+    /// The story of a failure that has no such directory.
+    pub story: Option<String>,
 }
 
 impl Suite {
@@ -110,6 +117,12 @@ impl Suite {
     /// Lists the cases that have a failure of their own.
     fn failures(&self) -> impl Iterator<Item = (&Case, &CaseFailure)> {
         self.cases.iter().filter_map(|case| Some((case, case.failed.as_ref()?)))
+    }
+
+    /// Describes each case for which the time was too short.
+    fn list_out_of_time(&self) -> Vec<&str> {
+        let cases = self.cases.iter().filter(|case| case.remark == Some(Remark::OutOfTime));
+        cases.map(|case| &*case.extent).collect()
     }
 
     /// Renders the suite as GitHub workflow commands: one error per failure, and a notice.
@@ -136,6 +149,12 @@ impl Suite {
                 "GitHub shows {ERRORS_MAX} errors. The log also has:\n{}",
                 unshown.join("\n")
             );
+            let message = fit_annotation(|bytes| cut(&list, bytes));
+            let _ = writeln!(text, "::warning title={}::{message}", self.name);
+        }
+        let out_of_time = self.list_out_of_time();
+        if !out_of_time.is_empty() {
+            let list = format!("{OUT_OF_TIME} for:\n{}", out_of_time.join("\n"));
             let message = fit_annotation(|bytes| cut(&list, bytes));
             let _ = writeln!(text, "::warning title={}::{message}", self.name);
         }
@@ -180,6 +199,15 @@ impl Suite {
             }
             text += &details;
         }
+        let out_of_time = self.list_out_of_time();
+        // The verdict has their number, so the list may give way to the failures.
+        if !out_of_time.is_empty() && text.len() + DESCRIPTION_MIN <= limit {
+            let list = crate::markdown::block("text", &cut(&out_of_time.join("\n"), (limit - text.len()) / 4));
+            let paragraph = format!("\n{OUT_OF_TIME} for:\n\n{list}\n");
+            if text.len() + paragraph.len() <= limit {
+                text += &paragraph;
+            }
+        }
         text + &ending
     }
 
@@ -223,6 +251,7 @@ impl Case {
                 seed: None,
                 replay: None,
                 artefacts: None,
+                story: None,
             }),
             ..Self::default()
         }
@@ -269,21 +298,17 @@ impl CaseFailure {
         self.text() + &self.story()
     }
 
-    /// Quotes the story from the artifact directory, if there is one.
+    /// Quotes the story, which may be in the artifact directory.
     fn story(&self) -> String {
-        let mut text = String::new();
-        let path = self.artefacts.as_ref().map(|folder| Path::new(folder).join(STORY));
-        if let Some(story) = path.and_then(|path| std::fs::read_to_string(path).ok()) {
-            let _ = writeln!(text, "\n{STORY} (of the shrunk run, if the failure was shrunk):\n");
-            let mut lines = story.lines();
-            for line in lines.by_ref().take(STORY_LINES_MAX) {
-                let _ = writeln!(text, "{}", plain::block(line));
-            }
-            if lines.next().is_some() {
-                text += "… continued in the file\n";
-            }
+        if let Some(story) = &self.story {
+            return quote_story("The story", story, "`explain` has the rest");
         }
-        text
+        let path = self.artefacts.as_ref().map(|folder| Path::new(folder).join(STORY));
+        let Some(story) = path.and_then(|path| std::fs::read_to_string(path).ok()) else {
+            return String::new();
+        };
+        let heading = format!("{STORY} (of the shrunk run, if the failure was shrunk)");
+        quote_story(&heading, &story, "continued in the file")
     }
 
     /// Returns the full description, with the seed and replay command before the details.
@@ -318,6 +343,19 @@ impl CaseFailure {
         }
         plain::block(&text).into_owned()
     }
+}
+
+/// Returns the beginning of a story under its heading. `rest` says where a long one goes on.
+fn quote_story(heading: &str, story: &str, rest: &str) -> String {
+    let mut text = format!("\n{heading}:\n\n");
+    let mut lines = story.lines();
+    for line in lines.by_ref().take(STORY_LINES_MAX) {
+        let _ = writeln!(text, "{}", plain::block(line));
+    }
+    if lines.next().is_some() {
+        let _ = writeln!(text, "… {rest}");
+    }
+    text
 }
 
 /// Shortens `text` to at most `bytes`, and marks it if anything is lost.

@@ -88,6 +88,7 @@ impl CutRunResult {
                     seed: Some(self.seed.clone()),
                     replay: Some(self.replay.clone()),
                     artefacts: None,
+                    story: None,
                 }),
                 ..Case::default()
             }],
@@ -119,6 +120,11 @@ pub struct UnfinishedRow {
     is_required: bool,
 }
 
+/// Returns whether a run that was cut off at `position` may have been about to fail.
+pub fn may_be_stuck(position: &Position) -> bool {
+    position.is_suspect() || position.beat.is_stalled
+}
+
 impl UnfinishedRow {
     /// Describes a run that had come to `position` after `lasted`.
     pub fn new(scenario: &str, seed: u64, position: Position, lasted: Duration, replay: String) -> Self {
@@ -128,7 +134,7 @@ impl UnfinishedRow {
             event: position.event(),
             node: position.node(),
             wall_ms: u64::try_from(lasted.as_millis()).unwrap_or(u64::MAX),
-            may_be_stuck: position.is_suspect() || position.beat.is_stalled,
+            may_be_stuck: may_be_stuck(&position),
             replay,
             position,
             is_required: false,
@@ -198,6 +204,7 @@ impl UnfinishedRow {
                 seed: Some(self.seed.clone()),
                 replay: Some(self.replay.clone()),
                 artefacts: None,
+                story: None,
             }),
             remark: (!is_error).then_some(Remark::NotRun),
             ..Case::default()

@@ -41,14 +41,7 @@ impl ExpectedOutcome {
             Self::Pass => ended.cloned().map(Miss::Failed),
             Self::Fail if comparison.outcome == Outcome::Reproduced && ended.is_some() => None,
             Self::Fail => Some(Miss::lost(comparison.recorded_signature.as_deref(), ended)),
-            Self::Same if comparison.stale => {
-                let from = comparison.parts.map_or_else(String::new, |(same, differs)| {
-                    format!(": the first {same} events are the same, by event {differs} the runs differ")
-                });
-                let message = format!("the digest is not the capsule's{from}");
-                let failure = Failure::new(FailureKind::NonDeterminism, "capsule", "stale", message);
-                Some(Miss::Failed(failure))
-            }
+            Self::Same if comparison.stale => Some(Miss::stale(comparison.parts)),
             Self::Same => None,
         }
     }
@@ -74,6 +67,15 @@ impl Miss {
         Self::Lost(Failure::new(kind, "capsule", place, message))
     }
 
+    /// Describes a capsule whose events have changed. `parts` is as in [`Comparison`].
+    pub fn stale(parts: Option<(u64, u64)>) -> Self {
+        let from = parts.map_or_else(String::new, |(same, differs)| {
+            format!(": the first {same} events are the same, by event {differs} the runs differ")
+        });
+        let message = format!("the digest is not the capsule's{from}");
+        Self::Failed(Failure::new(FailureKind::NonDeterminism, "capsule", "stale", message))
+    }
+
     /// Returns the failure to report.
     pub fn failure(&self) -> &Failure {
         let (Self::Failed(failure) | Self::Lost(failure)) = self;
@@ -96,6 +98,7 @@ pub fn case(capsule: &Capsule, file: &str, now: &str, missed: Option<&Miss>, rep
         seed: Some(capsule.origin.seed.clone()),
         replay: Some(replay.to_owned()),
         artefacts: None,
+        story: None,
     };
     Case {
         scenario: capsule.origin.scenario.clone(),

@@ -3,7 +3,7 @@
 //! The crate `quick-junit` would do that, but with its libraries of dates and UUIDs it is 3 % of a new crate's first
 //! build. The tests read this output with it.
 
-use crate::ci::{Case, CaseFailure, LIKE_ANOTHER, Remark, Suite};
+use crate::ci::{Case, CaseFailure, LIKE_ANOTHER, OUT_OF_TIME, Remark, Suite};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 use squall_base::plain;
@@ -67,7 +67,7 @@ fn write_content(xml: &mut Xml, suite: &Suite) -> io::Result<()> {
 fn find_element(case: &Case) -> Option<&'static str> {
     match (&case.failed, case.remark) {
         (None, None) => None,
-        (None, Some(Remark::NotRun)) => Some(SKIPPED),
+        (None, Some(Remark::NotRun | Remark::OutOfTime)) => Some(SKIPPED),
         (None, Some(Remark::FailedLikeAnother)) => Some(FAILURE),
         (Some(failed), _) => Some(match failed.failure.kind {
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::Panic => ERROR,
@@ -88,7 +88,11 @@ fn write_case(xml: &mut Xml, case: &Case) -> io::Result<()> {
         (None, _) => element.write_empty()?,
         (Some(ending), Some(failed)) => element.write_inner_content(|xml| write_failure(xml, ending, failed))?,
         (Some(ending), None) => element.write_inner_content(|xml| {
-            let message = (ending == FAILURE).then_some(("message", LIKE_ANOTHER));
+            let message = match case.remark {
+                Some(Remark::FailedLikeAnother) => Some(("message", LIKE_ANOTHER)),
+                Some(Remark::OutOfTime) => Some(("message", OUT_OF_TIME)),
+                Some(Remark::NotRun) | None => None,
+            };
             xml.create_element(ending).with_attributes(message).write_empty()?;
             Ok(())
         })?,

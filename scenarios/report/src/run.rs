@@ -279,6 +279,7 @@ impl RunResult {
             seed: Some(self.seed.clone()),
             replay: Some(self.replay.clone()),
             artefacts: self.trace.as_ref().map(|path| path.display().to_string()),
+            story: None,
         };
         let case = |failed| Case {
             scenario: self.scenario.clone(),

@@ -7,6 +7,8 @@
 //! A corpus consists of the capsules in its directory, except hidden ones and those that end in `~`, `.bak`, `.old`,
 //! `.orig`, `.off` or `.disabled`. A file that ends in `.json` must be a capsule.
 
+pub mod turns;
+
 use crate::error::LoadError;
 use crate::findings::program::is_other_program;
 use crate::findings::record::ReplaySpec;
@@ -90,11 +92,15 @@ impl CorpusEntry {
     ///
     /// # Errors
     /// Fails if the capsule's original scenario cannot be run.
-    pub fn retry<'a>(
+    fn retry<'a>(
         &self,
         others: impl IntoIterator<Item = &'a Self>,
         patience: Patience<'_>,
     ) -> Result<Retry, LoadError> {
+        Ok(search(&self.to_finding()?, &self.list_open(others), None, patience))
+    }
+
+    fn to_finding(&self) -> Result<Finding, LoadError> {
         let finding = Finding::of_capsule(self.capsule.clone());
         let mut finding = finding.map_err(|what| FileError::bad(&self.path, what))?;
         // An older capsule names its scenario, but not the overrides. Without those, a seed might fail on correct code.
@@ -103,6 +109,11 @@ impl CorpusEntry {
             let named = Loader::new(registry::of(&self.capsule.scenario)).load(&finding.name);
             finding.original = named.ok().map(|subject| subject.scenario);
         }
+        Ok(finding)
+    }
+
+    /// Returns the signatures of the other failures that `others` expect of the same code.
+    fn list_open<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> Vec<String> {
         let mut open = Vec::new();
         for other in others {
             let is_own = other.failure() == self.failure();
@@ -110,7 +121,7 @@ impl CorpusEntry {
                 open.extend(other.capsule.signature().map(str::to_owned));
             }
         }
-        Ok(search(&finding, &open, None, patience))
+        open
     }
 
     /// Returns the file's name.

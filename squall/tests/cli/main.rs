@@ -2,6 +2,7 @@
 
 mod ambiguities;
 mod bad_input;
+mod budget;
 mod bugs;
 mod campaign;
 mod capsules;

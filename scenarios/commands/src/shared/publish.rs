@@ -50,6 +50,14 @@ pub(crate) struct Drafts {
     step_summary: Option<PathBuf>,
 }
 
+impl Drafts {
+    /// Returns whether a report that quotes the stories of failures is going to be printed or written.
+    pub(crate) fn quote_stories(&self, global: &Global) -> bool {
+        let is_printed = matches!(global.format, OutputFormat::Junit | OutputFormat::Markdown);
+        is_printed || self.junit.is_some() || self.markdown.is_some() || self.step_summary.is_some()
+    }
+}
+
 /// Prints a verdict in the requested format, then writes the requested files. Write errors are reported but do not
 /// change the verdict.
 pub(crate) fn publish(

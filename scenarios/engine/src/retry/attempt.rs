@@ -68,10 +68,6 @@ impl Attempt {
         }
     }
 
-    pub(super) fn is_repeated(&self) -> bool {
-        self.is_repeated
-    }
-
     /// Returns the seed, if this is a run of the original scenario.
     pub fn seed(&self) -> Option<u64> {
         match self.input {

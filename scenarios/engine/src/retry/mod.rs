@@ -21,34 +21,24 @@
 //! failure.
 
 mod attempt;
+mod search;
 
 pub use attempt::{Attempt, EndedAttempt};
+pub use search::Search;
 
 use crate::account::NOT_EXERCISED;
-use crate::capsule::{Capsule, Expectation, is_same_digest, is_same_failure};
-use crate::shrink::{NearbyRun, list_nearby};
+use crate::capsule::{Capsule, is_same_failure};
 use crate::tally::Tally;
 use attempt::Input;
 use squall_base::counts::counted;
 use squall_base::seed::parse_seed;
-use squall_base::signatures;
-use squall_run::binding;
-use squall_run::run::activity::{Counter, KNOWN_OUTAGE};
-use squall_run::run::find_sandbox;
+use squall_run::run::activity::KNOWN_OUTAGE;
 use squall_run::system::PlantedBug;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::watchdog::Cut;
 use squall_scenario::scenario::Scenario;
 use std::fmt;
 use std::sync::Arc;
-
-/// The most seeds that follow the original one.
-const MORE_SEEDS_MAX: u64 = 128;
-/// The same for a program or a Tokio service, whose runs start processes and take far longer for each event.
-const MORE_HOSTED_SEEDS_MAX: u64 = 24;
-/// So many of them run however long they are. The rest run only while all have taken fewer than [`SEED_EVENTS_MAX`].
-const MORE_SEEDS_MIN: u64 = 3;
-const SEED_EVENTS_MAX: u64 = 250_000;
 
 /// A failure that was found once, with all that is known of its run.
 #[derive(Clone, Debug)]
@@ -286,220 +276,14 @@ pub type Runner<'a> = &'a mut dyn FnMut(&Attempt) -> Result<EndedAttempt, Cut>;
 /// `open` has the signatures of other failures that are known not to be fixed. The search may well come upon those,
 /// and goes on if it does.
 pub fn retry(finding: &Finding, open: &[String], runner: Runner<'_>) -> Retry {
-    let mut search = Search {
-        finding,
-        open,
-        runner,
-        tried: Tried::default(),
-        another: None,
-    };
-    let outcome = match search.try_all() {
-        Err(outcome) => *outcome,
-        Ok(()) => search.another.take().map_or(Outcome::Passes, Outcome::FoundAnother),
-    };
-    // Only the run that is reported counts as failed. A pass must not show failures in its totals.
-    search.tried.tally.failed = u64::from(outcome.hit().is_some());
-    let also = search.another.filter(|_| matches!(outcome, Outcome::Fails(_)));
-    Retry {
-        outcome,
-        tried: search.tried,
-        also,
-    }
-}
-
-/// A step of the search, which fails with the outcome if that is settled.
-type Step<T = ()> = Result<T, Box<Outcome>>;
-
-/// A retry under way.
-struct Search<'a> {
-    finding: &'a Finding,
-    open: &'a [String],
-    runner: Runner<'a>,
-    tried: Tried,
-    /// The first failure that is neither the finding's nor known.
-    another: Option<Hit>,
-}
-
-impl Search<'_> {
-    fn try_all(&mut self) -> Step {
-        let finding = self.finding;
-        let mut original_seed = finding.attempt_seed(finding.seed);
-        if let Some(seed) = original_seed.take_if(|_| finding.begins_with_seed || finding.capsule.is_none()) {
-            self.tried.has_original_seed = true;
-            // Without a capsule, the seed is the finding's own run.
-            if finding.capsule.is_none() {
-                self.try_own(&seed)?;
-                self.confirm(seed)?;
-            } else {
-                self.try_other(seed)?;
-            }
-        }
-        if let Some((attempt, capsule)) = finding.attempt_capsule().zip(finding.capsule.as_ref()) {
-            if let Err(outcome) = self.try_own(&attempt) {
-                // A panic may have been shrunk to no operation at all. Once it is mended, its capsule checks nothing.
-                let Some(seed) = finding
-                    .attempt_seed(finding.seed)
-                    .filter(|_| has_checked_nothing(&outcome))
-                else {
-                    return Err(outcome);
-                };
-                self.tried.has_original_seed = true;
-                self.try_own(&seed)?;
-                self.confirm(seed)?;
-                return self.alternate(std::iter::empty());
-            }
-            let is_as_recorded = self.tried.is_capsule_unchanged == Some(true);
-            // A capsule without a signature is of a run that never failed, so there is nothing to look for.
-            if is_as_recorded && capsule.outcome.verdict == Expectation::Pass
-                || finding.signature.is_empty()
-                || self.has_met_it_as_known()
-            {
-                return Ok(());
-            }
-            self.confirm(attempt)?;
-            if let Some(seed) = original_seed {
-                self.tried.has_original_seed = true;
-                self.try_other(seed)?;
-            }
-            return self.alternate(list_nearby(capsule, finding.original.as_ref()));
-        }
-        self.alternate(std::iter::empty())
-    }
-
-    /// Returns whether a run has had the finding's failure, and has passed because `expect.known` accepts that now.
-    fn has_met_it_as_known(&self) -> bool {
-        let own = &self.finding.signature;
-        let mut known = Counter::Known.list(&self.tried.tally.activity);
-        known.any(|(signature, _)| signature == own || signatures::was_once(own, signature))
-    }
-
-    /// Takes turns between the `nearby` runs and new seeds. Either may be the only kind that finds the failure, so
-    /// neither waits until the other is done.
-    fn alternate(&mut self, mut nearby: impl Iterator<Item = NearbyRun>) -> Step {
-        let mut seed_events = 0;
-        loop {
-            let run = nearby.next();
-            let has_nearby = run.is_some();
-            if let Some(run) = run {
-                self.tried.nearby += 1;
-                self.try_other(Attempt::new(Input::Nearby(Arc::new(run))))?;
-            }
-            if let Some(seed) = self.take_seed(seed_events) {
-                let events_before = self.tried.tally.events;
-                self.try_other(seed)?;
-                seed_events += self.tried.tally.events - events_before;
-            } else if !has_nearby {
-                return Ok(());
-            }
+    let mut search = Search::new(finding.clone(), open.to_vec());
+    while !search.is_settled() {
+        if search.advance(runner).is_err() {
+            return Retry {
+                outcome: Outcome::Unfinished,
+                ..search.conclude()
+            };
         }
     }
-
-    /// Returns the next seed after the original one, unless those so far, which have taken `events`, are enough.
-    fn take_seed(&mut self, events: u64) -> Option<Attempt> {
-        let is_hosted = self.finding.original.as_ref().is_some_and(|scenario| {
-            find_sandbox(scenario).is_some() || binding::list_options(scenario).next().is_some()
-        });
-        let count = if is_hosted {
-            MORE_HOSTED_SEEDS_MAX
-        } else {
-            MORE_SEEDS_MAX
-        };
-        let done = self.tried.more_seeds;
-        if done >= count || done >= MORE_SEEDS_MIN && events >= SEED_EVENTS_MAX || self.has_met_it_as_known() {
-            return None;
-        }
-        let seed = self.finding.attempt_seed(self.finding.seed.wrapping_add(done + 1));
-        self.tried.lacks_original = seed.is_none();
-        self.tried.more_seeds += u64::from(seed.is_some());
-        seed
-    }
-
-    /// Makes the run that once failed. Any failure of it settles the outcome.
-    fn try_own(&mut self, attempt: &Attempt) -> Step {
-        let Some(failure) = self.run(attempt)? else {
-            return Ok(());
-        };
-        let is_own = self.finding.is_own(&failure);
-        let attempt = attempt.clone();
-        let hit = Hit { attempt, failure };
-        Err(Box::new(if is_own {
-            Outcome::Fails(hit)
-        } else {
-            Outcome::FailsOtherwise(hit)
-        }))
-    }
-
-    /// Repeats the finding's own run, which has passed. If the code is not deterministic, that was luck and no fix.
-    fn confirm(&mut self, attempt: Attempt) -> Step {
-        if self.finding.needs_two_runs {
-            return Ok(());
-        }
-        self.try_own(&attempt.twice())
-    }
-
-    /// Makes a run of the search. Only the finding's own failure settles the outcome.
-    fn try_other(&mut self, attempt: Attempt) -> Step {
-        let Some(failure) = self.run(&attempt)? else {
-            return Ok(());
-        };
-        let is_known = self.open.contains(&failure.signature);
-        if !is_known && self.finding.is_own(&failure) {
-            return Err(Box::new(Outcome::Fails(Hit { attempt, failure })));
-        }
-        let is_endless = failure.is_endless() || failure.property == squall_run::watchdog::PROCESS;
-        if is_known || !is_bug(&attempt, &failure) {
-            self.tried.void += 1;
-            self.tried
-                .void_signature
-                .get_or_insert_with(|| failure.signature.clone());
-        } else if self.another.is_none() {
-            self.another = Some(Hit {
-                attempt: attempt.clone(),
-                failure: failure.clone(),
-            });
-        }
-        // Each such run takes the whole of its time limit, and may leave a thread spinning. So the search ends here.
-        if is_endless {
-            return Err(Box::new(Outcome::FailsOtherwise(Hit { attempt, failure })));
-        }
-        Ok(())
-    }
-
-    /// Makes a run, counts it, and returns its failure.
-    fn run(&mut self, attempt: &Attempt) -> Step<Option<Failure>> {
-        let ended = match (self.runner)(attempt) {
-            Ok(ended) => ended,
-            Err(Cut::Stuck(failure)) => EndedAttempt::without_events(*failure),
-            Err(Cut::Stopped(_)) => return Err(Box::new(Outcome::Unfinished)),
-        };
-        if let Some(capsule) = attempt.capsule() {
-            self.tried.is_capsule_unchanged = Some(is_same_digest(&ended.digest, &capsule.outcome.digest));
-        }
-        // A repeat is counted as in a sweep: as a run that was verified, and not as a second run.
-        if attempt.is_repeated() && !self.finding.needs_two_runs {
-            self.tried.tally.verified += 1;
-        } else {
-            self.tried.tally.merge(&ended.tally);
-            self.tried.excused += u64::from(Counter::KnownOutage.list(&ended.tally.activity).next().is_some());
-        }
-        Ok(ended.failure)
-    }
-}
-
-fn has_checked_nothing(outcome: &Outcome) -> bool {
-    let Outcome::FailsOtherwise(Hit { failure, .. }) = outcome else {
-        return false;
-    };
-    let is_idle = failure.property == NOT_EXERCISED || failure.signature.ends_with("/undecided");
-    failure.kind == FailureKind::Inconclusive && is_idle
-}
-
-/// Returns whether a failure that the search has come upon is a bug to report.
-fn is_bug(attempt: &Attempt, failure: &Failure) -> bool {
-    // Any edit may change the behaviour that a conformance check pins down.
-    if failure.kind == FailureKind::Inconclusive || failure.is_conformance() {
-        return false;
-    }
-    // The bounds on recovery and the thresholds were chosen for the scenario's own runs, not for those made from one.
-    attempt.seed().is_some() || failure.kind != FailureKind::Liveness
+    search.conclude()
 }

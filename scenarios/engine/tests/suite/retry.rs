@@ -2,7 +2,7 @@
 
 use crate::load;
 use squall_engine::internal::capsule::Capsule;
-use squall_engine::internal::retry::{Attempt, EndedAttempt, Finding, Outcome, Retry, retry};
+use squall_engine::internal::retry::{Attempt, EndedAttempt, Finding, Outcome, Retry, Search, retry};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_run::watchdog::{Cut, Position};
 
@@ -121,4 +121,21 @@ fn a_search_that_is_cut_off_is_no_pass() {
     };
     let retried = retry(&Finding::of_capsule(capture_mended()).unwrap(), &[], &mut runner);
     assert!(matches!(retried.outcome, Outcome::Unfinished));
+}
+
+#[test]
+fn a_search_that_is_cut_off_keeps_the_other_failure_and_counts_only_the_runs_that_ended() {
+    let mut runner = |attempt: &Attempt| match attempt.seed() {
+        Some(2) => Err(Cut::Stopped(Position::default())),
+        Some(_) => Ok(EndedAttempt::without_events(fail_as(FailureKind::Safety, "other/bug"))),
+        None => Ok(attempt.run()),
+    };
+    let mut search = Search::new(Finding::of_capsule(capture_mended()).unwrap(), Vec::new());
+    while search.advance(&mut runner).is_ok() {
+        assert!(!search.is_settled());
+    }
+    let retried = search.conclude();
+    assert!(matches!(retried.outcome, Outcome::FoundAnother(_)));
+    let tried = "the capsule, the original seed, 2 runs near the capsule and 1 more seed";
+    assert_eq!(retried.tried.to_string(), tried);
 }

@@ -17,6 +17,7 @@ fn suite() -> Suite {
         seed: Some("0x0000000000000007".to_owned()),
         replay: Some("squall run './a,b:c.toml' --seed 0x0000000000000007".to_owned()),
         artefacts: None,
+        story: None,
     };
     let case = |scenario: &str, failed| Case {
         scenario: scenario.to_owned(),

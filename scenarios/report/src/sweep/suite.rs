@@ -68,6 +68,7 @@ impl SweepResult {
                 seed: group.seed.clone(),
                 replay: group.replay.clone(),
                 artefacts: group.artefacts.as_ref().map(|path| path.display().to_string()),
+                story: None,
             }),
             ..Case::default()
         });

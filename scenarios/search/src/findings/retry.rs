@@ -118,6 +118,32 @@ pub struct Patience<'a> {
     pub interrupted: &'a AtomicBool,
 }
 
+impl Patience<'_> {
+    /// Returns what is left once `spent` has passed.
+    #[must_use]
+    pub fn after(self, spent: Duration) -> Self {
+        Self {
+            time: self.time.map(|time| time.saturating_sub(spent)),
+            ..self
+        }
+    }
+
+    /// Does `work`, which makes runs, on a watched thread.
+    ///
+    /// # Errors
+    /// Fails if a run is stuck, or if a signal or the end of the time comes first.
+    pub fn watch<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Cut> {
+        if self.time == Some(Duration::ZERO) || self.interrupted.load(Ordering::Relaxed) {
+            return Err(Cut::Stopped(Position::default()));
+        }
+        let options = PoolOptions {
+            time: self.time,
+            ..PoolOptions::new(self.interrupted)
+        };
+        watchdog::watch(options, work, |_| {})
+    }
+}
+
 /// What a command asks of the retry of a stored finding.
 #[derive(Clone, Copy)]
 pub struct RetryRequest<'a> {
@@ -284,17 +310,24 @@ impl Findings<'_> {
     }
 }
 
-/// Writes the capsule of a run that a search has found into its failure's directory under `out`.
-pub fn write_hit(out: &Path, hit: &Hit, notices: &dyn Notices) -> Option<(Capsule, PathBuf)> {
+/// Captures a run that a search has found, and writes its capsule.
+fn write_hit(out: &Path, hit: &Hit, notices: &dyn Notices) -> Option<(Capsule, PathBuf)> {
     // A run that does not end cannot be recorded.
     if hit.failure.property == PROCESS {
         return None;
     }
+    write_captured(out, hit, hit.attempt.capture(), notices)
+}
+
+/// Writes the capsule that was `captured` from a hit into its failure's directory under `out`.
+pub fn write_captured(
+    out: &Path,
+    hit: &Hit,
+    captured: Option<Capsule>,
+    notices: &dyn Notices,
+) -> Option<(Capsule, PathBuf)> {
     attempt(notices, || -> Result<_, Box<dyn std::error::Error>> {
-        let capsule = hit
-            .attempt
-            .capture()
-            .ok_or("the run that has failed does not repeat, so it has no capsule")?;
+        let capsule = captured.ok_or("the run that has failed does not repeat, so it has no capsule")?;
         let path = failures::write_capsule(out, &hit.failure.signature, &capsule)?;
         Ok((capsule, path))
     })
@@ -428,10 +461,6 @@ fn list_notes(stored: &StoredFinding, loaded: &Loaded, now: Option<FailureStatus
 pub fn search(finding: &Finding, open: &[String], subject: Option<&Subject>, patience: Patience<'_>) -> Retry {
     let watch = Stopwatch::start();
     let mut runner = |attempt: &Attempt| {
-        let time = patience.time.map(|time| time.saturating_sub(watch.elapsed()));
-        if time == Some(Duration::ZERO) || patience.interrupted.load(Ordering::Relaxed) {
-            return Err(Cut::Stopped(Position::default()));
-        }
         let attempt = attempt.clone();
         let isolated = subject.filter(|subject| subject.isolated.is_some()).cloned();
         let work = move || {
@@ -441,11 +470,7 @@ pub fn search(finding: &Finding, open: &[String], subject: Option<&Subject>, pat
                 _ => attempt.run(),
             }
         };
-        let options = PoolOptions {
-            time,
-            ..PoolOptions::new(patience.interrupted)
-        };
-        watchdog::watch(options, work, |_| {})
+        patience.after(watch.elapsed()).watch(work)
     };
     retry::retry(finding, open, &mut runner)
 }

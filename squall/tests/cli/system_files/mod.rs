@@ -7,6 +7,7 @@ mod basis;
 mod blame;
 mod boots;
 mod braces;
+mod budget;
 mod builtin_clients;
 mod calls;
 mod claims;
