@@ -15,7 +15,7 @@ pub const TIMER_SLACK: Setting = Setting::duration(
     "timer_slack",
     0,
     (0, 1_000_000_000),
-    "how long a sleep of a node's own process lasts at least. With 2ms, a run of Go has a quarter of the events",
+    "how long a sleep lasts at least, and how late a timeout may end. With 2ms, Go makes a quarter of the events",
 )
 .fixed();
 

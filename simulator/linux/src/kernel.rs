@@ -55,8 +55,8 @@ pub struct Identity {
 /// How a kernel simulates, where there is a choice.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rules {
-    /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of
-    /// those sleeps would be an event.
+    /// The nanoseconds that a sleep lasts at least, and by which a timeout may be late. Go's runtime sleeps for
+    /// microseconds all the time, and each of those sleeps would be an event.
     pub timer_slack: u64,
     /// Whether many readings of the clock in a row take time, so that code can measure its own work.
     ///
@@ -244,7 +244,8 @@ impl Kernel {
 
     /// Returns when the node next has something to do, on its own clock.
     pub fn deadline(&self) -> Option<LocalTime> {
-        let of_programs = [self.threads.deadline(), self.timers.deadline(), self.find_next_look()];
+        let of_threads = self.threads.deadline(Duration::from_nanos(self.rules.timer_slack));
+        let of_programs = [of_threads, self.timers.deadline(), self.find_next_look()];
         // While the node is busy, no deadline of a program can make a thread run earlier.
         let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());
         let of_programs = of_programs.filter(|_| !self.events.is_suspended);

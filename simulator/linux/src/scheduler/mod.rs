@@ -13,6 +13,7 @@
 //!
 //! In a long sequence of system calls, each takes at least 50 ns.
 
+mod fast_path;
 mod resume;
 mod throttle;
 mod turn;
@@ -64,6 +65,7 @@ pub(crate) struct Schedule {
     is_at_hold: bool,
     /// A fault keeps the thread from running before this time.
     held_until: Option<KernelTime>,
+    fast_paths: fast_path::FastPaths,
 }
 
 impl Schedule {
@@ -78,6 +80,7 @@ impl Schedule {
             idle_calls: 0,
             is_at_hold: false,
             held_until: None,
+            fast_paths: fast_path::FastPaths::default(),
         }
     }
 
@@ -326,10 +329,13 @@ impl Threads {
     }
 
     /// Returns when a thread next goes on by itself. The time of the boot means at once.
-    pub(crate) fn deadline(&self) -> Option<KernelTime> {
+    pub(crate) fn deadline(&self, timer_slack: Duration) -> Option<KernelTime> {
         let deadlines = self.all.values().filter_map(|thread| match thread.schedule.state {
             State::Ready(_) => Some(KernelTime::BOOT),
             State::Late(until, _) => Some(until),
+            // prctl(2), `PR_SET_TIMERSLACK`: such a timeout ends with any other event within its slack, or else at the
+            // end of that. An event loop that rounds its timeouts down then needs no second wait for the remainder.
+            State::Waiting(Wait::Events(_) | Wait::Futex { .. }) => Some(thread.progress.deadline?.at + timer_slack),
             // A wait without a deadline ends only by another event.
             State::Waiting(_) => Some(thread.progress.deadline?.at),
             State::Running | State::Stopped(_) | State::Zombie => None,

@@ -15,7 +15,7 @@ use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::internal::delays::Moment;
-use squall_tracer::{Call, Stop};
+use squall_tracer::{Call, Empty, Stop};
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
@@ -81,7 +81,12 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            let Some(stop) = self.run_stretch(id, host)? else {
+            let empty = self.find_empty(id, host);
+            self.clock_page.name_empty(empty);
+            let stop = self.run_stretch(id, host);
+            // All processes of a run share the page.
+            self.clock_page.name_empty(Empty::default());
+            let Some(stop) = stop? else {
                 break;
             };
             next = match stop {
@@ -168,6 +173,11 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        let mut must_switch = false;
+        if self.threads.has(id) {
+            must_switch = std::mem::take(&mut self.threads.get(id).schedule.fast_paths.must_switch);
+            self.note_for_fast_path(id, call, &outcome)?;
+        }
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.
             self.processes[pid].space.code.borrow_mut().spins = None;
@@ -244,7 +254,7 @@ impl Kernel {
         // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
         // place of its loop, it may hold that lock again.
         let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_given_way();
-        if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
+        if self.threads.has_ready() && (polls || must_switch || self.threads.delays.draw_switch(host.stream())) {
             self.threads.make_ready(id, answer);
             return Ok(Next::GivesWay);
         }

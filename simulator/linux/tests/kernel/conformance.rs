@@ -81,6 +81,7 @@ programs!(
     descriptors,
     eventfd,
     exec,
+    fast_paths,
     files,
     futexes,
     holes,

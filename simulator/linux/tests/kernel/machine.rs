@@ -303,3 +303,26 @@ fn a_reply_leaves_before_the_next_change_of_the_disk() {
         assert_eq!(reply[1], PACKET, "{reply:#?}");
     }
 }
+
+#[test]
+fn a_process_answers_every_second_poll_and_read_in_vain_itself() {
+    let folder = tempfile::tempdir().unwrap();
+    let program = compile("fast_paths", folder.path(), &[]);
+    // The cases make 1,200 such polls and 1,000 such reads.
+    for (case, name, stops) in [("polls", " epoll_wait(", 600..650), ("reads", " read(", 500..550)] {
+        let run = Run {
+            traces_calls: true,
+            ..Run::new(&program, &[case])
+        };
+        let count = run.run().calls.iter().filter(|call| call.contains(name)).count();
+        assert!(stops.contains(&count), "{case}: {count} stops");
+    }
+}
+
+#[test]
+fn a_timeout_ends_with_the_next_event_or_at_the_end_of_the_timer_slack() {
+    let mut run = case("times_out");
+    assert_eq!(run.run().output, "10 ms\n10 ms\n");
+    run.rules.timer_slack = 4_000_000;
+    assert_eq!(run.run().output, "14 ms\n12 ms\n");
+}

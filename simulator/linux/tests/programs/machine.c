@@ -184,10 +184,28 @@ static void replies_first(void) {
     AFTER_REPLY(fsync(fd));
 }
 
+static void *sleep_12_ms(void *unused) {
+    usleep(12000);
+    return unused;
+}
+
+static void show_timeout(void) {
+    int64_t start = nanoseconds(CLOCK_MONOTONIC);
+    poll(NULL, 0, 10);
+    printf("%ld ms\n", (nanoseconds(CLOCK_MONOTONIC) - start) / MS);
+}
+
+/* A timeout of 10 ms: once alone, and once with another thread that wakes 2 ms later. */
+static void times_out(void) {
+    show_timeout();
+    start_thread(sleep_12_ms, NULL);
+    show_timeout();
+}
+
 static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
-    CASE(replies_first),
+    CASE(replies_first),   CASE(times_out),
 };
 
 int main(int argc, char **argv) {

@@ -1,4 +1,4 @@
-//! The tracer's view of the page from which all its processes read the time. `vdso` has their side.
+//! The tracer's view of the page from which all its processes read the time. `vdso` and `fast_path` have their side.
 
 use std::fs::File;
 use std::io;
@@ -7,9 +7,21 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-/// The seconds and nanoseconds of the monotonic clock, those of the wall clock, and the readings that are left.
-type Words = [AtomicU64; 5];
+/// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, and the two
+/// descriptors of an [`Empty`].
+type Words = [AtomicU64; 7];
 const READINGS: usize = 4;
+pub(crate) const EMPTY_EPOLL: usize = 5;
+pub(crate) const EMPTY_SOCKET: usize = 6;
+
+/// The descriptors for which a [fast path](crate::Tracee::add_fast_path) may answer one call each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Empty {
+    /// A wait without a timeout returns 0.
+    pub epoll: Option<u32>,
+    /// A `read` fails with `EAGAIN`.
+    pub socket: Option<u32>,
+}
 
 /// It is mapped, since a system call for each change would slow every stop.
 #[derive(Debug)]
@@ -66,7 +78,14 @@ impl ClockPage {
         self.words()[READINGS].store(readings, Relaxed);
     }
 
-    /// Returns how many of those readings are left. It is negative after a reading that had to make the call.
+    /// Names what is empty for whichever thread runs next.
+    pub fn name_empty(&self, empty: Empty) {
+        for (word, descriptor) in [(EMPTY_EPOLL, empty.epoll), (EMPTY_SOCKET, empty.socket)] {
+            self.words()[word].store(descriptor.map_or(0, |it| u64::from(it) + 1), Relaxed);
+        }
+    }
+
+    /// Returns how many of the allowed readings are left. It is negative after a reading that had to make the call.
     pub fn count_readings_left(&self) -> i64 {
         self.words()[READINGS].load(Relaxed).cast_signed()
     }

@@ -10,6 +10,7 @@
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
+//! | `fast_path` | the polls and reads that a process answers itself |
 //! | `layout` | the addresses of a program, where ASLR cannot be turned off |
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
@@ -30,6 +31,7 @@ mod breakpoint;
 mod clock_page;
 mod confinement;
 mod copy;
+mod fast_path;
 mod filter;
 mod fixed_processor;
 mod guest;
@@ -46,7 +48,7 @@ mod traps;
 mod vdso;
 
 pub use breakpoint::BREAKPOINT;
-pub use clock_page::ClockPage;
+pub use clock_page::{ClockPage, Empty};
 pub use copy::copy_process;
 pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};

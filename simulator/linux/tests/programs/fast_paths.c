@@ -1,0 +1,110 @@
+/* Polls and reads at places that have found nothing so often that the process answers them itself. */
+#include "check.h"
+
+/* Enough calls in vain for a fast path. */
+#define OFTEN 200
+
+/* A read with the number loaded right before the call, as Go has it. glibc's has no room for a jump. */
+static __attribute__((noinline)) long raw_read(int fd, void *bytes, size_t length) {
+    long result;
+    __asm__ volatile("nop; movl $0, %%eax; syscall" : "=a"(result) : "D"(fd), "S"(bytes), "d"(length) : "rcx", "r11", "cc", "memory");
+    return result;
+}
+
+static int poll_once(int epoll) {
+    struct epoll_event event;
+    return epoll_wait(epoll, &event, 1, 0);
+}
+
+static int watch_input(int fd) {
+    int epoll = MUST(epoll_create1(0));
+    MUST(epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN}));
+    return epoll;
+}
+
+/* Each of the two leaves its thread right after a stop, so that the next call could be answered in the process. */
+static void poll_often(int epoll) {
+    int found = 0;
+    for (int i = 0; i < OFTEN; i++) found += poll_once(epoll);
+    SHOW(found);
+    getppid();
+}
+
+static void read_often(int fd) {
+    int refused = 0;
+    for (int i = 0; i < OFTEN; i++) refused += raw_read(fd, &(char){0}, 1) == -EAGAIN;
+    SHOW(refused);
+    getppid();
+}
+
+static void polls(void) {
+    int counter = MUST(eventfd(0, 0)), full = watch_input(MUST(eventfd(1, 0)));
+    int epoll = watch_input(counter);
+    struct epoll_event event;
+    poll_often(epoll);
+    SHOW(poll_once(full));
+    poll_often(epoll);
+    SHOW(epoll_wait(epoll, &event, 0, 0));
+    poll_often(epoll);
+    SHOW(poll_once(-1));
+    poll_often(epoll);
+    MUST(eventfd_write(counter, 1));
+    SHOW(poll_once(epoll));
+    MUST(eventfd_read(counter, &(eventfd_t){0}));
+    poll_often(epoll);
+    if (MUST(fork()) == 0) {
+        poll_often(epoll);
+        usleep(20000);
+        _exit(eventfd_write(counter, 1));
+    }
+    int woken = epoll_wait(epoll, &event, 1, 60000);
+    wait(NULL);
+    SHOW(woken);
+    close(epoll);
+    SHOW(poll_once(epoll));
+}
+
+static void reads(void) {
+    struct pair pair = tcp_pair(), other = tcp_pair();
+    char byte;
+    MUST(fcntl(pair.server, F_SETFL, O_NONBLOCK));
+    put(other.client, "x");
+    await_events(other.server, POLLIN);
+    read_often(pair.server);
+    SHOW(raw_read(other.server, &byte, 1));
+    read_often(pair.server);
+    SHOW(raw_read(pair.server, &byte, 0));
+    read_often(pair.server);
+    put(pair.client, "x");
+    await_events(pair.server, POLLIN);
+    SHOW(raw_read(pair.server, &byte, 1));
+    read_often(pair.server);
+    MUST(fcntl(pair.server, F_SETFL, 0));
+    put(pair.client, "x");
+    SHOW(raw_read(pair.server, &byte, 1));
+    MUST(fcntl(pair.server, F_SETFL, O_NONBLOCK));
+    read_often(pair.server);
+    close(pair.client);
+    await_events(pair.server, POLLIN);
+    SHOW(raw_read(pair.server, &byte, 1));
+}
+
+static void *write_later(void *counter) {
+    usleep(20000);
+    eventfd_write(*(int *)counter, 1);
+    return NULL;
+}
+
+/* A thread that only polls must let the others run, and time pass. */
+static void busy_poll(void) {
+    int counter = MUST(eventfd(0, 0));
+    int epoll = watch_input(counter);
+    pthread_t writer;
+    pthread_create(&writer, NULL, write_later, &counter);
+    while (poll_once(epoll) == 0) continue;
+    SHOW_ERROR(pthread_join(writer, NULL));
+}
+
+static const struct test_case cases[] = {CASE(polls), CASE(reads), CASE(busy_poll)};
+
+int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

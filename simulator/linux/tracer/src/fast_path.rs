@@ -1,0 +1,162 @@
+//! Answers two kinds of call inside the process: an `epoll` that has nothing to report, and a `read` of an empty socket.
+//!
+//! An event loop makes many of these, and a stop costs a hundred times as much as the answer. The instruction before a
+//! `syscall` is replaced by a jump to a stub. The stub compares the descriptor with the one that the tracer has
+//! [named as empty](crate::ClockPage::name_empty), and either skips the `syscall` or goes back to it. So a thread still
+//! stops only in the program's own code, where stack traces and signal handlers expect it.
+//!
+//! The stub clears a name as it uses it. A loop of such calls therefore stops at every second one.
+
+use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET};
+use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
+use crate::vdso::CLOCK_PAGE;
+use std::io;
+
+const PAGE_BYTES: u64 = 4_096;
+const JUMP: u8 = 0xe9;
+const JUMP_BYTES: usize = 5;
+const NOP: u8 = 0x90;
+/// `mov eax, NUMBER`.
+const MOVE_NUMBER: u8 = 0xb8;
+/// How Go ends its `Syscall6` since 1.19. The last two instructions make room for the jump.
+const OF_GO: [u8; 12] = [0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
+/// A stub lies this far below its call, which a jump reaches. It tries so many pages there.
+const DISTANCE: u64 = 1 << 30;
+const TRIES: u64 = 8;
+
+/// The jump behind the `syscall` follows the stub, and then the jump to it.
+const STUB_BYTES: usize = 128;
+
+// Like a `syscall`, it changes only rax, rcx, r11 and the flags.
+std::arch::global_asm!(
+    ".pushsection .rodata.squall_fast_path, \"a\"",
+    ".globl squall_fast_path",
+    ".hidden squall_fast_path",
+    "squall_fast_path:",
+    "movabs rcx, {page}",
+    // The page has a descriptor plus one, so that 0 names none.
+    "mov r11d, edi",
+    "inc r11",
+    "cmp rax, {read}",
+    "je 3f",
+    "cmp rax, {epoll_wait}",
+    "je 2f",
+    "cmp rax, {epoll_pwait}",
+    "jne 5f",
+    // A mask could let a pending signal through.
+    "test r8, r8",
+    "jnz 5f",
+    // The timeout must be 0, and the buffer must have room.
+    "2: test r10d, r10d",
+    "jnz 5f",
+    "test edx, edx",
+    "jle 5f",
+    "cmp r11, [rcx + {epoll}]",
+    "jne 5f",
+    "xor eax, eax",
+    "mov [rcx + {epoll}], rax",
+    "jmp 4f",
+    // A read of no bytes returns 0.
+    "3: test rdx, rdx",
+    "jle 5f",
+    "cmp r11, [rcx + {socket}]",
+    "jne 5f",
+    "mov qword ptr [rcx + {socket}], 0",
+    "mov rax, {again}",
+    "jmp 4f",
+    ".org squall_fast_path + {bytes}",
+    "4:",
+    ".org squall_fast_path + {bytes} + {jump_bytes}",
+    "5:",
+    ".popsection",
+    page = const CLOCK_PAGE,
+    read = const libc::SYS_read,
+    epoll_wait = const libc::SYS_epoll_wait,
+    epoll_pwait = const libc::SYS_epoll_pwait,
+    epoll = const 8 * EMPTY_EPOLL,
+    socket = const 8 * EMPTY_SOCKET,
+    again = const -libc::EAGAIN,
+    bytes = const STUB_BYTES,
+    jump_bytes = const JUMP_BYTES,
+);
+
+unsafe extern "C" {
+    safe static squall_fast_path: [u8; STUB_BYTES];
+}
+
+impl Tracee {
+    /// Gives the place of the call at which the thread has stopped a fast path, if its code is of a known form. Returns
+    /// whether it has one now. The call must then be [answered](Self::answer).
+    ///
+    /// No thread of the process may stand within the two instructions before that `syscall`.
+    ///
+    /// # Errors
+    /// Fails if the thread is gone.
+    pub fn add_fast_path(&mut self, number: i64) -> io::Result<bool> {
+        let site = self.syscall_at;
+        let mut before = [0; OF_GO.len()];
+        if self.memory().read(site - before.len() as u64, &mut before).is_err() {
+            return Ok(false);
+        }
+        // Another thread, or the parent of a fork, has been here.
+        if let [.., JUMP, a, b, c, d] = before
+            && list_stubs(site).any(|stub| make_jump(site - JUMP_BYTES as u64, stub) == [JUMP, a, b, c, d])
+        {
+            return Ok(true);
+        }
+        let Some(displaced) = find_displaced(&before, number) else {
+            return Ok(false);
+        };
+        let Some(stub) = self.map_stub(site)? else {
+            return Ok(false);
+        };
+        let mut code = [displaced, &squall_fast_path].concat();
+        code.extend(make_jump(stub + code.len() as u64, site + SYSCALL_BYTES));
+        code.extend(make_jump(stub + code.len() as u64, site));
+        code.resize(code.len().next_multiple_of(8), NOP);
+        for (address, word) in (stub..).step_by(8).zip(code.as_chunks().0) {
+            self.memory().poke(address, *word)?;
+        }
+        let mut word = *before.last_chunk::<8>().expect("it has more than a word");
+        word[8 - displaced.len()..].fill(NOP);
+        word[8 - JUMP_BYTES..].copy_from_slice(&make_jump(site - JUMP_BYTES as u64, stub));
+        // Code in a shared mapping cannot be changed.
+        Ok(self.memory().poke(site - 8, word).is_ok())
+    }
+
+    fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {
+        let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
+        let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE) as u64;
+        for stub in list_stubs(site) {
+            if self.inject(Call::new(libc::SYS_mmap, &[stub, PAGE_BYTES, access, flags, u64::MAX]))? == stub as i64 {
+                return Ok(Some(stub));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the instructions at the end of `code` that can run anywhere, and to which no jump leads but to the first.
+fn find_displaced(code: &[u8; OF_GO.len()], number: i64) -> Option<&[u8]> {
+    let len = match *code {
+        OF_GO => 6,
+        // After such a prefix, the register would be another.
+        [.., 0x40..=0x4f, MOVE_NUMBER, _, _, _, _] => return None,
+        [.., MOVE_NUMBER, low, high, 0, 0] if i64::from(u16::from_le_bytes([low, high])) == number => JUMP_BYTES,
+        // `mov rax, [rsp + 8]` of older Go, and `mov [rsp + 8], r11` of the cancellation points of musl and glibc 2.41.
+        [.., 0x48, 0x8b, 0x44, 0x24, 0x08] | [.., 0x4c, 0x89, 0x5c, 0x24, 0x08] => JUMP_BYTES,
+        _ => return None,
+    };
+    Some(&code[code.len() - len..])
+}
+
+/// Returns the addresses at which the stub of a call may lie. A program that is not position-independent lies low.
+fn list_stubs(site: u64) -> impl Iterator<Item = u64> {
+    let first = site.saturating_sub(DISTANCE).max(site / 2) & !(PAGE_BYTES - 1);
+    (0..TRIES).map(move |index| first + index * PAGE_BYTES)
+}
+
+fn make_jump(from: u64, to: u64) -> [u8; JUMP_BYTES] {
+    let [a, b, c, d] = (to.wrapping_sub(from + JUMP_BYTES as u64) as u32).to_le_bytes();
+    [JUMP, a, b, c, d]
+}
