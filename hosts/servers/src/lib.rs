@@ -25,6 +25,7 @@
 //! | `drains` | the requests that servers have read and not answered |
 //! | `console` | the output and the end of the command of `replay --exec` |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
+//! | `python_start` | what lets a test in Python load its modules in the boot |
 //! | `builtin`, `observer` | a built-in client, and the command that observes an effect |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
@@ -74,6 +75,7 @@ mod containers;
         mod order;
         mod packets;
         mod protocols;
+        mod python_start;
         mod races;
         mod real_view;
         mod record;

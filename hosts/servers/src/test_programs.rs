@@ -4,12 +4,13 @@ use crate::basis::has_fault_struck;
 use crate::endings::{self, RecentCrash};
 use crate::file::{Names, Phase, Test};
 use crate::machine::Machine;
+use crate::python_start;
 use crate::servers::find_excuse_of_test;
 use simulator::{Duration, LocalTime, Time, Topic};
 use squall_hosting::endings::{Cause, Crash, JobEnd, describe_exit};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::incidents::Excuse;
-use squall_linux::{End, JobId};
+use squall_linux::{Command, End, JobId};
 use squall_run::verdict::{Failure, FailureKind};
 
 /// What the start of a program takes, beside `workload.think`. In the simulation it would take no time at all.
@@ -33,6 +34,8 @@ struct Copy {
     number: u16,
     job: JobId,
     state: State,
+    /// Whether its first start has been made in the boot, and waits to go on.
+    is_preloaded: bool,
     attempt: Attempt,
 }
 
@@ -85,6 +88,7 @@ impl Tests {
             number,
             job,
             state: State::Due(Time::ZERO),
+            is_preloaded: false,
             attempt: Attempt::default(),
         });
         let copies: Vec<Copy> = copies.collect();
@@ -114,6 +118,30 @@ impl Tests {
             .filter_map(|copy| copy.attempt.cut_off_at)
             .chain(self.next_look)
             .min()
+    }
+
+    /// Lets the tests of `faults` load their code at the end of the boot, where that is possible. Returns whether there
+    /// were any. A later start cannot be made early, because a program reads the clock as it loads.
+    pub(crate) fn preload(&mut self, machine: &mut Machine) -> bool {
+        for copy in self.copies.iter_mut().filter(|copy| copy.test.phase == Phase::Faults) {
+            let command = copy.fill_command(machine);
+            if let Some(draws) = python_start::find_early_draws(&command) {
+                machine.start(copy.job, &copy.test.name, command, None);
+                // A start that the real machine refuses ends the run.
+                copy.is_preloaded = machine.kernel.has_job(copy.job);
+                if copy.is_preloaded {
+                    machine.kernel.preload_job(copy.job, draws);
+                }
+            }
+        }
+        self.copies.iter().any(|copy| copy.is_preloaded)
+    }
+
+    /// Returns the copy whose job has crashed or ended. One that is only preloaded starts anew, and is judged then.
+    fn find_started(&mut self, job: JobId) -> Option<&mut Copy> {
+        self.copies
+            .iter_mut()
+            .find(|copy| copy.job == job && !copy.is_preloaded)
     }
 
     /// Starts the tests whose time has come, and returns whether there were any.
@@ -214,7 +242,7 @@ impl Tests {
         crash: &Crash,
         context: &mut dyn MachineContext,
     ) {
-        let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
+        let Some(copy) = self.find_started(job) else {
             return;
         };
         let name = &copy.test.name;
@@ -247,7 +275,7 @@ impl Tests {
         stage: Stage,
         context: &mut dyn MachineContext,
     ) {
-        let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
+        let Some(copy) = self.find_started(job) else {
             return;
         };
         let how = describe_exit(&ended.end);
@@ -395,13 +423,23 @@ impl Copy {
             missing_tool: None,
             cut_off_at: self.find_cut_off(machine, context),
         };
+        if std::mem::take(&mut self.is_preloaded) {
+            if machine.kernel.release_job(self.job) {
+                return true;
+            }
+            machine.kill(self.job, context);
+        }
+        let command = self.fill_command(machine);
+        machine.start(self.job, &self.test.name, command, None);
+        true
+    }
+
+    fn fill_command(&self, machine: &Machine) -> Command {
         let names = Names {
             number: self.number,
             ..machine.setup.names_on(machine.me)
         };
         let has_input = false;
-        let command = self.test.command.fill(&names, has_input);
-        machine.start(self.job, &self.test.name, command, None);
-        true
+        self.test.command.fill(&names, has_input)
     }
 }

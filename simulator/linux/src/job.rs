@@ -2,11 +2,13 @@
 //!
 //! A job is a command with all processes that descend from it. They share its output, so the host knows whose each line
 //! is. When its first process ends, the others are killed, and the node goes on. `shutdown` has the
-//! other ways in which a job ends.
+//! other ways in which a job ends, and `preload` lets one load its code ahead of time.
 
+mod preload;
 mod shutdown;
 mod volumes;
 
+pub use preload::EarlyDraws;
 pub use volumes::Tmpfs;
 
 use crate::clock::KernelTime;
@@ -21,6 +23,7 @@ use crate::host::{Destination, End, Host, HypercallReply};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::pid::{Namespace, Pid};
+use preload::Preload;
 use shutdown::Shutdown;
 use squall_fs::{Mount, MountTable};
 use squall_tracer::exchange;
@@ -86,6 +89,7 @@ pub(crate) struct Job {
     host_name: Option<String>,
     input: Option<PipeEnd>,
     is_spared: bool,
+    preload: Option<Preload>,
     shutdown: Option<Shutdown>,
     /// Whether it has made the call after which its host wants to kill it.
     is_struck: bool,
@@ -134,6 +138,7 @@ impl Job {
             host_name: self.host_name.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
             is_spared: self.is_spared,
+            preload: self.preload.clone(),
             shutdown: self.shutdown.clone(),
             is_struck: self.is_struck,
         }
@@ -243,6 +248,7 @@ impl Kernel {
             host_name: command.host_name.take(),
             command: Some(command),
             input,
+            preload: None,
             shutdown: None,
             is_struck: false,
         };

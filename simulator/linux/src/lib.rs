@@ -80,7 +80,7 @@ pub use fs::sharing::SharedDisk;
 pub use gaps::{Gap, Suspicion};
 pub use host::{Contact, Destination, End, Host, HypercallReply, Injection, Limit, Reached};
 pub use intercept::{Access, CallError, FileOperation, Interference, StreamEnd, Traffic};
-pub use job::{Channel, Command, JobId, SDK_FOLDER, Tmpfs};
+pub use job::{Channel, Command, EarlyDraws, JobId, SDK_FOLDER, Tmpfs};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
 pub use loops::{BadLoop, KnownLoop, KnownLoops, Loop, LoopingThread, Remedy};

@@ -224,7 +224,7 @@ impl Boot<'_> {
         Ok(())
     }
 
-    /// Runs the rest of the tests of the phase `setup`, and then starts the clients.
+    /// Runs the rest of the tests of the phase `setup`, and then starts the clients and preloads the tests.
     fn set_up(&mut self) -> Result<(), Box<Failure>> {
         self.setup.record().order.has_all_come_up = true;
         self.start_tests()?;
@@ -245,7 +245,18 @@ impl Boot<'_> {
                 self.wake(id);
             }
         }
+        self.preload_tests();
         Ok(())
+    }
+
+    fn preload_tests(&mut self) {
+        let mut machines = self.machines.borrow_mut();
+        if let Some(ClientMachine { tests, machine, .. }) = machines.clients.first_mut()
+            && tests.preload(machine)
+        {
+            drop(machines);
+            self.wake(ClientId(0));
+        }
     }
 
     fn is_set_up(&self) -> bool {
@@ -276,10 +287,12 @@ impl Boot<'_> {
         (booted, report)
     }
 
-    /// Returns whether no packet is on its way, and no sync. A machine that waits for one cannot be copied.
+    /// Returns whether no packet is on its way, no test is loading, and no machine waits for a sync. Such a machine
+    /// cannot be copied.
     fn is_quiet(&self) -> bool {
-        let is_syncing = self.machines.borrow().list_machines().any(|it| it.kernel.is_syncing());
-        self.world.kinds_in_flight().next().is_none() && !is_syncing
+        let machines = self.machines.borrow();
+        let mut kernels = machines.list_machines().map(|machine| &machine.kernel);
+        self.world.kinds_in_flight().next().is_none() && !kernels.any(|it| it.is_syncing() || it.is_preloading())
     }
 
     fn run_until(&mut self, limit: Time, is_done: impl Fn(&Self) -> bool) {

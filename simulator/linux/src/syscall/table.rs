@@ -467,6 +467,11 @@ pub(crate) fn name_call(number: i64) -> &'static str {
     find(number).map_or("syscall", Entry::name)
 }
 
+/// Returns whether the call with this number is always passed on to Linux.
+pub(crate) fn is_native(number: i64) -> bool {
+    find(number).is_some_and(|entry| matches!(entry.support, Support::Native))
+}
+
 /// Returns whether a call is meant to create, move or remove a name.
 pub(super) fn changes_names(number: i64) -> bool {
     use libc::{
