@@ -46,6 +46,7 @@ mod overrides;
 mod packages;
 mod panics;
 mod portable;
+mod preloads;
 mod process_one;
 mod processes;
 mod races;

@@ -7,13 +7,16 @@ use crate::kernel::Kernel;
 use crate::outcome::{Effect, Outcome, SyscallError, encode_answer, refuse, unsupported};
 use crate::syscall::arguments::{self, Ptr};
 use crate::syscall::table::{self, Entry, Support};
-use crate::thread::ThreadId;
+use crate::thread::{ThreadId, Wait};
 use rustix::io::Errno;
 use serde_json::json;
 use squall_tracer::{Call, MESSAGE};
 
 /// Carries out the call at which a thread has stopped, as far as that is possible now. The effect is never `Printing`.
 pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: &mut dyn Host) -> (Outcome, Effect) {
+    if kernel.awaits_release(kernel.threads[thread].pid, call) {
+        return (Err(SyscallError::Blocked(Wait::Peer)), Effect::Private);
+    }
     let entry = table::find(call.number);
     let name = entry.map_or("syscall", Entry::name);
     let caller = &mut Caller {

@@ -95,7 +95,9 @@ impl Caller<'_> {
 
     /// Returns bytes that the program takes for random.
     pub(crate) fn draw_bytes(&mut self, len: usize) -> Vec<u8> {
-        self.kernel.draw_bytes(len)
+        let bytes = self.kernel.draw_bytes(len);
+        self.kernel.note_draw(self.pid, &bytes);
+        bytes
     }
 
     /// Takes back that the call has looked at the simulated disk, as far as the schedule goes.
