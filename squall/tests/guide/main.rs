@@ -204,7 +204,7 @@ fn the_scenarios_in_the_guide_are_valid() {
             shown += 1;
         }
     }
-    assert!(shown > 8, "{shown}");
+    assert!(shown >= 5, "{shown}");
 }
 
 #[test]

@@ -72,8 +72,13 @@ fn quote_all<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
 /// Returns the table of some keys. It leaves plain bounds to `squall list settings`, since a default shows the unit.
 fn render_keys(keys: impl IntoIterator<Item = Key>) -> String {
     let bounds = Regex::new(r"; (true \| false|-?\d\S* to \d[^\s,;]*|a list of names)(;|$)").expect("a valid pattern");
+    // A default such as `1ms..5ms` or `off` shows by itself that the key takes such a value.
+    let shown_by_default =
+        Regex::new(r#"; \d\S* to \d\S*, or (?:a range A\.\.B(; default \S+\.\.)|"off"(; default off))"#);
+    let shown_by_default = shown_by_default.expect("a valid pattern");
     let wider_bounds = Regex::new(r"; \d\S* to \d\S*, or ").expect("a valid pattern");
     let rows = keys.into_iter().map(|(name, about)| {
+        let about = shown_by_default.replace(&about, "$1$2");
         let about = wider_bounds.replace(&about, "; may be ");
         let about = bounds.replace(&about, "$2").replace(" | ", ", ").replace('*', "\\*");
         vec![format!("`{name}`"), about]

@@ -1,31 +1,22 @@
-//! A release has a number, and the hash of its commit is an alias. All places must pair the two alike.
+//! A release has a number, and the hash of its commit is an alias. The changelog's headings pair the two.
 
 use super::root;
 use regex::Regex;
 use std::fs;
 
-fn read(file: &str) -> String {
-    fs::read_to_string(root().join(file)).expect("a page is text")
-}
-
-/// Returns the number and the hash of each match of `pattern`.
-fn find_pairs(pattern: &str, text: &str) -> Vec<(usize, String)> {
-    let pattern = Regex::new(pattern).expect("a valid pattern");
-    let found = pattern.captures_iter(text);
+/// Returns the number and the hash of each release, latest first.
+fn list_releases() -> Vec<(usize, String)> {
+    let changelog = fs::read_to_string(root().join("CHANGELOG.md")).expect("a page is text");
+    let heading = Regex::new(r"## Release (\d+) \(([0-9a-f]{7,}),").expect("a valid pattern");
+    let found = heading.captures_iter(&changelog);
     found.map(|it| (it[1].parse().unwrap(), it[2].to_owned())).collect()
 }
 
-fn list_releases() -> Vec<(usize, String)> {
-    find_pairs(r"\| (\d+) \| ([0-9a-f]{7}) \|", &read("docs/reference/formats.md"))
-}
-
 #[test]
-fn the_changelog_numbers_the_releases_as_the_reference_does() {
-    let releases = list_releases();
-    assert!(releases.iter().map(|(number, _)| *number).eq(1..=releases.len()));
-    let mut headings = find_pairs(r"## Release (\d+) \(([0-9a-f]{7}),", &read("CHANGELOG.md"));
-    headings.reverse();
-    assert_eq!(headings, releases);
+fn the_changelog_numbers_the_releases_without_a_gap() {
+    let numbers = Vec::from_iter(list_releases().into_iter().rev().map(|(number, _)| number));
+    assert!(numbers.len() >= 7, "{numbers:?}");
+    assert_eq!(numbers, Vec::from_iter(1..=numbers.len()));
 }
 
 /// The tests of `cli/released` open these files.

@@ -138,7 +138,7 @@ fn each_classic_mistake_falls_within_fifty_runs() {
     );
 }
 
-/// Prints the runs needed for each mistake, which `docs/measurements/bugs.md` sums up.
+/// Prints the runs needed for each mistake, which the crate's README sums up.
 #[test]
 #[ignore = "it is a measurement, and takes a minute or two"]
 fn measure() {
