@@ -12,6 +12,7 @@ use crate::{
 use routing::Route;
 use simulator::LocalTime;
 use simulator::internal::volume::Drive;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Arc, MutexGuard};
 
@@ -197,6 +198,13 @@ impl Files {
         if let Some(content) = self.look(file.inode()).content(file.inode()) {
             content.visit_pages(visit);
         }
+    }
+
+    /// Returns the cached pages that overlap `range`, by their offsets, without copying them. The others are zeros.
+    pub fn share_pages(&self, file: &Handle, range: &Range<u64>) -> BTreeMap<u64, Arc<crate::Page>> {
+        let files = self.look(file.inode());
+        let content = files.content(file.inode());
+        content.map(|it| it.share_pages(range)).unwrap_or_default()
     }
 
     /// Returns the first `most` names of a directory that come after the position `after`.

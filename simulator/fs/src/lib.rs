@@ -56,6 +56,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 pub const PAGE_BYTES: u64 = 4_096;
+/// The bytes of one page of a file.
+pub type Page = [u8; PAGE_BYTES as usize];
 /// The greatest length of a file, as on ext4. Only the pages that were written take memory.
 pub const FILE_BYTES_MAX: u64 = (16 << 40) - PAGE_BYTES;
 

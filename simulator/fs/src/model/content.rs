@@ -8,10 +8,11 @@ use super::fresh::Fresh;
 use super::image::{Image, Layout, index};
 use super::ranges::{Ranges, intersect, list_blocks, widen};
 use super::{Number, SECTOR_BYTES};
-use crate::{FileError, PAGE_BYTES, Result};
+use crate::{FileError, PAGE_BYTES, Page, Result};
 use simulator::internal::volume::{Drive, Settling};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
+use std::sync::Arc;
 
 /// What an update takes beside its data, and a run of allocated pages.
 const OVERHEAD_BYTES: u64 = 128;
@@ -127,6 +128,10 @@ impl Content {
 
     pub(crate) fn visit_pages(&self, visit: impl FnMut(u64, &[u8])) {
         self.cache.visit_pages(visit);
+    }
+
+    pub(crate) fn share_pages(&self, range: &Range<u64>) -> BTreeMap<u64, Arc<Page>> {
+        self.cache.share_pages(range)
     }
 
     pub(crate) fn find_data(&self, offset: u64) -> Option<Range<u64>> {

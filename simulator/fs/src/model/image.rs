@@ -2,12 +2,10 @@
 //! a file share the pages in which they agree.
 
 use super::ranges::{Ranges, intersect, list_blocks};
-use crate::PAGE_BYTES;
+use crate::{PAGE_BYTES, Page};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-
-type Page = [u8; PAGE_BYTES as usize];
 
 static ZEROS: Page = [0; PAGE_BYTES as usize];
 
@@ -49,6 +47,13 @@ impl Image {
         for (number, page) in &self.pages {
             visit(number * PAGE_BYTES, &**page);
         }
+    }
+
+    pub fn share_pages(&self, range: &Range<u64>) -> BTreeMap<u64, Arc<Page>> {
+        let pages = self.pages.range(list_blocks(range, PAGE_BYTES));
+        pages
+            .map(|(number, page)| (number * PAGE_BYTES, Arc::clone(page)))
+            .collect()
     }
 
     pub fn read(&self, range: &Range<u64>) -> Vec<u8> {

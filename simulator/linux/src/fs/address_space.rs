@@ -7,10 +7,14 @@ use crate::abi::PAGE_BYTES;
 use crate::host::{End, Limit};
 use crate::kernel::Kernel;
 use crate::places::MappedCode;
-use squall_tracer::Tracee;
+use rangemap::RangeSet;
+use squall_tracer::{Tracee, TrackedMapping};
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+/// How Linux names each [`Backing`].
+const BACKING_PATH: &str = "/memfd:squall (deleted)";
 
 /// A line of `/proc/PID/maps`.
 #[derive(Clone)]
@@ -41,6 +45,18 @@ impl Mapping {
         })
     }
 
+    fn of_tracked(addresses: Range<u64>, tracked: &TrackedMapping) -> Self {
+        let letters = [(libc::PROT_READ, 'r'), (libc::PROT_WRITE, 'w'), (libc::PROT_EXEC, 'x')];
+        let letters = letters.map(|(bit, letter)| if tracked.access() & bit == 0 { '-' } else { letter });
+        Self {
+            offset: tracked.to_offsets(&addresses).start,
+            addresses,
+            access: letters.into_iter().chain(['s']).collect(),
+            inode: tracked.inode(),
+            path: BACKING_PATH.to_owned(),
+        }
+    }
+
     /// Returns its line as the process may see it: without the real device and inode.
     pub(super) fn show(&self) -> String {
         let Range { start, end } = self.addresses;
@@ -68,7 +84,7 @@ impl Mapping {
 
     /// Returns the inode of its [`Backing`], if it has one. A file of another file system may have the same number.
     fn find_backing(&self) -> Option<u64> {
-        self.path.starts_with("/memfd:squall ").then_some(self.inode)
+        (self.path == BACKING_PATH).then_some(self.inode)
     }
 
     pub(super) fn is_of(&self, backing: &Backing) -> bool {
@@ -76,8 +92,35 @@ impl Mapping {
     }
 }
 
+/// Returns the mappings as the program has made them, without the write protection that finds its stores.
 pub(crate) fn list_mappings(tracee: &Tracee) -> Vec<Mapping> {
-    list_mappings_of(tracee.id())
+    let real = list_mappings_of(tracee.id());
+    let tracked = list_tracked_mappings(tracee);
+    if tracked.is_empty() {
+        return real;
+    }
+    let hidden: RangeSet<u64> = tracked.iter().map(|it| it.addresses.clone()).collect();
+    let mut mappings = tracked;
+    for mapping in real {
+        // Linux joins protected pages to a neighbour that the program itself has made read-only.
+        for addresses in hidden.gaps(&mapping.addresses) {
+            mappings.push(Mapping {
+                offset: mapping.offset + (addresses.start - mapping.addresses.start),
+                addresses,
+                ..mapping.clone()
+            });
+        }
+    }
+    mappings.sort_by_key(|mapping| mapping.addresses.start);
+    mappings
+}
+
+/// Returns the shared writable mappings of files on the simulated disk. That needs no system call.
+pub(crate) fn list_tracked_mappings(tracee: &Tracee) -> Vec<Mapping> {
+    let tracked = tracee.list_tracked().into_iter();
+    tracked
+        .map(|(addresses, it)| Mapping::of_tracked(addresses, &it))
+        .collect()
 }
 
 pub(crate) fn list_mappings_of(real_id: u32) -> Vec<Mapping> {

@@ -5,7 +5,7 @@ use super::caller::Caller;
 use super::memory_limits;
 use crate::abi::{PAGE_BYTES, ShmidDs};
 use crate::fd::table::Fd;
-use crate::fs::address_space::{Mapping, list_mappings, mark_read_only_as_private};
+use crate::fs::address_space::{Mapping, list_mappings, list_tracked_mappings, mark_read_only_as_private};
 use crate::fs::backing::{Backing, find_path_for_guest};
 use crate::fs::device::Device;
 use crate::fs::memory::{Segment, WRITE_SEALS};
@@ -84,9 +84,7 @@ pub(super) fn mmap(
         Content::Memory(file) if is_writable => file.check_seals(WRITE_SEALS).map(|()| file.backing.clone())?,
         Content::Memory(file) => file.backing.clone(),
         Content::Disk(handle) => {
-            let slot = caller.vfs().make_slot(handle)?;
-            slot.is_writable |= is_writable;
-            let backing = slot.backing.clone();
+            let backing = caller.vfs().make_slot(handle)?.backing.clone();
             // `mprotect` may make this mapping writable later, and must then look for the slot.
             if is_shared && !is_writable && open.is_writable() {
                 caller.process().space.has_protected_file.set(true);
@@ -98,7 +96,11 @@ pub(super) fn mmap(
     if !is_shared && access & PROT_WRITE != 0 {
         backing.note_private_pages();
     }
-    mapping.map_backing(caller, &backing, open.is_writable())
+    let start = mapping.map_backing(caller, &backing, open.is_writable())?;
+    if is_writable && matches!(content, Content::Disk(_)) {
+        caller.vfs().track_stores(&backing)?;
+    }
+    Ok(start)
 }
 
 /// The arguments of a real `mmap`, but for the file.
@@ -171,13 +173,19 @@ fn find_cap(len: u64) -> Option<&'static str> {
 fn pass_on_allocation(caller: &mut Caller<'_>, len: u64) -> Outcome {
     if find_cap(len).is_some() {
         let Call { number, arguments } = caller.call;
-        let result = match allocate(caller, number, &arguments, len) {
-            Err(SyscallError::Failed(errno)) => encode_answer(Err(errno)),
-            result => result?,
-        };
-        caller.thread().tracee.answer(result);
+        let outcome = allocate(caller, number, &arguments, len);
+        return answer_as_linux(caller, outcome);
     }
-    // A call that is passed on takes no time and uses up no decision. So a limit that is not reached changes no run.
+    Err(SyscallError::Native)
+}
+
+/// Answers a call as if it had been passed on. Such a call takes no time and uses up no decision, so it changes no run.
+fn answer_as_linux(caller: &mut Caller<'_>, outcome: Outcome) -> Outcome {
+    let result = match outcome {
+        Err(SyscallError::Failed(errno)) => encode_answer(Err(errno)),
+        result => result?,
+    };
+    caller.thread().tracee.answer(result);
     Err(SyscallError::Native)
 }
 
@@ -208,20 +216,27 @@ pub(super) fn brk(caller: &mut Caller<'_>, wanted: Ptr<u8>) -> Outcome {
 }
 
 fn list_overlapping(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64) -> Vec<Mapping> {
-    let mut mappings = list_mappings(&caller.thread().tracee);
-    mappings.retain(|it| it.addresses.start < address.0.saturating_add(len) && address.0 < it.addresses.end);
+    let tracee = &caller.thread().tracee;
+    let end = address.0.saturating_add(len);
+    // A store calls `msync` at each commit, and reading `/proc` would cost more than all the rest.
+    let mut mappings = list_tracked_mappings(tracee);
+    if !mappings
+        .iter()
+        .any(|it| it.addresses.start <= address.0 && end <= it.addresses.end)
+    {
+        mappings = list_mappings(tracee);
+    }
+    mappings.retain(|it| it.addresses.start < end && address.0 < it.addresses.end);
     mappings
 }
 
-/// A file whose mapping becomes writable must be watched for stores from now on.
+/// A file whose mapping becomes writable must be tracked from now on.
 pub(super) fn mprotect(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, access: i32) -> Outcome {
     if access & PROT_WRITE != 0 && caller.process().space.has_protected_file.get() {
-        for mapping in list_overlapping(caller, address, len)
-            .iter()
-            .filter(|it| it.is_shared())
-        {
-            if let Some(slot) = caller.vfs().find_slot(mapping) {
-                slot.is_writable = true;
+        // Once the file is tracked, the tracer sees what this call does to its mappings.
+        for mapping in list_overlapping(caller, address, len) {
+            if let Some(backing) = caller.vfs().find_backing(&mapping).filter(|_| mapping.is_shared()) {
+                caller.vfs().track_stores(&backing)?;
             }
         }
     }
@@ -236,6 +251,22 @@ pub(super) fn madvise(_: &mut Caller<'_>, _address: Ptr<u8>, _len: u64, advice: 
     // Higher numbers take real pages out of service, or are newer than the simulated kernel.
     require(advice < libc::MADV_HWPOISON, Errno::INVAL)?;
     Err(SyscallError::Native)
+}
+
+/// Which pages are really resident depends on the machine, and on the runs that have used the same backing.
+pub(super) fn mincore(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, residency: Ptr<u8>) -> Outcome {
+    // This has the same errors for an address within a page, and for a range that is not mapped.
+    let checked = caller.inject(libc::SYS_msync, &[address.0, len, libc::MS_ASYNC as u64]);
+    let outcome = checked.and_then(|_| {
+        let resident = [1; PAGE_BYTES as usize];
+        let pages = len.div_ceil(PAGE_BYTES);
+        for done in (0..pages).step_by(resident.len()) {
+            let part = &resident[..resident.len().min((pages - done) as usize)];
+            caller.store_bytes(Ptr::new(residency.0.saturating_add(done)), part)?;
+        }
+        Ok(0)
+    });
+    answer_as_linux(caller, outcome)
 }
 
 pub(super) fn msync(

@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod conformance;
+mod cost;
 mod lab;
 mod machine;
 mod network;

@@ -197,10 +197,213 @@ static void truncated_by_another(void) {
     reap("child", child);
 }
 
+/* The cases below have a file of many pages. The simulated kernel finds the stores to one by write protection, and
+ * renews that from time to time. None of that may show. */
+#define PAGES 64
+#define BYTES (PAGES * PAGE)
+
+static char *map_pages(int *fd, long pages) {
+    *fd = make_file("file", "");
+    MUST(ftruncate(*fd, pages * PAGE));
+    return (char *)MUST(mmap(NULL, pages * PAGE, READ_WRITE, MAP_SHARED, *fd, 0));
+}
+
+/* Reads so often that the pages which have been stored to are protected again. */
+static void rest(int fd) {
+    for (int i = 0; i < 2200; i++) byte_at(fd, 0);
+}
+
+/* Prints the first byte of each of the first pages, as a read finds them. */
+static void show_pages(const char *label, int fd) {
+    printf("%s: ", label);
+    for (int page = 0; page < 16; page++) putchar(byte_at(fd, page * PAGE) ?: '.');
+    putchar('\n');
+}
+
+static void show_mappings(char *start) {
+    FILE *maps = fopen("/proc/self/maps", "r");
+    unsigned long from, to, offset;
+    char access[5];
+    while (fscanf(maps, "%lx-%lx %4s %lx%*[^\n]", &from, &to, access, &offset) == 4) {
+        if (from - (unsigned long)start < BYTES) printf("%lu pages %s at %lu\n", (to - from) / PAGE, access, offset / PAGE);
+    }
+    fclose(maps);
+}
+
+/* A child stores to pages that it has inherited writable, after its parent's reads have made them clean. */
+static void stores_after_a_rest(void) {
+    int fd;
+    char *bytes = map_pages(&fd, PAGES);
+    struct pipe gate = make_pipe(0);
+    bytes[PAGE] = bytes[3 * PAGE] = 'a';
+    pid_t child = must_fork();
+    if (child == 0) {
+        await(gate);
+        bytes[PAGE] = bytes[5 * PAGE] = 'c';
+        _exit(0);
+    }
+    rest(fd);
+    bytes[3 * PAGE] = 'b';
+    notify(gate);
+    reap("child", child);
+    show_pages("both", fd);
+    char *second = (char *)MUST(mmap(NULL, BYTES - PAGE, READ_WRITE, MAP_SHARED, fd, PAGE));
+    second[7 * PAGE] = 'd';
+    memcpy(bytes + 11 * PAGE - 1, "ef", 2);
+    show_pages("a second mapping, and across two pages", fd);
+}
+
+static void calls_store_to_a_mapping(void) {
+    int fd;
+    char *bytes = map_pages(&fd, PAGES);
+    static char text[3 * PAGE];
+    struct pipe pipe = make_pipe(0);
+    memset(text, 'r', sizeof text);
+    MUST(write(pipe.writer, text, sizeof text));
+    bytes[2 * PAGE] = 'a';
+    SHOW(read(pipe.reader, bytes + PAGE, sizeof text));
+    SHOW(pread(fd, bytes + 6 * PAGE, 1, PAGE));
+    SHOW(sigaltstack(NULL, (stack_t *)(bytes + 8 * PAGE + 8)));
+    SHOW(byte_at(fd, 8 * PAGE + 16));
+    SHOW(mincore(bytes + 2 * PAGE, PAGE, (unsigned char *)bytes + 9 * PAGE + 1));
+    SHOW(byte_at(fd, 9 * PAGE + 1));
+    SHOW(mincore(bytes + 1, PAGE, (unsigned char *)text));
+    SHOW(madvise(bytes + 10 * PAGE, PAGE, MADV_POPULATE_WRITE) == 0 || errno == EINVAL);
+    bytes[10 * PAGE] = 'p';
+    show_pages("stored", fd);
+    rest(fd);
+    SHOW(madvise(bytes + 2 * PAGE, PAGE, MADV_REMOVE));
+    show_pages("removed", fd);
+    MUST(ftruncate(fd, 16 * PAGE));
+    SHOW(pread(fd, bytes + 20 * PAGE, 1, 0));
+    SHOW(stat_of(fd).st_size / PAGE);
+}
+
+static char *forbidden;
+
+static void store_to_forbidden(void) { *forbidden = 'X'; }
+
+static void *forbid(void *gate) {
+    await(*(struct pipe *)gate);
+    MUST(mprotect(forbidden, PAGE, PROT_READ));
+    return NULL;
+}
+
+/* The program's own protection holds, also if a thread sets it that is older than the mapping. */
+static void own_protection(void) {
+    int fd;
+    struct pipe gate = make_pipe(0);
+    pthread_t thread = start_thread(forbid, &gate);
+    nap();
+    char *bytes = map_pages(&fd, PAGES);
+    forbid_core();
+    bytes[PAGE] = 'a';
+    show_mappings(bytes);
+    forbidden = bytes + 4 * PAGE;
+    notify(gate);
+    pthread_join(thread, NULL);
+    show_mappings(bytes);
+    in_child("read-only", store_to_forbidden);
+    SHOW(pread(fd, forbidden, 1, 0));
+    MUST(mprotect(bytes, BYTES, READ_WRITE));
+    in_child("writable again", store_to_forbidden);
+    show_pages("stored", fd);
+    MUST(munmap(bytes + 6 * PAGE, PAGE));
+    forbidden = (char *)MUST(mmap(bytes + 6 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+    in_child("unmapped", store_to_forbidden);
+    forbidden = (char *)MUST(mmap(bytes + 8 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
+    in_child("replaced", store_to_forbidden);
+    MUST(mmap(bytes + PAGE, PAGE, READ_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
+    rest(fd);
+    bytes[PAGE] = 'n';
+    show_pages("not stored", fd);
+}
+
+static void moved_and_grown(void) {
+    int fd;
+    char *bytes = map_pages(&fd, 8);
+    char *room = (char *)MUST(mmap(NULL, BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+    bytes[2 * PAGE] = 'a';
+    MUST(ftruncate(fd, BYTES));
+    bytes = (char *)MUST(mremap(bytes, 8 * PAGE, 12 * PAGE, MREMAP_MAYMOVE));
+    bytes[4 * PAGE] = bytes[10 * PAGE] = 'b';
+    bytes = (char *)MUST(mremap(bytes, 12 * PAGE, BYTES, MREMAP_MAYMOVE | MREMAP_FIXED, room));
+    bytes[2 * PAGE] = bytes[14 * PAGE] = 'c';
+    char *twin = (char *)MUST(mremap(bytes + 6 * PAGE, 0, PAGE, MREMAP_MAYMOVE));
+    *twin = 'd';
+    show_pages("stored", fd);
+    show_mappings(bytes);
+}
+
+static void *raise_signal(void *unused) {
+    raise(SIGUSR1);
+    return unused;
+}
+
+static void *sleep_until_signal(void *unused) {
+    sigset_t none;
+    sigemptyset(&none);
+    sigsuspend(&none);
+    return unused;
+}
+
+/* Linux writes the frame of a signal to a stack that lies in the mapping. */
+static void stacks_in_a_mapping(void) {
+    int fd;
+    char *bytes = map_pages(&fd, 2 * PAGES);
+    handle(SIGUSR1, count_signal, SA_ONSTACK);
+    MUST(sigaltstack(&(stack_t){.ss_sp = bytes, .ss_size = BYTES}, NULL));
+    raise_signal(NULL);
+    SHOW(caught[SIGUSR1]);
+    pthread_t thread;
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstack(&attributes, bytes + BYTES, BYTES);
+    mask(SIG_BLOCK, SIGUSR1);
+    SHOW_ERROR(pthread_create(&thread, &attributes, sleep_until_signal, NULL));
+    nap();
+    rest(fd);
+    pthread_kill(thread, SIGUSR1);
+    pthread_join(thread, NULL);
+    SHOW(caught[SIGUSR1]);
+}
+
+/* More separate pages than can be protected one by one, and then runs of pages in both directions. */
+static void many_stores(void) {
+    enum { MANY = 6000 };
+    int fd;
+    volatile char *bytes = map_pages(&fd, MANY);
+    for (int page = 0; page < MANY; page += 2) bytes[page * PAGE] = 1;
+    SHOW(byte_at(fd, (MANY - 2) * PAGE));
+    for (int page = 0; page < 700; page++) bytes[page * PAGE] += 2;
+    for (int page = 1700; page > 1000; page--) bytes[page * PAGE] += 4;
+    long sum = 0;
+    for (int page = 0; page < MANY; page++) sum += byte_at(fd, page * PAGE);
+    SHOW(sum);
+}
+
+/* Fills a file, and then reads all of it for each byte that it stores. */
+static void mostly_read(void) {
+    enum { MANY = 2048 };
+    int fd;
+    char *bytes = map_pages(&fd, MANY);
+    memset(bytes, 1, MANY * PAGE);
+    long sum = 0;
+    for (int step = 0; step < 100; step++) {
+        usleep(100);
+        bytes[step * 17 * PAGE]++;
+        for (int page = 0; page < MANY; page++) sum += bytes[page * PAGE];
+    }
+    SHOW(sum);
+    SHOW(byte_at(fd, 99 * 17 * PAGE));
+}
+
 static const struct test_case cases[] = {
     CASE(beyond_the_end_on_disk), CASE(beyond_the_end_in_memory), CASE(truncated_by_another),
     CASE(coherence), CASE(mprotect_then_read), CASE(mprotect_read_only), CASE(across_fork), CASE(memfd),
     CASE(posix_shared_memory), CASE(system_v_attachments), CASE(system_v_keys),
+    CASE(stores_after_a_rest), CASE(calls_store_to_a_mapping), CASE(own_protection), CASE(moved_and_grown),
+    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -29,7 +29,7 @@ struct Advised {
 
 /// What an injected call changes in a thread, and must be restored afterwards.
 #[derive(Clone, Copy)]
-struct ThreadState {
+pub(crate) struct ThreadState {
     registers: libc::user_regs_struct,
     /// Whether it has stopped at a call that Linux would still carry out.
     is_at_open_call: bool,
@@ -135,14 +135,14 @@ impl Tracee {
     }
 
     /// Makes a call that must succeed.
-    fn demand(&mut self, call: Call) -> io::Result<()> {
+    pub(crate) fn demand(&mut self, call: Call) -> io::Result<()> {
         match self.inject(call)? {
             0.. => Ok(()),
             result => Err(io::Error::from_raw_os_error(-result as i32)),
         }
     }
 
-    fn save_state(&self) -> ThreadState {
+    pub(crate) fn save_state(&self) -> ThreadState {
         ThreadState {
             registers: self.registers,
             is_at_open_call: self.is_at_call && self.registers.orig_rax != SKIP,
@@ -150,7 +150,7 @@ impl Tracee {
         }
     }
 
-    fn restore_state(&mut self, state: ThreadState) -> io::Result<()> {
+    pub(crate) fn restore_state(&mut self, state: ThreadState) -> io::Result<()> {
         self.registers = state.registers;
         if state.is_at_open_call {
             // The thread makes its call once more, and the filter stops it there again.

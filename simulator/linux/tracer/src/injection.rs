@@ -6,6 +6,7 @@ use crate::tracee::{Call, SKIP, Tracee};
 use crate::{check, layout, processor, vdso};
 use libc::{c_int, pid_t};
 use std::io;
+use std::sync::Arc;
 
 /// The size of a `siginfo_t`.
 pub const SIGNAL_INFO_BYTES: usize = 128;
@@ -14,7 +15,7 @@ pub const SIGNAL_INFO_BYTES: usize = 128;
 const CALL_STOP: c_int = libc::SIGTRAP | 0x80;
 /// Linux's own results for a call that a signal has interrupted, which no program ever sees.
 const RESTARTS: [i64; 2] = [-512, -513];
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
+pub(crate) const SYSCALL: [u8; 2] = [0x0f, 0x05];
 
 /// What has come of a call.
 #[derive(Default)]
@@ -31,6 +32,9 @@ impl Tracee {
     /// # Errors
     /// Fails if the thread is gone.
     pub fn inject(&mut self, call: Call) -> io::Result<i64> {
+        if let Some(result) = self.inject_if_tracked(call)? {
+            return Ok(result);
+        }
         Ok(self.make(call)?.result)
     }
 
@@ -47,6 +51,7 @@ impl Tracee {
         // The child must find the registers as its parent had them, and not with our arguments.
         child.set_arguments(own.arguments);
         child.answer(0);
+        child.inherit_tracking(self, call.arguments[0] & libc::CLONE_VM as u64 != 0)?;
         // A new process inherits no timer.
         if call.arguments[0] & libc::CLONE_THREAD as u64 == 0 {
             child
@@ -68,6 +73,7 @@ impl Tracee {
     pub fn exec(&mut self, call: Call) -> io::Result<i64> {
         let done = self.make(call)?;
         if done.has_new_program {
+            self.tracking = Arc::default();
             // The program has made no call yet, so one is written over its first instruction for a moment.
             let entry = self.registers.rip;
             let mut own = [0; 8];
@@ -193,6 +199,7 @@ impl Tracee {
     /// # Errors
     /// Fails if the thread is gone.
     pub fn handle_fault(&mut self, signal: i32) -> io::Result<bool> {
+        self.open_signal_stacks()?;
         // For a single step, Linux counts the building of the frame as one.
         let status = self.run(libc::PTRACE_SINGLESTEP, signal)?;
         self.check_alive()?;

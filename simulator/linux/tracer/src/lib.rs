@@ -16,6 +16,7 @@
 //! | `breakpoint` | changing code, and single steps |
 //! | `observer` | the breakpoints, watchpoints and steps of a debugger |
 //! | `copy` | copying a stopped process with its threads |
+//! | `dirty` | finding the pages that are stored to in shared mappings |
 //! | `affinity`, `traps` | cheap switches between the tracer and its threads |
 //! | `guest` | what the code in a copy can do |
 //!
@@ -30,6 +31,7 @@ mod breakpoint;
 mod clock_page;
 mod confinement;
 mod copy;
+mod dirty;
 mod filter;
 mod fixed_processor;
 mod guest;
@@ -48,6 +50,7 @@ mod vdso;
 pub use breakpoint::BREAKPOINT;
 pub use clock_page::ClockPage;
 pub use copy::copy_process;
+pub use dirty::{TrackedFile, TrackedMapping};
 pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};
