@@ -17,6 +17,7 @@
 //! | `breakpoint` | changing code, and single steps |
 //! | `observer` | the breakpoints, watchpoints and steps of a debugger |
 //! | `copy` | copying a stopped process with its threads |
+//! | `dirty` | finding the pages that are stored to in shared mappings |
 //! | `affinity`, `traps` | cheap switches between the tracer and its threads |
 //! | `guest` | what the code in a copy can do |
 //!
@@ -31,6 +32,7 @@ mod breakpoint;
 mod clock_page;
 mod confinement;
 mod copy;
+mod dirty;
 mod fast_path;
 mod filter;
 mod fixed_processor;
@@ -50,6 +52,7 @@ mod vdso;
 pub use breakpoint::BREAKPOINT;
 pub use clock_page::{ClockPage, Empty};
 pub use copy::copy_process;
+pub use dirty::{TrackedFile, TrackedMapping};
 pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};
