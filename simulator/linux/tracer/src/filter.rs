@@ -36,9 +36,9 @@ pub struct Filter {
 }
 
 /// Where the fields of `seccomp_data` lie.
-const NUMBER: u32 = 0;
+pub(crate) const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
-const ARGUMENTS: u32 = 16;
+pub(crate) const ARGUMENTS: u32 = 16;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
@@ -100,16 +100,16 @@ pub(crate) fn install(filter: &Filter) -> io::Result<()> {
     }
 }
 
-fn load(field: u32) -> sock_filter {
+pub(crate) fn load(field: u32) -> sock_filter {
     instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, field)
 }
 
-fn decide(action: u32) -> sock_filter {
+pub(crate) fn decide(action: u32) -> sock_filter {
     instruction(libc::BPF_RET | libc::BPF_K, action)
 }
 
 /// Compares what was loaded with `value`, and skips as many instructions as the outcome says.
-fn branch(test: u32, value: u32, if_true: u8, if_false: u8) -> sock_filter {
+pub(crate) fn branch(test: u32, value: u32, if_true: u8, if_false: u8) -> sock_filter {
     sock_filter {
         jt: if_true,
         jf: if_false,
@@ -117,7 +117,7 @@ fn branch(test: u32, value: u32, if_true: u8, if_false: u8) -> sock_filter {
     }
 }
 
-fn instruction(code: u32, value: u32) -> sock_filter {
+pub(crate) fn instruction(code: u32, value: u32) -> sock_filter {
     sock_filter {
         code: code as u16,
         jt: 0,

@@ -30,7 +30,20 @@ impl Memory<'_> {
     ///
     /// # Errors
     /// Fails unless the process could write all of them.
-    pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
+    pub fn write(self, mut address: u64, mut bytes: &[u8]) -> io::Result<()> {
+        let end = address.saturating_add(bytes.len() as u64);
+        for (protected, mapping) in self.0.list_protected(&(address..end)) {
+            let (before, rest) = bytes.split_at((protected.start - address) as usize);
+            let (within, after) = rest.split_at((protected.end - protected.start) as usize);
+            self.write_unprotected(address, before)?;
+            mapping.write(&protected, within)?;
+            address = protected.end;
+            bytes = after;
+        }
+        self.write_unprotected(address, bytes)
+    }
+
+    fn write_unprotected(self, address: u64, bytes: &[u8]) -> io::Result<()> {
         if bytes.is_empty() {
             return Ok(());
         }

@@ -1,5 +1,6 @@
 //! One thread of another process: running it to its next stop, and ending it.
 
+use crate::dirty::Tracking;
 use crate::layout::Moved;
 use crate::memory::Memory;
 use crate::observer::{self, DebugRegisters};
@@ -9,6 +10,7 @@ use libc::{c_int, c_uint, pid_t, user_regs_struct};
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// The length of the instruction `syscall`.
@@ -82,6 +84,9 @@ pub struct Tracee {
     /// What was moved for that, when its program was started.
     pub(crate) moved: Vec<Moved>,
     pub(crate) debug_registers: DebugRegisters,
+    /// The same for all threads that have the same memory.
+    pub(crate) tracking: Arc<Mutex<Tracking>>,
+    pub(crate) stops_at_mapping_calls: bool,
 }
 
 impl Tracee {
@@ -100,6 +105,8 @@ impl Tracee {
             has_fixed_layout: false,
             moved: Vec::new(),
             debug_registers: DebugRegisters::default(),
+            tracking: Arc::default(),
+            stops_at_mapping_calls: false,
         }
     }
 
@@ -266,6 +273,14 @@ impl Tracee {
 
     /// Restarts the thread with a request of `ptrace`, and returns the status with which it next stops.
     pub(crate) fn run(&mut self, request: c_uint, signal: c_int) -> io::Result<c_int> {
+        let mut status = self.run_once(request, signal)?;
+        while status >> 8 == libc::SIGSEGV && libc::WIFSTOPPED(status) && self.take_protection_fault()? {
+            status = self.run_once(request, 0)?;
+        }
+        Ok(status)
+    }
+
+    fn run_once(&mut self, request: c_uint, signal: c_int) -> io::Result<c_int> {
         self.check_alive()?;
         self.is_at_call = false;
         traps::set();

@@ -39,6 +39,7 @@ mod lifecycles;
 mod limits;
 mod linux_files;
 mod loops;
+mod mapped_files;
 mod mistakes;
 mod native;
 mod orders;

@@ -4,7 +4,7 @@ use super::Caller;
 use crate::fd::table::Fd;
 use crate::host::{End, Host, HypercallReply};
 use crate::kernel::Kernel;
-use crate::outcome::{Effect, Outcome, SyscallError, encode_answer, refuse, unsupported};
+use crate::outcome::{Effect, Outcome, SyscallError, encode_answer, lose_control, refuse, unsupported};
 use crate::syscall::arguments::{self, Ptr};
 use crate::syscall::table::{self, Entry, Support};
 use crate::thread::{ThreadId, Wait};
@@ -39,7 +39,7 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
     if table::changes_names(call.number) {
         caller.vfs().begin_changing();
     }
-    let outcome = match entry.map(|entry| &entry.support) {
+    let mut outcome = match entry.map(|entry| &entry.support) {
         Some(Support::Simulated { run, .. }) => run(caller),
         Some(Support::Native) => Err(SyscallError::Native),
         Some(Support::Absent { errno, why }) => unsupported(*errno, why),
@@ -51,6 +51,11 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
             "Linux 6.1, which is simulated, has no call with that number",
         ),
     };
+    if matches!(outcome, Err(SyscallError::Native))
+        && let Err(error) = caller.thread().tracee.pass_on_call()
+    {
+        outcome = Err(lose_control(error).into());
+    }
     if let Some((tid, shown)) = shown {
         let fields =
             json!({ "pid": caller.pid.number, "tid": tid.number, "call": shown, "result": show_outcome(&outcome) });
