@@ -3,13 +3,12 @@
 use crate::file::{Client, Command, File};
 use crate::settings::{FILE, IMAGES};
 use crate::{loops, secrets};
-use simulator::Domain;
 use squall_base::counts::counted;
 use squall_base::names::intern;
 use squall_base::plain;
 use squall_engine::internal::capsule::system_text;
 use squall_hosting::workload::{self, Settings, SettingsError};
-use squall_run::binding::{Origin, warn_once};
+use squall_run::binding::Origin;
 use squall_run::prelude::SettingValue;
 use squall_scenario::scenario::{Fault, FaultKind, Scenario};
 
@@ -155,23 +154,6 @@ fn find_idle_upgrade(file: &File, scenario: &Scenario) -> Option<String> {
             plain::line(&file.path)
         )
     })
-}
-
-/// Names the volumes that the crashes and disk faults of a scenario cannot reach, so that no pass hides them.
-pub(crate) fn warn_of_shared_volumes(file: &File, scenario: &Scenario, is_builtin: bool) {
-    let may_reach_disk = |fault: &Fault| matches!(fault.kind.describe().domain, Domain::Disk | Domain::Process);
-    // A seed mixes further faults into a built-in scenario.
-    let draws_faults = scenario.swarm.is_some() || is_builtin && scenario.name != "calm";
-    if !draws_faults && !scenario.faults.iter().any(may_reach_disk) {
-        return;
-    }
-    for name in file.find_volumes().list_spared() {
-        warn_once(&format!(
-            "not tested: disk faults and power cuts on the volume \"{}\", since several machines use it. To test it, \
-             mount it only on one node and in tests of `setup`",
-            plain::line(name)
-        ));
-    }
 }
 
 fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {

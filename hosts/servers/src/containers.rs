@@ -1,4 +1,6 @@
-//! Which container each process has. One that changes to another image gets a new one, and keeps only its volumes.
+//! Which version and which container each process has.
+//!
+//! One that changes to another image gets a new one, and keeps only its volumes.
 
 use crate::file::{Command, Process};
 use simulator::Endpoint;
@@ -11,8 +13,10 @@ pub(crate) struct Containers(BTreeMap<(Endpoint, JobId), Container>);
 
 #[derive(Default)]
 struct Container {
+    /// That of the latest upgrade of this process alone, or 0.
+    version: u32,
     has_second_image: bool,
-    /// The version of its node at which it was made. Processes that change to one image together still share files.
+    /// The version at which it was made. Processes that change to one image together still share files.
     generation: u32,
     is_wiped: bool,
 }
@@ -25,11 +29,19 @@ impl Containers {
         }
     }
 
+    pub(crate) fn note_upgrade(&mut self, machine: Endpoint, job: JobId, version: u32) {
+        self.0.entry((machine, job)).or_default().version = version;
+    }
+
+    pub(crate) fn find_own_version(&self, machine: Endpoint, job: JobId) -> u32 {
+        self.0.get(&(machine, job)).map_or(0, |it| it.version)
+    }
+
     pub(crate) fn find_generation(&self, machine: Endpoint, job: JobId) -> u32 {
         self.0.get(&(machine, job)).map_or(0, |it| it.generation)
     }
 
-    /// Notes that a process starts while its node has `version`. Returns its command if its container is new, and so
+    /// Notes that a process starts with `version`. Returns its command if its container is new, and so
     /// needs that command's files.
     pub(crate) fn note_start<'a>(
         &mut self,

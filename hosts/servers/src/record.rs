@@ -10,6 +10,7 @@ use crate::functions::Watches;
 use crate::order::Order;
 use crate::races::Reach;
 use crate::secrets;
+use crate::shared_volumes::WrittenVolumes;
 use crate::unknown_names::UnknownNames;
 use simulator::{Endpoint, NodeId};
 use squall_hosting::endings::KEEPS_RUNNING;
@@ -53,6 +54,8 @@ pub(crate) struct Record {
     pub reach_of_holds: Reach,
     /// The threads that were still in a loop without calls at the end.
     pub looping: BTreeSet<String>,
+    pub crashed_nodes: BTreeSet<NodeId>,
+    pub written_volumes: WrittenVolumes,
     pub watches: Watches,
     pub order: Order,
     pub dependencies: Dependencies,

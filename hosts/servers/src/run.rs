@@ -12,7 +12,7 @@ use crate::servers::Servers;
 use crate::settings::has_first_boot_faults;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
-use crate::{console, loops, lost_effects, secrets, shown, verdict, visit};
+use crate::{console, loops, secrets, shown, verdict, visit};
 use simulator::internal::fault;
 use simulator::internal::supervisor::{Order, Restart, StopSignal};
 use simulator::{Domain, Endpoint, Exposure, FaultClass, Topic};
@@ -248,6 +248,7 @@ impl HostedCluster for Run {
         self.setup.record().order.note_crash(node);
         if let Some(servers) = self.nodes[node.index()].take() {
             visit::note_crash(&servers.machine);
+            self.setup.record().crashed_nodes.insert(node);
             for (_, process) in self.setup.file.list_processes(node) {
                 self.setup.count_hit(process, "crash");
             }
@@ -298,9 +299,7 @@ impl HostedCluster for Run {
 
     fn list_restarts(&self) -> Vec<Restart> {
         let restarts = self.setup.restarts.borrow();
-        let lossy = restarts
-            .iter()
-            .filter(|(_, process)| !lost_effects::is_lossless(self.setup.file, process));
+        let lossy = restarts.iter().filter(|(_, process)| !process.is_dependency);
         lossy.map(|(restart, _)| *restart).collect()
     }
 
@@ -445,6 +444,7 @@ impl HostedCluster for Run {
         let record = self.setup.record();
         record.watches.count(self.setup.file, &self.setup.scenario, counts);
         record.count(counts);
+        record.written_volumes.count(faults, counts);
         self.setup.calls().count(counts);
         if record.is_at_rest {
             mix::count(&self.setup.scenario, counts);

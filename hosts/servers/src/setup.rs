@@ -28,7 +28,7 @@ pub(crate) struct Setup {
     draw: Parameters,
     choices: NamedChoices,
     pub network: Network,
-    volumes: Volumes,
+    pub volumes: Volumes,
     pub shared_disk: SharedDisk,
     pub containers: RefCell<Containers>,
     /// A run that starts from a copy has the launcher of its original.

@@ -165,9 +165,6 @@ the usual causes:
         if origin == Origin::Scenario {
             fixtures::check(file, scenario, is_builtin)?;
         }
-        if matches!(origin, Origin::Scenario | Origin::Sweep) {
-            binding::warn_of_shared_volumes(file, scenario, is_builtin);
-        }
         binding::bind(file, scenario, origin)
     }
 

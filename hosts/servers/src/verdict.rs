@@ -199,7 +199,13 @@ pub(crate) fn add_evidence(node: NodeId, servers: Option<&Servers>, volume: &Vol
         add_last_lines(node, servers, &mut failure.details);
     }
     if is_stalled || is_own && covers("keeps-running/stops", &failure.signature) {
-        let gaps = servers.machine.kernel.describe_gaps();
+        let kernel = &servers.machine.kernel;
+        let gaps = if is_stalled {
+            let tails = servers.list_output_tails().map(|(_, tail)| tail);
+            kernel.describe_gaps_of_hang(&Vec::from_iter(tails).join("\n"))
+        } else {
+            kernel.describe_gaps()
+        };
         add_lines(&mut failure.details, &format!("What may have troubled {node}"), &gaps);
     }
 }

@@ -130,7 +130,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
             render_columns(&explanation.columns, args.legend, layout())
         } else {
             let at = args.at.map_or_else(String::new, |at| format!(" --at {at}"));
-            let command = format_command("explain", &args.trace.display().to_string()) + &at;
+            let command = |verb: &str| format_command(verb, &args.trace.display().to_string()) + &at;
             render_story(&explanation, &reported, &chronicle, &command, layout())
                 + &render_end(&explanation, &reported, &chronicle, args.legend, layout())
         }

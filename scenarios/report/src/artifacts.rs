@@ -296,9 +296,9 @@ fn write_story(
 }
 
 fn explain_part(part: &TracePart, source: &Path, files: Option<&str>) -> Parts {
-    let command = format_command("explain", &source.display().to_string());
+    let command = |verb: &str| format_command(verb, &source.display().to_string());
     let mut parts = Parts::of_trace(&part.trace, files, &command, Layout::PLAIN);
-    parts.before.insert_str(0, &describe_gap(part, &command));
+    parts.before.insert_str(0, &describe_gap(part, &command("explain")));
     parts
 }
 

@@ -1,7 +1,6 @@
 //! The explanation of a trace as text: the violation, the nodes, how it happened, and each node's last events.
 
 use crate::html::escape;
-use crate::shrink::has_shrunk;
 use simulator::internal::trace::format::Trace;
 use simulator::trace::format::TraceHeader;
 use squall_base::ranges::ranged;
@@ -9,7 +8,10 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, DIM, GOOD, strip_str};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
+use squall_base::{exit, plain, shell};
 use squall_engine::internal::capsule::Capsule;
+use squall_run::binding;
+use squall_run::verdict::FailureKind;
 use squall_story::chronicle::Chronicle;
 use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence, render_sentences};
 use squall_story::timeline::seconds;
@@ -21,6 +23,9 @@ pub const LAST: usize = 6;
 
 /// The least width at which an event's description is shown beside the nodes' columns.
 const DESCRIPTION_LEAST: usize = 24;
+
+/// Returns the command line that applies a command, such as `explain`, to the same run and moment.
+pub type CommandLine<'a> = &'a dyn Fn(&str) -> String;
 
 /// An explanation in the parts that a page lays out differently.
 pub(crate) struct Parts {
@@ -37,9 +42,8 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    /// Explains a trace for a file. `files` says which of its neighbours are of this run, and `command` explains it
-    /// again.
-    pub(crate) fn of_trace(trace: &Trace, files: Option<&str>, command: &str, layout: Layout) -> Self {
+    /// Explains a trace for a file. `files` says which of its neighbours are of this run.
+    pub(crate) fn of_trace(trace: &Trace, files: Option<&str>, command: CommandLine<'_>, layout: Layout) -> Self {
         let question = Question { at: None, last: LAST };
         let chronicle = Chronicle::new(trace);
         let (explanation, reported) = chronicle
@@ -55,7 +59,7 @@ impl Parts {
         reported: &Reported,
         chronicle: &Chronicle,
         files: Option<&str>,
-        command: &str,
+        command: CommandLine<'_>,
         layout: Layout,
     ) -> Self {
         let hint = reported
@@ -64,9 +68,10 @@ impl Parts {
         Self {
             before: head(explanation, chronicle, files, layout)
                 + &render_moment(explanation, reported, chronicle, layout),
-            omissions: describe_omissions(explanation, reported, command),
+            omissions: describe_omissions(explanation, reported, &command("explain")),
             steps: name_places(&explanation.story, chronicle),
-            hint: hint.map_or_else(String::new, |hint| indented(&hint, 2)),
+            hint: hint.map_or_else(String::new, |hint| indented(&hint, 2))
+                + &suggest_debugger(chronicle, command).unwrap_or_default(),
             end: head_end(explanation, reported),
         }
     }
@@ -111,12 +116,12 @@ impl Parts {
     }
 }
 
-/// Renders an explanation up to the heading of its columns. `command` makes it, and can take `--lines`.
+/// Renders an explanation up to the heading of its columns.
 pub fn render_story(
     explanation: &Explanation,
     reported: &Reported,
     chronicle: &Chronicle,
-    command: &str,
+    command: CommandLine<'_>,
     layout: Layout,
 ) -> String {
     let parts = Parts::new(explanation, reported, chronicle, None, command, layout);
@@ -258,12 +263,30 @@ fn head(explanation: &Explanation, chronicle: &Chronicle, files: Option<&str>, l
     text
 }
 
+/// Tells how to look into the processes of a system file whose run has failed.
+fn suggest_debugger(chronicle: &Chronicle, command: CommandLine<'_>) -> Option<String> {
+    let options = chronicle.header.run.as_ref()?.get("options")?.as_array()?;
+    let system = options.iter().find(|pair| pair[0] == "system")?[1].as_str()?;
+    if chronicle.headline() != exit::headline(FailureKind::Safety.exit_code()) {
+        return None;
+    }
+    let mut line = command("debug");
+    // A trace can be explained without its system file, but not run.
+    if binding::find_given_declaration().is_none() {
+        let _ = write!(line, " --system {}", shell::quote(system));
+    }
+    Some(format!(
+        "  hint: GDB can stop a process here, and run it backwards:\n    {}\n",
+        plain::line(&line)
+    ))
+}
+
 /// Says that a trace is of a shrunk run, if it is. Its heading has the seed of the original, whose failure the reader
 /// has probably just seen with other nodes and numbers.
 fn describe_shrinking(header: &TraceHeader) -> Option<String> {
     let capsule = Capsule::parse("the header", header.run.as_ref()?.get("capsule")?.as_str()?).ok()?;
     let (before, after) = (capsule.origin.size, capsule.size());
-    has_shrunk(&before, &after).then(|| {
+    after.is_shrunk_from(&before).then(|| {
         format!(
             "from {} to {} (event numbers go higher, because effects such as sends are numbered too); nodes and \
              clients may have other names than in the original run",
@@ -525,7 +548,7 @@ mod tests {
             let footer = format!(r#"{{"verdict":"{signature}","digest":"00","events":1,"end":0}}"#);
             let trace = simulator::internal::trace::format::read(format!("{header}\n{verdict}\n{footer}\n").as_bytes())
                 .unwrap();
-            let story = Parts::of_trace(&trace, None, "", Layout::PLAIN).to_plain_text(Layout::PLAIN);
+            let story = Parts::of_trace(&trace, None, &str::to_owned, Layout::PLAIN).to_plain_text(Layout::PLAIN);
             assert!(story.starts_with(heading), "{story}");
         }
     }
@@ -539,7 +562,7 @@ mod tests {
         let footer = r#"{"verdict":"p/r","digest":"00","events":2,"end":0}"#;
         let trace =
             simulator::internal::trace::format::read(format!("{header}\n{timer}\n{verdict}\n{footer}\n").as_bytes());
-        let html = Parts::of_trace(&trace.unwrap(), None, "", Layout::PLAIN).to_html();
+        let html = Parts::of_trace(&trace.unwrap(), None, &str::to_owned, Layout::PLAIN).to_html();
         assert_eq!(html.matches("<li>").count(), 1, "{html}");
         assert!(html.contains("<ol><li>0.000000000 s  #1  n0  "), "{html}");
         assert!(html.contains("<br>log: WARN a: &lt;; log: b</ol>"), "{html}");

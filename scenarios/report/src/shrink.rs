@@ -53,7 +53,7 @@ impl ShrinkSummary {
 
     /// Returns whether the capsule is smaller than the seed's run.
     pub fn has_shrunk(&self) -> bool {
-        has_shrunk(&self.before, &self.after)
+        self.after.is_shrunk_from(&self.before)
     }
 
     /// Renders the size reduction and the replay command.
@@ -122,16 +122,6 @@ impl ShrinkSummary {
             capsule: path,
         })
     }
-}
-
-pub(crate) fn has_shrunk(before: &Size, after: &Size) -> bool {
-    after.nodes < before.nodes
-        || after.clients < before.clients
-        || after.faults < before.faults
-        || after.operations < before.operations
-        || after.decisions < before.decisions - before.decisions / 50
-        // A capsule's run lacks the few events of the seed's run in which a fault was skipped.
-        || after.events < before.events - before.events / 50
 }
 
 fn measure_stall(capsule: &Capsule) -> Option<u64> {
@@ -221,7 +211,7 @@ impl<'a> ShrinkResult<'a> {
 
     /// Returns the words that begin the result.
     pub fn verdict(&self) -> &'static str {
-        if has_shrunk(&self.before, &self.after) {
+        if self.after.is_shrunk_from(&self.before) {
             "shrunk"
         } else {
             "not shrunk"
@@ -238,7 +228,7 @@ impl<'a> ShrinkResult<'a> {
                 grouped(self.attempts)
             );
         }
-        let style = if has_shrunk(&self.before, &self.after) {
+        let style = if self.after.is_shrunk_from(&self.before) {
             GOOD
         } else {
             DIM

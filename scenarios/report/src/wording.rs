@@ -44,8 +44,9 @@ pub fn find_flaws_of_run(scenario: &Scenario, seed: u64, bug: Option<&'static Pl
     let Some(failure) = report.failure else {
         panic!("seed {seed} of `{}` passes", scenario.name);
     };
-    let mut story =
-        squeeze(&explanation::Parts::of_trace(&trace, None, "", Layout::PLAIN).to_plain_text(Layout::PLAIN));
+    let mut story = squeeze(
+        &explanation::Parts::of_trace(&trace, None, &str::to_owned, Layout::PLAIN).to_plain_text(Layout::PLAIN),
+    );
     // A source names invariants as their specifications spell them.
     for property in checker::properties::PROPERTIES {
         story = story.replace(property.source, "");

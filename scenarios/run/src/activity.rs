@@ -125,6 +125,9 @@ pub enum Basis {
     KnownLoop,
     /// A process with `drains` has had a request to answer at its stop signal. Runs without that signal do not count.
     Drain,
+    /// A crash or a disk fault has struck, and has spared a volume that several machines use. Only the runs in which a
+    /// process under test has written to that volume are counted.
+    SparedVolume,
 }
 
 impl Basis {
@@ -142,6 +145,7 @@ impl Basis {
             Self::Service => "service/",
             Self::Hold => "hold/",
             Self::Drain => "drain/",
+            Self::SparedVolume => "spared-volume/",
             Self::LoopEnd => "loop-end/",
             Self::KnownLoop => "known-loop/",
             Self::PlainCode => "plain-code/",

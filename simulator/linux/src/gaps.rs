@@ -206,10 +206,12 @@ impl Gaps {
         Some(&found.gap)
     }
 
-    pub(crate) fn describe(&self) -> Vec<String> {
+    /// Describes the gaps that were met, with the hidden folders that `is_suspect` accepts.
+    pub(crate) fn describe(&self, is_suspect: &dyn Fn(&str) -> bool) -> Vec<String> {
         let mut lines: Vec<String> = self.met.iter().rev().map(Gap::to_string).collect();
-        if !self.hidden.is_empty() {
-            let folders = plain::line(&self.hidden.join(", ")).to_string();
+        let hidden = Vec::from_iter(self.hidden.iter().map(String::as_str).filter(|path| is_suspect(path)));
+        if !hidden.is_empty() {
+            let folders = plain::line(&hidden.join(", ")).to_string();
             lines.push(format!(
                 "Squall hid real folders from it: {folders}. If it needs one, link to that beside the system \
                  file or the program, or name it in `reading` in a Tokio test. What it writes there goes to its \

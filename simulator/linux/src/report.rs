@@ -53,7 +53,15 @@ fn is_pipe(open: &OpenFile) -> bool {
 impl Kernel {
     /// Returns a line for each thing that the node has asked for and the simulation lacks, the latest first.
     pub fn describe_gaps(&self) -> Vec<String> {
-        self.gaps.describe()
+        self.gaps.describe(&|_| true)
+    }
+
+    /// Like [`describe_gaps`](Self::describe_gaps), for processes that still run but get nowhere.
+    ///
+    /// Programs probe many folders, and one that misses what it needs exits or complains. So a hidden folder is named
+    /// only if their `output` names it.
+    pub fn describe_gaps_of_hang(&self, output: &str) -> Vec<String> {
+        self.gaps.describe(&|path| output.contains(path))
     }
 
     /// Returns the memory of the first process.

@@ -272,3 +272,22 @@ fn a_replay_names_the_real_files_that_have_changed() {
     let json = squall(&["replay", &path, "--format", "json"]).json();
     assert_eq!(json["changed_files"][2]["change"], "gone");
 }
+
+#[test]
+fn the_story_and_the_page_agree_on_whether_a_capsule_is_a_shrunk_one() {
+    let files = Files::new("capsule-shrunk");
+    let page = files.at("page.html");
+    let mut capsule = read_json(&files.stale);
+    for is_shrunk in [false, true] {
+        // Shrinking may remove a fault and hardly any event.
+        let faults = &mut capsule["origin"]["size"]["faults"];
+        *faults = (faults.as_u64().unwrap() + u64::from(is_shrunk)).into();
+        fs::write(&files.stale, capsule.to_string()).unwrap();
+        squall(&["view", &files.stale, "-o", &page]).assert_ends(0, &[]);
+        let is_in_page = fs::read_to_string(&page)
+            .unwrap()
+            .contains("This is the shrunk run, with ");
+        let is_in_story = squall(&["explain", &files.stale]).out.contains("\nshrunk ");
+        assert_eq!([is_in_story, is_in_page], [is_shrunk; 2]);
+    }
+}

@@ -5,8 +5,8 @@
 
 use crate::calls::{Party, Stage};
 use crate::machine::Machine;
+use crate::packets;
 use crate::protocols::{Input, Url};
-use crate::secrets;
 use serde_json::Value;
 use simulator::{Endpoint, Stream, Time};
 use squall_hosting::hosted::MachineContext;
@@ -58,8 +58,8 @@ impl Caller<'_> {
 }
 
 impl Environment for Caller<'_> {
-    fn send(&mut self, to: Endpoint, packet: Packet) {
-        secrets::learn_from_packet(&packet);
+    fn send(&mut self, to: Endpoint, mut packet: Packet) {
+        packets::prepare(&mut packet);
         self.context.send(to, packet);
     }
 

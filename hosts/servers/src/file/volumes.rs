@@ -392,13 +392,23 @@ impl Volumes {
             .map(|(number, _)| number)
     }
 
-    /// Returns the names of the volumes that a process under test uses, and that no fault reaches.
-    pub(crate) fn list_spared(&self) -> impl Iterator<Item = &str> {
-        let spared = self
+    /// Returns the name of the volume that has a command's `path`, if several machines use it, so that no fault
+    /// reaches it.
+    pub(crate) fn find_shared(&self, own: &OwnMounts, machine: Endpoint, path: &str) -> Option<&str> {
+        // Every write asks, and most files have no such volume.
+        if !self.0.iter().any(Volume::is_shared) {
+            return None;
+        }
+        let holders = own.0.iter().filter(|it| strip_folder(path, &it.path).is_some());
+        let identity = holders
+            .max_by_key(|it| it.path.len())?
+            .source
+            .identify(&machine.to_string())?;
+        let volume = self
             .0
             .iter()
-            .filter(|it| it.is_shared() && it.roles.contains(&Role::Tested));
-        spared.map(|it| it.mount.volume.as_str())
+            .find(|it| strip_folder(&identity, &it.identity).is_some())?;
+        volume.is_shared().then_some(&volume.mount.volume)
     }
 
     /// Returns what a command mounts on a machine, but for its `tmpfs`.

@@ -69,7 +69,7 @@ pub(crate) struct Machine {
     pub seen: Seen,
     /// How many packets it has sent to other machines.
     pub sent: u64,
-    /// The version of the latest upgrade. With an odd one, a process starts with its second command.
+    /// The version of the latest upgrade of the whole node.
     pub version: u32,
     pub requests: OpenRequests,
     jobs: BTreeMap<JobId, Job>,
@@ -240,10 +240,19 @@ impl Machine {
         }
     }
 
+    /// Returns the version of the latest upgrade that has reached a process. With an odd one, it starts with its second
+    /// command.
+    pub(crate) fn find_version(&self, job: JobId) -> u32 {
+        let own = self.setup.containers.borrow().find_own_version(self.me, job);
+        // The versions of a node's upgrades only rise.
+        own.max(self.version)
+    }
+
     /// Gives a process that is about to start a new container, if its last start was with another image.
     fn renew_container(&self, job: JobId, process: &Process) {
+        let version = self.find_version(job);
         let mut containers = self.setup.containers.borrow_mut();
-        if let Some(command) = containers.note_start(self.me, job, process, self.version) {
+        if let Some(command) = containers.note_start(self.me, job, process, version) {
             let unused = Stream::new(0, "server-disk", 0);
             let mut disk = IdealDisk::new(&self.volume, self.setup.scenario.disk.model, unused);
             disk.fill_container(&self.setup, self.me, command, containers.find_generation(self.me, job));

@@ -11,7 +11,7 @@ use crate::disk::IdealDisk;
 use crate::drains::OpenRequests;
 use crate::file::{Process, Readiness};
 use crate::setup::Setup;
-use crate::{console, races, real_view, secrets};
+use crate::{console, packets, races, real_view};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
@@ -227,9 +227,9 @@ impl EventOwner<'_> {
 }
 
 impl Owner for EventOwner<'_> {
-    fn send(&mut self, to: Endpoint, packet: Packet) {
+    fn send(&mut self, to: Endpoint, mut packet: Packet) {
         *self.sent += 1;
-        secrets::learn_from_packet(&packet);
+        packets::prepare(&mut packet);
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
             self.setup.record().coverage.datagrams -= 1;
         }
@@ -328,6 +328,10 @@ impl Owner for EventOwner<'_> {
                 (true, true) => Stage::Stopping,
             },
         };
+        if let (Access::File(operation, path), Some(process)) = (access, party.process) {
+            let written = &mut self.setup.record().written_volumes;
+            written.note(&self.setup.volumes, process, at, operation, path);
+        }
         let run = self.setup.surroundings();
         let interference = self.setup.calls().intercept(party, access, run, self.context)?;
         if let Access::Send(end, _) | Access::Receive(end) = access

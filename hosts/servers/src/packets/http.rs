@@ -1,7 +1,7 @@
 //! Reads HTTP/1 as `POST /orders item=7` and `201 Created`. The headers are kept apart from that text.
 
 use super::{GAP, SHOWN_BYTES_MAX, read_lines, shorten, show_value};
-use crate::secrets::show_header;
+use crate::secrets::{InHead, show_header};
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
 const HEADERS_MAX: usize = 100;
@@ -109,6 +109,26 @@ pub(super) fn read_headers(bytes: &[u8]) -> Vec<String> {
         shown.push(line);
     }
     shown
+}
+
+/// Returns the lines of a packet that goes on with a head, and the bytes after that head. A part of a header cannot be
+/// told from a credential, so only whole ones are shown.
+pub(super) fn read_rest_of_head(bytes: &[u8], start: InHead) -> (Vec<String>, &[u8]) {
+    let mut shown = Vec::new();
+    let mut end = 0;
+    for whole in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let is_rest = end == 0 && start == InHead::WithinLine;
+        end += whole.len();
+        let line = String::from_utf8_lossy(whole.trim_ascii_end());
+        let is_whole = !is_rest && whole.ends_with(b"\n");
+        match line.split_once(':').filter(|_| is_whole) {
+            Some((name, value)) => shown.push(shorten(&show_header(name, value.trim()), HEADER_BYTES_MAX)),
+            None if line.is_empty() && is_whole => break,
+            None if line.is_empty() => {}
+            None => shown.push(GAP.to_owned()),
+        }
+    }
+    (shown, &bytes[end..])
 }
 
 /// Returns the chunks of a packet that goes on with a chunked body, such as the events of a watch, without their sizes.

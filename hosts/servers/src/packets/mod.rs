@@ -2,6 +2,7 @@
 //!
 //! A packet holds what a program has written to one connection in one turn. Each is read by itself, so its protocol is
 //! told from its first bytes, and its last message may be incomplete. What cannot be read is left out.
+//! Only a packet that begins within a head of HTTP is marked as that when it is sent.
 
 mod http;
 mod postgres;
@@ -10,11 +11,11 @@ pub(crate) mod requests;
 #[cfg(test)]
 mod tests;
 
-use crate::secrets;
+use crate::secrets::{self, InHead};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
-use squall_net::packet::Description;
+use squall_net::packet::{Description, Packet};
 
 /// How much of a packet is read.
 const READ_BYTES_MAX: usize = 16 << 10;
@@ -30,20 +31,40 @@ const GAP: &str = "…";
 /// As the simulated network calls any packet with bytes.
 const DATA: &str = "data";
 
+/// Learns the secrets of a packet that a program sends, and chooses how a trace is to show it.
+pub(crate) fn prepare(packet: &mut Packet) {
+    packet.describe = match secrets::learn_from_packet(packet) {
+        Some(InHead::AtLine) => |bytes| Some(describe_rest(bytes, InHead::AtLine)),
+        Some(InHead::WithinLine) => |bytes| Some(describe_rest(bytes, InHead::WithinLine)),
+        None => return,
+    };
+}
+
 /// Shows the text of a packet's messages with any headers of HTTP, or else only its length.
 #[expect(clippy::unnecessary_wraps, reason = "the network asks for a function of this type")]
 pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
-    let text = read(bytes);
+    let headers = http::read_headers(&bytes[..bytes.len().min(READ_BYTES_MAX)]);
+    Some(to_description(bytes, &read(bytes), headers))
+}
+
+/// Like [`describe`], for a packet that goes on with a head of HTTP.
+fn describe_rest(bytes: &[u8], start: InHead) -> Description {
+    let (mut lines, after) = http::read_rest_of_head(&bytes[..bytes.len().min(READ_BYTES_MAX)], start);
+    lines.push(read(after));
+    let text = shorten(lines.join("\n").trim_end(), SHOWN_BYTES_MAX);
+    to_description(bytes, &text, http::read_headers(after))
+}
+
+fn to_description(bytes: &[u8], text: &str, headers: Vec<String>) -> Description {
     let mut fields = if text.is_empty() {
         json!({ "bytes": bytes.len() })
     } else {
         json!({ "text": text })
     };
-    let headers = http::read_headers(&bytes[..bytes.len().min(READ_BYTES_MAX)]);
     if !headers.is_empty() {
         fields["headers"] = headers.into();
     }
-    Some(Description::new(DATA, fields))
+    Description::new(DATA, fields)
 }
 
 /// Returns the text of a packet, which is empty if nothing in it can be read.

@@ -231,3 +231,75 @@ fn an_unknown_header_shows_only_an_identifier_or_that_it_differs() {
     assert!(show("X-Mode: first").starts_with("X-Mode: <hidden "));
     assert_ne!(show("X-Mode: first"), show("X-Mode: second"));
 }
+
+/// Sends these parts of a stream to end `to` of a connection, and then each again. Returns what a trace has of them.
+fn trace_parts(parts: &[&[u8]], to: usize) -> Vec<String> {
+    use squall_net::packet::{Body, Link, Packet, Segment, Signal};
+    secrets::restore_sent(secrets::SentCredentials::default());
+    let link = std::sync::Arc::new(Link {
+        id: 7,
+        addresses: [([10, 0, 0, 1], 80).into(); 2],
+        intakes: Default::default(),
+        slots: Default::default(),
+        is_accepted: true.into(),
+        first_to_leave: std::sync::OnceLock::new(),
+    });
+    let mut shown = Vec::new();
+    for is_repeated in [false, true] {
+        let mut offset = 0;
+        for part in parts {
+            let signal = Signal::Data(Segment {
+                offset,
+                bytes: (*part).into(),
+                is_last: false,
+                is_repeated,
+            });
+            offset += part.len() as u64;
+            let link = std::sync::Arc::clone(&link);
+            let mut packet = Packet {
+                body: Body::Tcp { link, to, signal },
+                describe: super::describe,
+            };
+            super::prepare(&mut packet);
+            shown.push(serde_json::to_string(&packet).unwrap());
+        }
+    }
+    shown
+}
+
+#[test]
+fn no_part_of_an_unknown_header_is_shown_wherever_its_head_is_cut() {
+    for (first_line, to) in [("POST /pay HTTP/1.1", 1), ("HTTP/1.1 200 OK", 0)] {
+        let message = format!("{first_line}\r\ntenant: QZQZQZQZ\r\nContent-Length: 8\r\nX-Shop: ZQZQ\r\n\r\norder-17");
+        let message = message.as_bytes();
+        let body = message.len() - "order-17".len();
+        for first in 1..body {
+            for second in first + 1..=body {
+                let parts = [&message[..first], &message[first..second], &message[second..]];
+                let shown = trace_parts(&parts, to);
+                assert!(!shown.concat().contains(['Q', 'Z']), "{first} {second}: {shown:?}");
+                assert!(shown[2].contains("order-17"), "{first} {second}: {shown:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_whole_headers_of_a_second_packet_are_shown_and_other_protocols_stay_as_they_are() {
+    let shown = trace_parts(
+        &[
+            b"GET / HTTP/1.1\r\nX-Shop: a",
+            b"bc\r\nIdempotency-Key: order-17\r\n\r\n",
+        ],
+        1,
+    );
+    assert!(shown[1].contains(r#""…\nIdempotency-Key: order-17""#), "{shown:?}");
+    for first in [
+        "SET grade H",
+        "log GET / HTTP/1.1 ok",
+        "GET / HTTP/1.1\r\nHost: a\r\n\r\n",
+    ] {
+        let shown = trace_parts(&[first.as_bytes(), b"GET order-17\0\0\r\n"], 1);
+        assert!(shown[1].contains("GET order-17"), "{shown:?}");
+    }
+}

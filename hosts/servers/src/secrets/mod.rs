@@ -8,10 +8,12 @@
 //! | `sent` | a value with which a program of this run has logged in |
 //! | `credentials` | whatever stands in the place of a credential, as after `AUTH` or `password=` |
 //! | `headers` | the value of a header of HTTP that is not known to be harmless |
+//! | `heads` | a header that is cut between two packets |
 
 mod credentials;
 mod declared;
 mod headers;
+mod heads;
 mod known;
 mod sent;
 #[cfg(test)]
@@ -19,6 +21,7 @@ mod tests;
 
 use credentials::Origin;
 pub(crate) use headers::{mask_headers, show_header};
+pub(crate) use heads::InHead;
 use known::KnownSecrets;
 use regex_lite::Regex;
 pub(crate) use sent::SentCredentials;
@@ -47,18 +50,23 @@ pub(crate) fn learn(text: &str) {
     declared::add_all(text, &mut DECLARED.write().unwrap_or_else(PoisonError::into_inner));
 }
 
-/// Finds the credentials in a packet that a program sends.
-pub(crate) fn learn_from_packet(packet: &Packet) {
-    // End 1 has accepted the connection. What it answers, such as `auth failed`, is no login.
-    if let Body::Tcp {
+/// Finds the credentials in a packet that a program sends. Returns where it begins, if that is in a head of HTTP.
+pub(crate) fn learn_from_packet(packet: &Packet) -> Option<InHead> {
+    let Body::Tcp {
         link,
-        to: 1,
+        to,
         signal: Signal::Data(segment),
     } = &packet.body
-        && !segment.is_repeated
-    {
-        SENT.with_borrow_mut(|sent| sent.read(link.id, segment.offset, &segment.bytes));
-    }
+    else {
+        return None;
+    };
+    SENT.with_borrow_mut(|sent| {
+        // End 1 has accepted the connection. What it answers, such as `auth failed`, is no login.
+        if *to == 1 && !segment.is_repeated {
+            sent.read(link.id, segment.offset, &segment.bytes);
+        }
+        sent.heads.read((link.id, *to), segment)
+    })
 }
 
 /// Returns what this thread's run has sent, for a snapshot.

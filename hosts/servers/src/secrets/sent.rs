@@ -6,6 +6,7 @@
 use super::MASK;
 use super::compile;
 use super::credentials::{self, Origin};
+use super::heads::Heads;
 use super::known::KnownSecrets;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -35,6 +36,7 @@ static RESP_COUNT: LazyLock<Regex> = LazyLock::new(|| compile(r"(?m)^\*\d+ "));
 #[derive(Clone, Default)]
 pub(crate) struct SentCredentials {
     pub(super) known: KnownSecrets,
+    pub(super) heads: Heads,
     values: BTreeSet<String>,
     /// The last bytes that the latest connections have sent, by the connection's number.
     tails: BTreeMap<u64, Vec<u8>>,

@@ -407,9 +407,12 @@ impl Slot {
         })
     }
 
-    /// Returns its second version, if the latest upgrade of its node was no rollback.
+    /// Returns its second version, if its latest upgrade was no rollback.
     pub(crate) fn find_upgrade(&self, machine: &Machine) -> Option<&'static (Command, Lifecycle)> {
-        self.process.upgrade.as_ref().filter(|_| machine.version % 2 == 1)
+        self.process
+            .upgrade
+            .as_ref()
+            .filter(|_| machine.find_version(self.job) % 2 == 1)
     }
 
     fn start(&mut self, machine: &mut Machine) {

@@ -66,12 +66,22 @@ impl Servers {
                     slot.life.downtime = stop.restart_after;
                 }
             }
-            Order::Upgrade { version, restart_after } => {
+            Order::Upgrade {
+                process,
+                version,
+                restart_after,
+            } => {
                 for slot in self.slots.iter_mut().filter(is_hit) {
                     slot.state.stop(Step::Ordered(StopSignal::Term));
                     slot.life.downtime = Some(restart_after);
                 }
-                self.machine.version = version;
+                match process {
+                    Some(job) => {
+                        let mut containers = self.machine.setup.containers.borrow_mut();
+                        containers.note_upgrade(self.machine.me, job, version);
+                    }
+                    None => self.machine.version = version,
+                }
             }
             Order::HoldThread(hold) => {
                 // The end of the faults releases the thread.
@@ -307,7 +317,9 @@ impl Slot {
         }
         match order {
             // A process that is shutting down has threads too.
-            Order::HoldThread(_) => machine.seen.last_job == Some(self.job),
+            Order::HoldThread(hold) => {
+                machine.seen.last_job == Some(self.job) && hold.process.is_none_or(|it| it == self.job)
+            }
             _ if self.is_stopped() => false,
             Order::Stop(stop) if stop.process.is_some_and(|process| process != self.job) => false,
             // Nothing tells whether a dependency has got over that, and its application would be blamed.
@@ -317,7 +329,7 @@ impl Slot {
                 machine.is_ready(self.job) && !machine.kernel.list_children(self.job).is_empty()
             }
             Order::Stop(_) => true,
-            Order::Upgrade { .. } => self.process.upgrade.is_some(),
+            Order::Upgrade { process, .. } => self.process.upgrade.is_some() && process.is_none_or(|it| it == self.job),
             Order::Restart | Order::Heal | Order::Suspend | Order::Resume => false,
         }
     }

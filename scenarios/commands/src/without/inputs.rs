@@ -3,7 +3,7 @@
 //! A planned fault is known by its time and its place. A random one is among the capsule's decisions, which have no
 //! time. So trial runs find the decision without which the run is the same up to that fault, and then lacks it.
 
-use simulator::internal::delays::find_hold_interval;
+use simulator::internal::delays::{HoldDecision, find_hold_length};
 use simulator::{
     DecisionScope, DecisionSource, Endpoint, EventLine, FaultAction, Subject, Topic, TraceEvent, TraceSink,
 };
@@ -12,14 +12,6 @@ use squall_run::run::{RunOptions, SizeLimit};
 use squall_story::explain::{FaultSource, NamedFault};
 use squall_story::timeline::place;
 use std::sync::{Arc, Mutex, PoisonError};
-
-/// The kernel keeps the length of a hold in the lowest bits of its decision: so many values, each of so many
-/// nanoseconds. That only narrows down the trials.
-const HOLD_LENGTHS: (u64, u64) = (1 << 15, 10_000);
-/// The same for a slow site.
-const SLOW_SITE_LENGTHS: (u64, u64) = (1 << 18, 1_000);
-/// The bits of a hold's decision above these name its instruction.
-const HOLD_PLACE_SHIFT: u32 = 18;
 
 /// One input of a capsule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +36,7 @@ pub(super) fn find_inputs(capsule: &Capsule, fault: &NamedFault) -> Option<Vec<I
         let events = Trials { capsule, event }.run_without(&found);
         let is_alike = |it: &&Fingerprint| it.t == event.t && it.kind == event.kind && it.place == place(event);
         let lengths = events.iter().filter(is_alike).filter_map(|it| it.nanoseconds);
-        let mut others = lengths.flat_map(|length| list_holds(capsule, event, Topic::Copy, HOLD_LENGTHS, length));
+        let mut others = lengths.flat_map(|length| list_holds(capsule, event, Topic::Copy, length));
         let is_new = |other: &Input| !found.contains(other) && is_same_instruction(capsule, found[0], *other);
         let Some(other) = others.find(is_new) else { break };
         found.push(other);
@@ -54,7 +46,10 @@ pub(super) fn find_inputs(capsule: &Capsule, fault: &NamedFault) -> Option<Vec<I
 
 fn is_same_instruction(capsule: &Capsule, hold: Input, other: Input) -> bool {
     let find_instruction = |input| match input {
-        Input::Occasion(subject, number) => Some(capsule.run_plan.decisions.get(subject, number)? >> HOLD_PLACE_SHIFT),
+        Input::Occasion(subject, number) => {
+            let decision = HoldDecision::decode(capsule.run_plan.decisions.get(subject, number)?);
+            Some((decision.tag, decision.offset))
+        }
         Input::Fault(_) | Input::Loss(_) => None,
     };
     find_instruction(hold) == find_instruction(other)
@@ -74,9 +69,9 @@ fn find_input(capsule: &Capsule, fault: &NamedFault) -> Option<Input> {
             let strikes = capsule.run_plan.faults.iter().enumerate().filter(|(_, it)| is_it(it));
             trials.choose(strikes.map(|(index, _)| Input::Fault(index)).collect())
         }
-        FaultSource::Hold(length) => trials.choose(list_holds(capsule, event, Topic::Copy, HOLD_LENGTHS, *length)),
+        FaultSource::Hold(length) => trials.choose(list_holds(capsule, event, Topic::Copy, *length)),
         FaultSource::Delay(length) => {
-            let sites = length.map(|length| list_holds(capsule, event, Topic::Behind, SLOW_SITE_LENGTHS, length));
+            let sites = length.map(|length| list_holds(capsule, event, Topic::Behind, length));
             let site = trials.choose(sites.unwrap_or_default());
             site.or_else(|| trials.bisect(of_place(Topic::OwnWork)?))
         }
@@ -112,12 +107,11 @@ fn find_action(capsule: &Capsule, event: &TraceEvent, earlier: usize) -> Option<
 }
 
 /// Lists the holds or slow sites of the event's machine that last for `length` nanoseconds.
-fn list_holds(capsule: &Capsule, event: &TraceEvent, topic: Topic, lengths: (u64, u64), length: u64) -> Vec<Input> {
-    let (values, unit) = lengths;
+fn list_holds(capsule: &Capsule, event: &TraceEvent, topic: Topic, length: u64) -> Vec<Input> {
     let mut found = Vec::new();
     for (subject, at, value) in capsule.run_plan.decisions.iter() {
         let is_here = subject.topic == topic && Some(subject.scope) == place(event).map(DecisionScope::One);
-        if is_here && find_hold_interval(subject).is_some() && value % values * unit == length {
+        if is_here && find_hold_length(subject, value) == Some(length) {
             found.push(Input::Occasion(subject, at.number));
         }
     }

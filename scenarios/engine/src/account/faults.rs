@@ -7,9 +7,11 @@ use simulator::FaultClass::{
     Reorder, Replay, Restart, SyncError, TornWrite, UnreadableSector, Wipe,
 };
 use simulator::internal::call::CallEffect;
+use squall_base::names::intern;
+use squall_base::plain;
 use squall_run::binding::traits_of;
 use squall_run::call_table::CallRow;
-use squall_run::run::activity::Counter;
+use squall_run::run::activity::{Basis, Counter};
 use squall_scenario::scenario::{FaultKind, Scenario};
 
 /// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.
@@ -65,7 +67,15 @@ pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
     if pairs().next().is_some() && is_silent(&[FaultClass::Call], tally) {
         unapplied.push(AT_CALLS);
     }
+    for (volume, ..) in Basis::SparedVolume.list(&tally.activity) {
+        unapplied.push(intern(&name_volume_faults(volume)));
+    }
     unapplied
+}
+
+/// Names the faults that cannot reach a volume which several machines use.
+pub(super) fn name_volume_faults(volume: &str) -> String {
+    format!("disk faults and power cuts on the volume \"{}\"", plain::line(volume))
 }
 
 /// Returns the kinds of `[[fault]]` that the scenarios have, and that had no effect in any run. There is one tally for

@@ -91,6 +91,14 @@ pub fn list_doubts(counts: &Activity, extent: Extent) -> Vec<String> {
         doubts.extend(list_never(Basis::Verdict, counts, NO_VERDICT, MEND_FIRST));
     }
     doubts.extend(list_partly_excused(counts));
+    for (volume, struck, _) in Basis::SparedVolume.list(counts) {
+        if struck > 0 {
+            doubts.push(format!(
+                "not tested: {}, {SHARED}",
+                super::faults::name_volume_faults(volume)
+            ));
+        }
+    }
     doubts.extend(list_never(Basis::Role, counts, "has matched no line", CHECK_PATTERN));
     // One run often misses a situation.
     if extent == Extent::Sweep {
@@ -156,6 +164,7 @@ pub fn describe_timer(runs: &str, loops: &str) -> String {
 
 const NO_VERDICT: &str = "has only failed while a known failure kept a server down,";
 const MEND_FIRST: &str = "That may hide another bug: run more seeds, or mend the known one";
+const SHARED: &str = "since several machines use it. To test it, mount it only on one node and in tests of `setup`";
 const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";

@@ -104,6 +104,20 @@ pub struct Size {
     pub events: u64,
 }
 
+impl Size {
+    /// Returns whether a run of this size is a shrunk one of a run of the size `before`.
+    #[doc(hidden)]
+    pub fn is_shrunk_from(&self, before: &Self) -> bool {
+        self.nodes < before.nodes
+            || self.clients < before.clients
+            || self.faults < before.faults
+            || self.operations < before.operations
+            || self.decisions < before.decisions - before.decisions / 50
+            // A capsule's run lacks the few events of the seed's run in which a fault was skipped.
+            || self.events < before.events - before.events / 50
+    }
+}
+
 /// The outcome of a run, as recorded in its capsule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

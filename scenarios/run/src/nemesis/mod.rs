@@ -85,8 +85,8 @@ struct Planner<'a> {
     next_cut: u32,
     /// The baseline drift of each node's clock, in parts per million.
     rates: Vec<i32>,
-    /// For each node, the version of its latest upgrade.
-    versions: Vec<u32>,
+    /// For each node, the versions of its upgrades.
+    versions: Vec<rollout::Versions>,
     /// When the latest rollout of a process is over, at the earliest.
     rolled_out_at: Time,
     /// The processes of a system whose nodes are whole machines.
@@ -107,7 +107,7 @@ impl<'a> Planner<'a> {
             observed: None,
             next_cut: 0,
             rates: Vec::new(),
-            versions: vec![0; draw.all_nodes().into()],
+            versions: vec![rollout::Versions::default(); draw.all_nodes().into()],
             rolled_out_at: Time::ZERO,
             processes: scenario.known.processes,
             first_victim: None,

@@ -23,8 +23,17 @@ impl Planner<'_> {
                 );
             }
             FaultKind::HoldThread { target, lasts } => {
+                let (target, process) = match target {
+                    scenario::Target::Process { name, .. } => {
+                        let position = self.processes.unwrap_or_default().iter().position(|it| it.name == name);
+                        let node = self.observed.map_or(scenario::Target::Any, scenario::Target::Node);
+                        (node, position.map(|position| position as u16))
+                    }
+                    other => (other, None),
+                };
                 let hold = ThreadHold {
                     target: translate_target(target),
+                    process,
                     resume_after: Some(self.draw_duration(lasts)),
                 };
                 self.add(at, FaultAction::HoldThread(hold));

@@ -14,6 +14,38 @@ pub(super) struct Rollout {
     pub gap: DurationRange,
 }
 
+/// The versions of one node's upgrades. They only rise, so a process has the higher of its own and its node's.
+#[derive(Clone, Default)]
+pub(super) struct Versions {
+    of_node: u32,
+    /// The upgrades of single processes, in their order.
+    of_processes: Vec<(u16, u32)>,
+}
+
+impl Versions {
+    /// Returns the next version of a process, or of the whole node. An odd one is an upgrade, and an even one the
+    /// rollback.
+    fn advance(&mut self, process: Option<u16>) -> u32 {
+        let own = self.of_processes.iter().rfind(|(other, _)| Some(*other) == process);
+        let current = own.map_or(0, |(_, version)| *version).max(self.of_node);
+        let highest = self
+            .of_processes
+            .last()
+            .map_or(0, |(_, version)| *version)
+            .max(self.of_node);
+        let next = if highest % 2 == current % 2 {
+            highest + 1
+        } else {
+            highest + 2
+        };
+        match process {
+            Some(process) => self.of_processes.push((process, next)),
+            None => self.of_node = next,
+        }
+        next
+    }
+}
+
 /// Returns the nodes that a rollout goes through, each with the position of the process to stop, if that is only one.
 pub(crate) fn list_turns(
     processes: Option<&[HostedProcess]>,
@@ -58,10 +90,13 @@ impl Planner<'_> {
             let down = self.draw_duration(rollout.lasts);
             let target = Target::Node(node);
             let action = if rollout.is_upgrade {
-                self.versions[node.index()] += 1;
+                // The upgrade of a whole node also reaches one that is down, so it serves wherever it is the same.
+                let upgraded = processes.iter().filter(|it| it.has_upgrade && it.nodes.contains(&node));
+                let process = process.filter(|_| upgraded.count() > 1).map(|position| position as u16);
                 FaultAction::Upgrade {
                     target,
-                    version: self.versions[node.index()],
+                    process,
+                    version: self.versions[node.index()].advance(process),
                     restart_after: down,
                 }
             } else if self.processes.is_some() {

@@ -271,6 +271,15 @@ impl<'a> Triggers<'a> {
             if armed.awaited != awaited {
                 continue;
             }
+            // Another process may have a situation of the same name. On other nodes, it must not use up the limit.
+            if let FaultKind::HoldThread {
+                target: Target::Process { nodes, .. },
+                ..
+            } = armed.kind
+                && node.is_some_and(|node| !nodes.contains(node))
+            {
+                continue;
+            }
             let is_exclusive = self.exclusive.contains(armed.fault);
             if is_exclusive && has_exclusive_fired || self.exclusive.is_repeat(armed.fault, node) {
                 continue;

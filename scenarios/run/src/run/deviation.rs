@@ -143,6 +143,11 @@ impl<S: Runnable> Run<'_, S> {
                 "no process of its `target` was ready and had a child".to_owned()
             }
             (SkipReason::NoTarget, FaultKind::Stop { .. }) => "no running process matched its `target`".to_owned(),
+            (SkipReason::NoTarget, FaultKind::HoldThread { target, .. })
+                if target != squall_scenario::scenario::Target::Observed =>
+            {
+                format!("no running thread of {target} was the last on its node to reach a situation")
+            }
             (SkipReason::NoTarget, FaultKind::HoldThread { .. }) => {
                 "the process that had reached its situation had ended".to_owned()
             }

@@ -48,6 +48,9 @@ struct RunDescription {
     /// The contents of the capsule, if the run came from one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     capsule: Option<String>,
+    /// The events of the original run and of this one, if the capsule is a shrunk one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shrunk: Option<[u64; 2]>,
     /// The capsule's path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     file: Option<String>,
@@ -174,12 +177,15 @@ impl TraceSink for BufferSink {
 
 /// Returns the trace header for a capsule's run, embedding the capsule and its path `file`.
 pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
+    let before = capsule.origin.size;
+    let now = capsule.size();
     let run = RunDescription {
         name: capsule.origin.scenario.clone(),
         toml: capsule.scenario.to_toml(),
         set: Vec::new(),
         bug: capsule.bug.map(|bug| bug.id.to_owned()),
         capsule: Some(capsule.to_json()),
+        shrunk: now.is_shrunk_from(&before).then_some([before.events, now.events]),
         file: Some(file.to_owned()),
         program: program::told(),
         system: None,
@@ -208,6 +214,7 @@ pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
         set: subject.set.clone(),
         bug: subject.bug.map(|bug| bug.id.to_owned()),
         capsule: None,
+        shrunk: None,
         file: None,
         program: program::told(),
         system: subject::system_named(&subject.scenario),

@@ -12,7 +12,7 @@ use crate::pid::Pid;
 use crate::thread::ThreadId;
 use serde_json::json;
 use simulator::Stream;
-use simulator::internal::delays::decide_hold;
+use simulator::internal::delays::{HoldDecision, decide_hold};
 use squall_base::names::DISTURBANCE;
 use squall_base::text::span;
 use std::collections::BTreeMap;
@@ -35,14 +35,6 @@ const WAIVERS_MAX: u32 = 64;
 const PASSES_MAX: u32 = 500;
 /// How many of the threads that have run during a hold are named.
 const OVERTAKERS_MAX: usize = 3;
-
-/// An ambush as one decision, so that shrinking keeps or removes all of it. From the top, it has a tag of the file's
-/// hash, the offset, the hits to let pass, and the length.
-const TAG_BITS: u32 = 16;
-const OFFSET_BITS: u32 = 30;
-const SKIP_BITS: u32 = 3;
-const LENGTH_BITS: u32 = 15;
-const LENGTH_UNIT: Duration = Duration::from_micros(10);
 
 #[derive(Clone, Default)]
 pub(super) struct Holds {
@@ -147,9 +139,11 @@ impl Kernel {
     }
 
     fn draw_ambush(&mut self, races: Races, stream: &mut Stream) -> Option<u64> {
-        let place = self.draw_place(stream).filter(|it| it.offset < 1 << OFFSET_BITS)?;
+        let place = self
+            .draw_place(stream)
+            .filter(|it| it.offset < 1 << HoldDecision::OFFSET_BITS)?;
         // The first hit is the only one of a rare place.
-        let skip_bits = stream.range(0, SKIP_BITS.into());
+        let skip_bits = stream.range(0, HoldDecision::SKIP_BITS.into());
         let skip = stream.below(1 << skip_bits);
         // A short hold is enough under load, and leaves time for more. A long one lets a slower step overtake.
         let longest = match stream.below(32) {
@@ -157,29 +151,32 @@ impl Kernel {
             1..6 => LENGTH_MAX.min(races.usual_hold_max) / (1 << stream.below(3)),
             _ => USUAL_LENGTH_MAX.min(races.usual_hold_max) / (1 << stream.below(3)),
         };
-        let units = (longest.as_nanos() / LENGTH_UNIT.as_nanos()) as u64;
-        let length = stream.range(units / 2, units).max(1);
-        let of_place = self.tag_file(place.file) << OFFSET_BITS | place.offset;
-        Some((of_place << SKIP_BITS | skip) << LENGTH_BITS | length)
+        let units = longest.as_nanos() as u64 / HoldDecision::UNIT_NS;
+        let decision = HoldDecision {
+            tag: self.tag_file(place.file),
+            offset: place.offset,
+            skip,
+            units: stream.range(units / 2, units).max(1),
+        };
+        Some(decision.encode())
     }
 
     /// Returns `None` for a decision about a file that has been built anew, or that shrinking has spoilt.
     fn decode_ambush(&self, decision: u64) -> Option<(Place, Ambush)> {
-        let field = |below: u32, bits: u32| decision >> below & ((1 << bits) - 1);
-        let offset = field(SKIP_BITS + LENGTH_BITS, OFFSET_BITS);
-        let tag = field(OFFSET_BITS + SKIP_BITS + LENGTH_BITS, TAG_BITS);
+        let decision = HoldDecision::decode(decision);
+        let HoldDecision { tag, offset, skip, .. } = decision;
         let mut files = 0..self.places.files.len();
         let file = files.find(|file| self.tag_file(*file) == tag && self.places.files[*file].has_place(offset))?;
         let ambush = Ambush {
-            skip: field(LENGTH_BITS, SKIP_BITS),
-            length: LENGTH_UNIT * field(0, LENGTH_BITS) as u32,
+            skip,
+            length: Duration::from_nanos(decision.length_ns()),
             waivers: 0,
         };
         Some((Place { file, offset }, ambush))
     }
 
     fn tag_file(&self, file: usize) -> u64 {
-        self.places.files[file].executable.identity() % (1 << TAG_BITS)
+        self.places.files[file].executable.identity() % (1 << HoldDecision::TAG_BITS)
     }
 
     /// Counts a hit of a place. Returns until when the thread is held, if an ambush catches it.

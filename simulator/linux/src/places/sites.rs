@@ -9,7 +9,7 @@ use crate::kernel::Kernel;
 use crate::syscall::table::name_call;
 use crate::thread::ThreadId;
 use simulator::Stream;
-use simulator::internal::delays::decide_slow_site;
+use simulator::internal::delays::{SlowSiteDecision, decide_slow_site};
 use squall_base::text::span;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,8 +20,6 @@ const SLOW_FOR: Duration = Duration::from_secs(2);
 /// In microseconds.
 const DELAY_MIN: u64 = 1_000;
 const DELAY_MAX: u64 = 200_000;
-/// A decision has a site above this many bits for the delay.
-const DELAY_BITS: u32 = 18;
 const CALL_BITS: u32 = 9;
 
 /// The number of a call, and above that a hash of the place from which the program's own code has led to it.
@@ -54,7 +52,8 @@ impl Sites {
         }
         let site = self.seen.iter().nth(stream.below(self.seen.len() as u64) as usize)?;
         let longest = DELAY_MAX >> stream.below(7);
-        Some(site << DELAY_BITS | stream.range(DELAY_MIN.max(longest / 2), longest))
+        let micros = stream.range(DELAY_MIN.max(longest / 2), longest);
+        Some(SlowSiteDecision { site: *site, micros }.encode())
     }
 }
 
@@ -68,9 +67,10 @@ impl Kernel {
         let sites = &mut self.places.sites;
         sites.slow.retain(|slow| slow.until > now);
         if let Some(decision) = decide_slow_site(host.stream(), &mut |stream| sites.draw(stream)) {
+            let SlowSiteDecision { site, micros } = SlowSiteDecision::decode(decision);
             sites.slow.push(SlowSite {
-                site: decision >> DELAY_BITS,
-                delay: Duration::from_micros(DELAY_MAX.min(decision % (1 << DELAY_BITS))),
+                site,
+                delay: Duration::from_micros(DELAY_MAX.min(micros)),
                 until: now + SLOW_FOR,
                 has_struck: false,
             });
@@ -112,6 +112,6 @@ impl Kernel {
     fn identify_site(&self, call: i64, place: Option<Place>) -> Site {
         // With the hash of its file, a site of a capsule means nothing after a rebuild.
         let hash = place.map_or(0, |it| self.places.files[it.file].executable.identity() ^ it.offset);
-        ((hash << CALL_BITS) | (call.cast_unsigned() % (1 << CALL_BITS))) % (1 << (u64::BITS - DELAY_BITS))
+        ((hash << CALL_BITS) | (call.cast_unsigned() % (1 << CALL_BITS))) % (1 << SlowSiteDecision::SITE_BITS)
     }
 }

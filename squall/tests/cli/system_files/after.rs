@@ -115,3 +115,15 @@ fn a_failed_boot_without_an_order_suggests_one() {
     called.assert_ends(3, &["app on n0 did not get ready", "after = [\"migrate\"]"]);
     assert!(!called.err.contains("does not wait for"), "{}", called.err);
 }
+
+#[test]
+fn a_process_that_exits_with_0_gets_no_advice_on_its_order() {
+    let lab = Lab::new("");
+    for (code, has_advice) in [(1, true), (0, false)] {
+        let job = process("migrate", &format!("exit {code}"), "");
+        lab.describe(&format!("{}{job}{TEST}", process("db", SLOW, "")));
+        let called = lab.run_calm();
+        called.assert_ends(3, &["migrate on n0 did not get ready"]);
+        assert_eq!((called.out + &called.err).contains("does not wait for db"), has_advice);
+    }
+}

@@ -105,3 +105,20 @@ fn a_dependency_that_never_starts_is_a_failed_boot() {
         lab.run_calm().assert_ends(3, &["system.toml:5:", "remedy:"]);
     }
 }
+
+#[test]
+fn the_restart_of_a_dependency_excuses_no_loss_whatever_the_claim() {
+    // This store forgets everything at each start.
+    let server = SERVER.replace(
+        "\"{here}/store serve sync\"",
+        r#"'sh -c "rm -f log; exec \"$0\" serve sync" {here}/store'"#,
+    );
+    let lab = Lab::new("");
+    for (claim, kind, code_of_own) in [("durable = false", "crash", 0), ("", "stop", INCONCLUSIVE)] {
+        let client = CLIENT.replace("durable = true", claim);
+        lab.describe(&format!("{client}{server}"));
+        run_with(&lab, kind).assert_ends(code_of_own, &[]);
+        lab.describe(&format!("{client}{server}dependency = true\n"));
+        run_with(&lab, kind).assert_ends(100, &["g-set/lost", "The dependency store was restarted"]);
+    }
+}

@@ -280,3 +280,37 @@ fn a_server_that_a_fault_has_kept_from_ever_getting_ready_is_no_pass() {
     lab.squall("run early.toml --seed 0")
         .assert_ends(98, &["not-exercised/not-ready"]);
 }
+
+#[test]
+fn a_hidden_folder_is_a_lead_for_a_hang_only_if_the_process_names_it() {
+    let lab = Lab::new("");
+    let hidden = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
+    let hang = "[[test]]\nname = 'hang'\nphase = 'end'\ncommand = 'sleep 999'\n";
+    for (rest, code, is_named) in [
+        ("exit 1", 3, true),
+        ("exec sleep 999", 3, false),
+        ("echo no $dir; exec sleep 999", 3, true),
+        ("echo up; exec sleep 999", 102, false),
+        ("echo no $dir; echo up; exec sleep 999", 102, true),
+    ] {
+        let script = format!("dir='{hidden}'; [ -d \"$dir\" ]; {rest}");
+        lab.describe(&(with_script("time.settle = '20s'", &script) + hang));
+        let called = lab.run_calm();
+        called.assert_ends(code, &[]);
+        let said = called.out + &called.err;
+        assert_eq!(said.contains("hid real folders"), is_named, "{rest}: {said}");
+    }
+}
+
+#[test]
+fn the_story_of_a_failure_names_the_command_that_debugs_it() {
+    let lab = Lab::new("");
+    for (end, code) in [("exit 1", 100), ("exec sleep 999", 0)] {
+        lab.describe(&with_script("", &format!("echo up; sleep 0.5; {end}")));
+        lab.squall("run calm --seed 0 --trace t.jsonl").assert_ends(code, &[]);
+        for told in [lab.call("explain t.jsonl"), lab.squall("explain t.jsonl")] {
+            let has_command = told.out.contains("    squall debug t.jsonl --system system.toml\n");
+            assert_eq!(has_command, code != 0, "{}", told.out);
+        }
+    }
+}

@@ -460,3 +460,59 @@ fn a_lingering_port_fails_only_a_server_that_claims_to_survive_restarts() {
     let durable = lab.squall("run kills --seed 0 --set system.durable=true");
     durable.assert_ends(100, &["keeps-running/stops/app", "exited with code 1"]);
 }
+
+#[test]
+fn an_upgrade_of_one_process_leaves_its_neighbour_alone_even_after_a_crash() {
+    let [api, web] = ["api", "web"].map(|name| {
+        let process = process(name, "echo up ${1:-old}; sleep 999");
+        format!("{process}upgrade = './{name} new'\n")
+    });
+    let lab = Lab::new(&format!("{api}{web}{TEST}"));
+    let mut faults = "[[fault]]\nkind = 'crash'\ntarget = 'n0'\nat = '5s'\nfor = '1s'\n".to_owned();
+    for (at, target) in [
+        (2, "target = 'api'"),
+        (10, "target = 'web'"),
+        (15, "target = 'api'"),
+        (20, ""),
+    ] {
+        faults += &format!("[[fault]]\nkind = 'upgrade'\nat = '{at}s'\nfor = '1s'\ngap = '1s'\n{target}\n");
+    }
+    let called = run(&lab, &faults);
+    called.assert_ends(0, &["PASS"]);
+    let mut lines = list_lines(&called);
+    lines.sort_by_key(|line| (line.len(), line.clone()));
+    let expected = [
+        "n0 3 api: up new",
+        "n0 6 api: up new",
+        "n0 6 web: up old",
+        "n0 11 web: up new",
+        "n0 16 api: up old",
+        "n0 21 api: up new",
+        "n0 21 web: up new",
+    ];
+    assert_eq!(lines, expected);
+}
+
+#[test]
+fn a_hold_takes_the_name_of_a_process_and_passes_the_others_by() {
+    let describe = |name: &str, wait: &str, node: &str| {
+        let script = format!("echo up; sleep {wait}; echo begins; echo ends; sleep 999");
+        format!(
+            "{}situations.work = 'begins'\nnodes = ['{node}']\n",
+            process(name, &script)
+        )
+    };
+    let others = describe("far", "1.5", "n1") + &describe("near", "2.5", "n0") + &process("idle", "echo up; sleep 999");
+    let lab = Lab::new(&format!(
+        "cluster.nodes = 2\n{others}{}{TEST}",
+        describe("api", "3.5", "n0")
+    ));
+    let hold = "[[fault]]\nkind = 'hold-thread'\nwhen = 'work'\nlimit = 2\nfor = '5s'\ntarget =";
+    let called = run(&lab, &format!("{hold} 'api'"));
+    called.assert_ends(0, &["PASS", "hold-thread 1"]);
+    let mut lines = list_lines(&called);
+    lines.retain(|line| line.ends_with("ends"));
+    assert_eq!(lines, ["n1 1 far: ends", "n0 2 near: ends", "n0 8 api: ends"]);
+    lab.squall("replay trace.jsonl").assert_ends(0, &[]);
+    run(&lab, &format!("{hold} 'idle'")).assert_ends(3, &["faults.toml:", "has no situation `work`"]);
+}

@@ -247,7 +247,7 @@ fn a_power_cut_reaches_a_volume_that_the_setup_has_filled_and_a_shared_one_is_na
     let called = run_faults(&lab, crash);
     called.assert_ends(0, &["fill 1 of 1"]);
     assert_eq!(list_lines(&called, "app"), ["up hello", "seed", "up hello seed"]);
-    assert!(!called.err.contains("on the volume"), "{}", called.err);
+    assert!(!called.out.contains("on the volume"), "{}", called.out);
 
     lab.describe(&describe("volumes.'/data' = 'data'"));
     let called = run_faults(&lab, crash);
@@ -256,8 +256,30 @@ fn a_power_cut_reaches_a_volume_that_the_setup_has_filled_and_a_shared_one_is_na
         ["up hello", "seed", "more", "up hello new seed"]
     );
     let warning = "not tested: disk faults and power cuts on the volume \"data\"";
-    assert!(called.err.contains(warning), "{}", called.err);
-    assert!(!lab.run_calm().err.contains(warning));
+    called.assert_out(0, &[warning]);
+    assert!(!lab.run_calm().out.contains("not tested: disk"));
+}
+
+#[test]
+fn a_pass_lists_a_shared_volume_as_not_tested_only_if_a_server_has_written_it() {
+    let mounts = "volumes = { '/app' = '{here}/conf', '/spool' = 'spool', '/app/own' = 'own-{node}' }";
+    // The spool ends up empty, and the folder of code gets only Python's cache.
+    let script =
+        "cat /app/site; mkdir /app/__pycache__; : >/app/own/a; : >/spool/{node}; rm /spool/{node}; echo up; sleep 999";
+    let app = run_script("app", script, mounts);
+    let lab = lab_with_image(&format!("cluster.nodes = 2\n{app}{}", test("last", ":", "")));
+    write_sources(&lab);
+    // The second run starts from the snapshot of the boot, in which the volume was written.
+    let swept = lab
+        .squall("sweep calm --seeds 8..10 -j1 --verify-determinism off --format json")
+        .json();
+    let untested = swept["not_applied"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|it| it.as_str());
+    let of_volumes = Vec::from_iter(untested.filter(|it| it.contains("volume")));
+    assert_eq!(of_volumes, ["disk faults and power cuts on the volume \"spool\""]);
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn declare_field(
         Field::Node(target) => declare_target(keys, target, scenario),
         Field::Nodes(target) => declare_targets(keys, target, scenario),
         Field::Victims(victims) => declare_victims(keys, victims, scenario),
-        Field::Thread(_) => declare_thread(keys, when, scenario),
+        Field::Thread(target) => declare_thread(keys, target, when, scenario),
         Field::Signalling(signalling) => declare_signalling(keys, signalling, scenario),
         Field::Rolled(rolled) => declare_rolled(keys, rolled, scenario),
         Field::Selector(selector, about, example) => declare_selector(keys, name, selector, about, example),

@@ -107,7 +107,7 @@ pub(crate) enum Field<'a> {
     Nodes(&'a mut Target),
     /// The nodes that lose data, by their names. `Any` stands for one within the budget.
     Victims(&'a mut Target),
-    /// Always the node whose thread has reached the situation of `when`.
+    /// The node whose thread has reached the situation of `when`, or the process that this thread must be of.
     Thread(&'a mut Target),
     /// `target` and `signal`.
     Signalling(&'a mut Signalling),
