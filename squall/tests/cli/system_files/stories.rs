@@ -210,3 +210,17 @@ fn an_interrupted_run_keeps_its_trace() {
     );
     assert!(lab.squall("explain trace.jsonl").out.starts_with("INTERRUPTED "));
 }
+
+#[test]
+fn a_trace_has_no_part_of_an_unknown_header_that_a_program_writes_in_two_pieces() {
+    // The value is put together as it runs, so the system file does not declare it.
+    let script = r#"exec 3<>/dev/tcp/n0/7000; q=Q
+printf "GET / HTTP/1.1\r\nX-Shop: ${q}Z" >&3; sleep 0.001; printf "${q}Z${q}Z\r\nAccept: second\r\n\r\n" >&3"#;
+    let test =
+        format!("[[test]]\nname = 'call'\nphase = 'end'\ncommand = 'bash call.sh'\nfiles.'call.sh' = '''{script}'''\n");
+    let lab = Lab::new(&format!("{SERVER}{test}"));
+    lab.squall("run calm --seed 0 --trace t.jsonl");
+    let trace = lab.read("t.jsonl");
+    assert!(trace.contains(r#""text":"…\nAccept: second""#), "{trace}");
+    assert!(!trace.contains("QZ"), "{trace}");
+}
