@@ -116,6 +116,90 @@ pub fn draw_is_for_thread(stream: &mut Stream) -> bool {
     stream.on(Topic::OwnWork, |stream| stream.below(4) == 3)
 }
 
+/// A hold at an instruction. It is stored as one decision, so that shrinking keeps or removes all of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HoldDecision {
+    /// A part of the hash of the instruction's file, below 2 to the power of [`Self::TAG_BITS`].
+    pub tag: u64,
+    /// The instruction's place in that file, below 2 to the power of [`Self::OFFSET_BITS`].
+    pub offset: u64,
+    /// The hits to let pass, below 2 to the power of [`Self::SKIP_BITS`].
+    pub skip: u64,
+    /// The length of the hold, in units of [`Self::UNIT_NS`].
+    pub units: u64,
+}
+
+impl HoldDecision {
+    /// The width of `tag`, which has the highest bits. The other fields follow in their order.
+    pub const TAG_BITS: u32 = 16;
+    /// The width of `offset`.
+    pub const OFFSET_BITS: u32 = 30;
+    /// The width of `skip`.
+    pub const SKIP_BITS: u32 = 3;
+    const LENGTH_BITS: u32 = 15;
+    /// The nanoseconds of one of the `units`.
+    pub const UNIT_NS: u64 = 10_000;
+
+    /// Returns the decision.
+    pub fn encode(self) -> u64 {
+        let place = self.tag << Self::OFFSET_BITS | self.offset;
+        (place << Self::SKIP_BITS | self.skip) << Self::LENGTH_BITS | self.units
+    }
+
+    /// Reads a decision.
+    pub fn decode(decision: u64) -> Self {
+        let field = |below: u32, bits: u32| decision >> below & ((1 << bits) - 1);
+        Self {
+            tag: decision >> (Self::OFFSET_BITS + Self::SKIP_BITS + Self::LENGTH_BITS),
+            offset: field(Self::SKIP_BITS + Self::LENGTH_BITS, Self::OFFSET_BITS),
+            skip: field(Self::LENGTH_BITS, Self::SKIP_BITS),
+            units: field(0, Self::LENGTH_BITS),
+        }
+    }
+
+    /// Returns the length in nanoseconds.
+    pub fn length_ns(self) -> u64 {
+        self.units * Self::UNIT_NS
+    }
+}
+
+/// A system call at one place that returns late every time, likewise as one decision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SlowSiteDecision {
+    /// The call and its place, below 2 to the power of [`Self::SITE_BITS`].
+    pub site: u64,
+    /// The delay in microseconds.
+    pub micros: u64,
+}
+
+impl SlowSiteDecision {
+    const DELAY_BITS: u32 = 18;
+    /// The width of `site`, which has the highest bits.
+    pub const SITE_BITS: u32 = u64::BITS - Self::DELAY_BITS;
+
+    /// Returns the decision.
+    pub fn encode(self) -> u64 {
+        self.site << Self::DELAY_BITS | self.micros
+    }
+
+    /// Reads a decision.
+    pub fn decode(decision: u64) -> Self {
+        Self {
+            site: decision >> Self::DELAY_BITS,
+            micros: decision % (1 << Self::DELAY_BITS),
+        }
+    }
+}
+
+/// Returns the nanoseconds of the hold or of the slow site that a decision stands for, if it is one of the two.
+pub fn find_hold_length(subject: Subject, decision: u64) -> Option<u64> {
+    match (subject.topic, subject.scope) {
+        (HOLDS, DecisionScope::One(_)) => Some(HoldDecision::decode(decision).length_ns()),
+        (SLOW_SITES, DecisionScope::One(_)) => Some(SlowSiteDecision::decode(decision).micros * 1_000),
+        _ => None,
+    }
+}
+
 /// Decides on a hold at an instruction, as one number above 0. Only that is recorded, and not the draws that lead to
 /// it. So it keeps its meaning when shrinking changes what there is to draw from.
 pub fn decide_hold(stream: &mut Stream, draw: &mut dyn FnMut(&mut Stream) -> Option<u64>) -> Option<u64> {

@@ -243,6 +243,9 @@ pub enum FaultAction {
     Upgrade {
         /// The node to upgrade.
         target: Target,
+        /// On a node with a supervisor, the position of the only process to upgrade. That one must be running.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        process: Option<u16>,
         /// The version to restart with.
         version: u32,
         /// How long it is down.
@@ -724,8 +727,14 @@ impl FaultAction {
                 stamp.bool(*retires);
             }
             Self::Upgrade {
-                version, restart_after, ..
+                process,
+                version,
+                restart_after,
+                ..
             } => {
+                if let Some(process) = process {
+                    stamp.u16(*process);
+                }
                 stamp.u32(*version);
                 stamp.u64(restart_after.0);
             }

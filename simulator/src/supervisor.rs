@@ -52,6 +52,8 @@ pub enum Order {
     Stop(Stop),
     /// Stop the processes that have two commands with their stop signals, and start them with that of this version.
     Upgrade {
+        /// The position of the only one to upgrade. The version of its node then stays as it is.
+        process: Option<u16>,
         /// As [`Context::version`](crate::Context::version).
         version: u32,
         /// The time from the end of a process to its start.
@@ -138,6 +140,9 @@ impl Stop {
 pub struct ThreadHold {
     /// The node.
     pub target: Target,
+    /// The position of the process whose thread it must be, or `None` for any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<u16>,
     /// The length of the hold. With `None`, it lasts until the faults end.
     #[serde(default)]
     pub resume_after: Option<Duration>,

@@ -10,7 +10,7 @@
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
 //! | `identifiers` | a path or a key without its numbers |
-//! | `lost_effects` | which restarts may have lost an effect |
+//! | `lost_effects`, `shared_volumes` | the restarts that may have lost data, and the data that no fault reaches |
 //! | `unknown_names` | the host names that were looked up in vain |
 //! | `fixtures` | the faults that a scenario may not aim at a fixture |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
@@ -88,6 +88,7 @@ mod containers;
         mod servers;
         mod settings;
         mod setup;
+        mod shared_volumes;
         mod shown;
         mod system;
         mod test_programs;

@@ -113,6 +113,7 @@ fn samples() -> Vec<FaultAction> {
         },
         FaultAction::Upgrade {
             target,
+            process: None,
             version: 1,
             restart_after: Duration(9),
         },

@@ -128,8 +128,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             panic!("world: {error}");
         }
         let order = supervised::to_order(action);
-        // Without a supervisor, an upgrade restarts the whole node. The other orders have no meaning then.
-        let own_order = order.filter(|order| !matches!(order, Order::Upgrade { .. }));
+        // Without a supervisor, an upgrade of a whole node restarts it. The other orders have no meaning then.
+        let own_order = order.filter(|order| !matches!(order, Order::Upgrade { process: None, .. }));
         let node = match action.target().map(|target| self.resolve(target, action, own_order)) {
             Some(None) => return self.skip(action, None, SkipReason::NoTarget),
             Some(Some(node)) if self.is_spared(node, action) => {

@@ -400,6 +400,7 @@ fn lives(round: u32, target: Target) -> [(u64, FaultAction); 5] {
             66,
             FaultAction::Upgrade {
                 target,
+                process: None,
                 version: round % 2,
                 restart_after: down,
             },

@@ -143,7 +143,11 @@ pub(super) fn find(file: &File, nodes: &[Servers], record: &Record, waited: Dura
         (None, None, Readiness::Prints(_)) => Unready::NoReadyLine(waited),
         (None, None, _) => Unready::NoPort(waited),
     };
-    let has_stopped = matches!(why, Unready::Exited(_) | Unready::Crashed(_));
+    // A process that exits with 0 has missed nothing: it is a job, or has gone into the background.
+    let has_stopped = match &why {
+        Unready::Exited(End::Exited(0)) => false,
+        other => matches!(other, Unready::Exited(_) | Unready::Crashed(_)),
+    };
     let is_late = matches!(
         why,
         Unready::NoReadyLine(_) | Unready::Silent(_) | Unready::NoPort(_) | Unready::Unhealthy(..)
@@ -151,7 +155,7 @@ pub(super) fn find(file: &File, nodes: &[Servers], record: &Record, waited: Dura
     let order = advise_order(file, record, slot.job.into(), has_stopped).filter(|_| has_stopped || is_late);
     Some(FailedBoot {
         why: Box::new(why),
-        culprit: Some(Box::new(Culprit::new(node, slot, order))),
+        culprit: Some(Box::new(Culprit::new(node, slot, is_late, order))),
     })
 }
 
@@ -211,13 +215,16 @@ fn find_unawaited_test<'a>(file: &'a File, record: &Record, place: usize) -> Opt
 }
 
 impl Culprit {
-    fn new(node: &Servers, slot: &Slot, order: Option<String>) -> Self {
-        let mut details = quote_output_tail(&node.find_output_tail(slot));
-        add_lines(
-            &mut details,
-            "What may have troubled it",
-            &node.machine.kernel.describe_gaps(),
-        );
+    fn new(node: &Servers, slot: &Slot, is_late: bool, order: Option<String>) -> Self {
+        let tail = node.find_output_tail(slot);
+        let kernel = &node.machine.kernel;
+        let gaps = if is_late {
+            kernel.describe_gaps_of_hang(&tail)
+        } else {
+            kernel.describe_gaps()
+        };
+        let mut details = quote_output_tail(&tail);
+        add_lines(&mut details, "What may have troubled it", &gaps);
         Self {
             name: &slot.process.name,
             place: slot.job.into(),

@@ -1,6 +1,7 @@
 //! The `[client]` and the observer of each `[[effect]]`. Either is a command, or requests to a `url`.
 
 use super::command::{Command, Names};
+use super::keys::list_command_keys;
 use super::section::{Mistake, Result, Section, shown};
 use super::volumes::Volumes;
 use crate::protocols::{self, Answers, Filling, OBSERVE, Operation, Protocol, Request, Url, Yield};
@@ -8,18 +9,6 @@ use serde_json::json;
 use squall_hosting::workload::effects::{Effect, EffectKeys};
 use squall_scenario::scenario::{NamedChoices, nearest};
 use toml::Value;
-
-const OF_COMMAND: [&str; 9] = [
-    "command",
-    "image",
-    "directory",
-    "env",
-    "files",
-    "volumes",
-    "hostname",
-    "user",
-    "init",
-];
 
 pub(crate) enum Client {
     Program(Box<Command>),
@@ -107,7 +96,11 @@ pub(super) fn is_builtin(section: &Section<'_>, requests: &str) -> Result<bool> 
         _ => "request = \"SMEMBERS set\"",
     };
     let remedy = format!("write url = \"redis://{{node}}:6379\" and {example}, or else name a program in `command`");
-    match (has("url"), has(requests), OF_COMMAND.into_iter().find(|key| has(key))) {
+    match (
+        has("url"),
+        has(requests),
+        list_command_keys().into_iter().find(|key| has(key)),
+    ) {
         (true, true, None) => Ok(true),
         (true, _, Some(key)) => {
             let what = format!("`{key}` is for a program, but `url` chooses a built-in client");

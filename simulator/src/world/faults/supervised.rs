@@ -15,8 +15,15 @@ use crate::world::World;
 pub(super) fn to_order(action: &FaultAction) -> Option<Order> {
     match *action {
         FaultAction::Upgrade {
-            version, restart_after, ..
-        } => Some(Order::Upgrade { version, restart_after }),
+            process,
+            version,
+            restart_after,
+            ..
+        } => Some(Order::Upgrade {
+            process,
+            version,
+            restart_after,
+        }),
         FaultAction::Stop(stop) => Some(Order::Stop(stop)),
         FaultAction::HoldThread(hold) => Some(Order::HoldThread(hold)),
         _ => None,
@@ -120,13 +127,20 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let signal = self.supervisor(node).and_then(|it| it.find_signal(&order));
         let state = &mut self.kernel.nodes[node.index()];
         let (action, is_restarted) = match order {
-            Order::Upgrade { version, restart_after } => {
-                state.version = version;
-                state.booted_version = version;
+            Order::Upgrade {
+                process,
+                version,
+                restart_after,
+            } => {
+                if process.is_none() {
+                    state.version = version;
+                    state.booted_version = version;
+                }
                 self.kernel.exposure.add(FaultClass::Upgrade);
                 let target = Target::Node(node);
                 let upgrade = FaultAction::Upgrade {
                     target,
+                    process,
                     version,
                     restart_after,
                 };

@@ -229,6 +229,7 @@ fn an_empty_disk_that_is_taken_away_is_no_loss() {
 fn an_upgrade_starts_a_process_with_another_version_and_so_does_one_of_a_node_that_is_down() {
     let upgrade = FaultAction::Upgrade {
         target: TARGET,
+        process: None,
         version: 3,
         restart_after: ms(5),
     };

@@ -1,6 +1,6 @@
 //! The keys of the `[client]`, of an `[[effect]]`, and of the requests that both can have.
 
-use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
+use super::command::{COMMAND, with_command};
 use super::{Form, Key, optional, required};
 
 /// `url` can take its place.
@@ -17,7 +17,9 @@ const URL: Key = optional(
     "in place of a command, the server that a built-in client calls: redis://, http:// or postgres://",
 );
 
-pub(super) const CLIENT: &[Key] = &[
+pub(super) const CLIENT: &[Key] = &with_command::<11>(CLIENT_FIRST, PROGRAM, &[]);
+
+const CLIENT_FIRST: &[Key] = &[
     URL,
     optional(
         "requests",
@@ -30,18 +32,11 @@ pub(super) const CLIENT: &[Key] = &[
         r#"{ add = "SADD set {element}", read = "SMEMBERS set" }"#,
         "with `url`, a request for each operation of the workload, as a text or a table",
     ),
-    PROGRAM,
-    IMAGE,
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
 ];
 
-pub(super) const EFFECT: &[Key] = &[
+pub(super) const EFFECT: &[Key] = &with_command::<16>(EFFECT_FIRST, PROGRAM, EFFECT_LAST);
+
+const EFFECT_FIRST: &[Key] = &[
     required(
         "name",
         Form::Name,
@@ -55,15 +50,9 @@ pub(super) const EFFECT: &[Key] = &[
         r#""SELECT order_id FROM shipments""#,
         "with `url`, the request that lists an identifier each time that the effect has happened",
     ),
-    PROGRAM,
-    IMAGE,
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
+];
+
+const EFFECT_LAST: &[Key] = &[
     count("ok", "how often the effect must happen after a success; default 1"),
     count(
         "refused",

@@ -2,6 +2,27 @@
 
 use super::{Form, Key, optional, required};
 
+/// All of them, in the order of the manual.
+const ALL: [Key; 9] = [COMMAND, IMAGE, DIRECTORY, ENV, FILES, VOLUMES, HOSTNAME, USER, INIT];
+
+/// Returns their names.
+pub(in crate::file) fn list_command_keys() -> [&'static str; ALL.len()] {
+    ALL.map(|key| key.name)
+}
+
+/// Returns the `N` keys of a section that has those of a command between its own. `command` is its form of that key.
+pub(super) const fn with_command<const N: usize>(before: &[Key], command: Key, after: &[Key]) -> [Key; N] {
+    let mut keys = [command; N];
+    let (first, rest) = keys.split_at_mut(before.len());
+    let (of_command, last) = rest.split_at_mut(ALL.len());
+    first.copy_from_slice(before);
+    of_command.copy_from_slice(&ALL);
+    of_command[0] = command;
+    // With a wrong `N`, this does not compile.
+    last.copy_from_slice(after);
+    keys
+}
+
 pub(super) const COMMAND: Key = Key {
     unless: Some("image"),
     ..required(
@@ -11,19 +32,19 @@ pub(super) const COMMAND: Key = Key {
         "a program and its arguments, split into words as a shell would; no shell runs it, so use `sh -c` for a pipe",
     )
 };
-pub(super) const IMAGE: Key = optional(
+const IMAGE: Key = optional(
     "image",
     Form::Text,
     r#""{here}/redis.tar""#,
     "a container image to run in: an OCI layout or archive, or the output of `docker save`, as PATH or PATH:TAG",
 );
-pub(super) const DIRECTORY: Key = optional(
+const DIRECTORY: Key = optional(
     "directory",
     Form::Text,
     r#""{here}""#,
     "the working directory and `PWD`: {here}, a path from there, or a directory to create on its disk; default /",
 );
-pub(super) const ENV: Key = optional(
+const ENV: Key = optional(
     "env",
     Form::Entries(&optional(
         "NAME",
@@ -34,7 +55,7 @@ pub(super) const ENV: Key = optional(
     r#"{ NAME = "value" }"#,
     "environment variables; it inherits none of yours, but has HOME=/ and a usual PATH",
 );
-pub(super) const FILES: Key = optional(
+const FILES: Key = optional(
     "files",
     Form::Entries(&optional(
         "PATH",
@@ -46,7 +67,7 @@ pub(super) const FILES: Key = optional(
     "durable files on its disk before its first start, by path; one that begins with #! is executable",
 );
 
-pub(super) const VOLUMES: Key = optional(
+const VOLUMES: Key = optional(
     "volumes",
     Form::Entries(&optional(
         "PATH",
@@ -57,19 +78,19 @@ pub(super) const VOLUMES: Key = optional(
     r#"{ "/var/lib/data" = "data" }"#,
     "what is mounted over the image's own files; commands that name the same volume share it",
 );
-pub(super) const HOSTNAME: Key = optional(
+const HOSTNAME: Key = optional(
     "hostname",
     Form::Text,
     r#""web-{number}""#,
     "the host name that the command sees as its own; default that of its node",
 );
-pub(super) const USER: Key = optional(
+const USER: Key = optional(
     "user",
     Form::Variable,
     r#""postgres""#,
     "the user in its image, as NAME, ID or either with :GROUP; default that of the image",
 );
-pub(super) const INIT: Key = optional(
+const INIT: Key = optional(
     "init",
     Form::Flag,
     "true",

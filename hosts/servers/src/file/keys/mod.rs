@@ -8,7 +8,8 @@ mod command;
 mod process;
 
 use client::{CLIENT, EFFECT};
-use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
+pub(super) use command::list_command_keys;
+use command::{COMMAND, with_command};
 use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
 
@@ -151,7 +152,9 @@ const CLUSTER: &[Key] = &[optional(
     "the number of nodes, whose host names are n0, n1 and so on; those of `replicas` are added",
 )];
 
-const TEST: &[Key] = &[
+const TEST: &[Key] = &with_command::<14>(TEST_FIRST, COMMAND, TEST_LAST);
+
+const TEST_FIRST: &[Key] = &[
     required(
         "name",
         Form::Name,
@@ -165,15 +168,9 @@ const TEST: &[Key] = &[
         "`setup`: once, in the boot; `faults`: from the start of the run; `end`: once, after the faults and the other \
          tests, in the order of the file",
     ),
-    COMMAND,
-    IMAGE,
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
+];
+
+const TEST_LAST: &[Key] = &[
     AFTER,
     optional(
         "copies",

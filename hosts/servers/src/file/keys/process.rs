@@ -1,18 +1,19 @@
 //! The keys of a `[[process]]`.
 
-use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
+use super::command::{COMMAND, with_command};
 use super::{AFTER, Form, Key, optional, pattern, required};
 use squall_scenario::scenario::MAX_NODES;
 
-pub(super) const PROCESS: &[Key] = &[
-    required(
-        "name",
-        Form::Name,
-        r#""etcd""#,
-        "the name of the process in stories, and a host name for all its nodes",
-    ),
-    COMMAND,
-    IMAGE,
+pub(super) const PROCESS: &[Key] = &with_command::<26>(PROCESS_FIRST, COMMAND, PROCESS_LAST);
+
+const PROCESS_FIRST: &[Key] = &[required(
+    "name",
+    Form::Name,
+    r#""etcd""#,
+    "the name of the process in stories, and a host name for all its nodes",
+)];
+
+const PROCESS_LAST: &[Key] = &[
     optional(
         "upgrade",
         Form::TextOr(UPGRADE),
@@ -37,13 +38,6 @@ pub(super) const PROCESS: &[Key] = &[
         r#"["api.pay.example"]"#,
         "more host names for all its nodes",
     ),
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
     pattern(
         "ready",
         "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
