@@ -101,5 +101,8 @@ impl Kernel {
 
 /// Returns whether a read of the file fails with `EAGAIN`, and has no effect, whenever the file has no event.
 fn is_connection(file: &File) -> bool {
-    matches!(file, File::Socket(socket) if matches!(&socket.protocol, Protocol::Tcp(tcp) if tcp.key().is_some() && !tcp.is_bypassed()))
+    match file {
+        File::Socket(socket) if let Protocol::Tcp(tcp) = &socket.protocol => tcp.key().is_some() && !tcp.is_bypassed(),
+        _ => false,
+    }
 }

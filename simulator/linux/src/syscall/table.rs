@@ -42,7 +42,7 @@ pub(super) enum Support {
 
 impl Entry {
     pub(super) fn name(&self) -> &'static str {
-        self.constant.trim_start_matches("SYS_")
+        &self.constant["SYS_".len()..]
     }
 }
 
