@@ -219,6 +219,7 @@ world! {
     "squall:hold-thread" {
         action: Value = "The fault.",
         target: String = "The fault's target.",
+        process: u64 = "The position of the process in the system file, if the fault names one.",
         resume_after: u64 = "The hold in nanoseconds.",
     }
     /// A fault `call` that was triggered during the run begins to wait for its call.
