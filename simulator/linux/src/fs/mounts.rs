@@ -196,7 +196,12 @@ impl Mounts {
     /// # Errors
     /// Fails as `realpath` does.
     pub fn resolve(&self, path: &str, follows: bool) -> io::Result<String> {
-        let mut resolved = String::new();
+        self.resolve_below("", path, follows)
+    }
+
+    /// The same for a `path` that starts at a `folder` which is resolved already. The root is the empty one.
+    pub(super) fn resolve_below(&self, folder: &str, path: &str, follows: bool) -> io::Result<String> {
+        let mut resolved = folder.to_owned();
         let mut is_folder = true;
         let mut links_left = LINKS_MAX;
         // The next name is the last.

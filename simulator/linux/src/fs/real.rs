@@ -17,7 +17,7 @@ use crate::host::Host;
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io;
@@ -83,6 +83,8 @@ pub(crate) struct RealFiles {
     /// The real paths of the files of which the host has been told, each with the path that the node has used.
     noted: BTreeMap<String, String>,
     observed: Observed,
+    /// The system's folders whose paths are known to have no link.
+    plain_folders: RefCell<BTreeSet<String>>,
 }
 
 impl RealFiles {
@@ -185,9 +187,25 @@ impl RealFiles {
 
     /// Returns a path without links, and its real one.
     pub(crate) fn locate(&self, path: &str, follows: bool) -> io::Result<(String, String)> {
-        let path = self.mounts.resolve(path, follows)?;
+        let path = self.resolve(path, follows)?;
         let real = self.mounts.to_real(&path).ok_or(Errno::NOENT)?;
         Ok((path, real))
+    }
+
+    /// See [`Mounts::resolve`]. An interpreter looks for thousands of files in a few folders of the system as it starts,
+    /// so the way to each of those is walked only once.
+    fn resolve(&self, path: &str, follows: bool) -> io::Result<String> {
+        let Some((folder, name)) = path.rsplit_once('/').filter(|(folder, _)| is_in_system_folder(folder)) else {
+            return self.mounts.resolve(path, follows);
+        };
+        if self.plain_folders.borrow().contains(folder) {
+            return self.mounts.resolve_below(folder, name, follows);
+        }
+        // The final slash demands a folder.
+        if self.mounts.resolve(&format!("{folder}/"), true)? == folder {
+            self.plain_folders.borrow_mut().insert(folder.to_owned());
+        }
+        self.mounts.resolve(path, follows)
     }
 
     fn read_link(&self, path: &str) -> Option<Node> {
@@ -213,7 +231,7 @@ impl RealFiles {
         if link.is_some() && is_declared {
             return Ok(link);
         }
-        let path = match self.mounts.resolve(&place.spelled, true) {
+        let path = match self.resolve(&place.spelled, true) {
             Ok(path) => path,
             Err(error) if is_declared => return Err(error.into()),
             Err(_) => return fail(Errno::NOENT),
