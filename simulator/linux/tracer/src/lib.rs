@@ -10,12 +10,14 @@
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
+//! | `fast_path` | the polls and reads that a process answers itself |
 //! | `layout` | the addresses of a program, where ASLR cannot be turned off |
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
 //! | `breakpoint` | changing code, and single steps |
 //! | `observer` | the breakpoints, watchpoints and steps of a debugger |
 //! | `copy` | copying a stopped process with its threads |
+//! | `dirty` | finding the pages that are stored to in shared mappings |
 //! | `affinity`, `traps` | cheap switches between the tracer and its threads |
 //! | `guest` | what the code in a copy can do |
 //!
@@ -30,6 +32,8 @@ mod breakpoint;
 mod clock_page;
 mod confinement;
 mod copy;
+mod dirty;
+mod fast_path;
 mod filter;
 mod fixed_processor;
 mod guest;
@@ -46,8 +50,9 @@ mod traps;
 mod vdso;
 
 pub use breakpoint::BREAKPOINT;
-pub use clock_page::ClockPage;
+pub use clock_page::{ClockPage, Empty};
 pub use copy::copy_process;
+pub use dirty::{TrackedFile, TrackedMapping};
 pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};
