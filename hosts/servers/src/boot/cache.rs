@@ -26,7 +26,7 @@ use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// The first seeds share four boots, or more for long lists of choices. A default sweep goes back and forth between
+/// The first seeds share three boots, or more for long lists of choices. A default sweep goes back and forth between
 /// those, and a run whose clocks differ needs one more.
 const KEPT_MAX: usize = 6;
 /// A cluster can take hundreds of megabytes. Beyond this much memory, only `KEPT_MIN` are kept.

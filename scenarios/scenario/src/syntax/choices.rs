@@ -59,6 +59,11 @@ impl NamedChoices {
         Some(drawn.join(" "))
     }
 
+    /// Returns the values of each list.
+    pub(crate) fn list_values(&self) -> Vec<Vec<&'static str>> {
+        self.lists.iter().map(|(_, values)| values.clone()).collect()
+    }
+
     /// Returns the value that `seed` draws from each list.
     pub(crate) fn draw_values(&self, seed: u64) -> Vec<&'static str> {
         let mut drawn = Vec::new();

@@ -5,31 +5,98 @@
 
 use crate::spec::scenario::Scenario;
 use crate::spec::setting::{Setting, SettingValue};
+use crate::syntax::choices::NamedChoices;
 use std::cmp::Reverse;
 
 /// The seeds below this share a few boots. A default sweep has no others.
 const FIRST_SEEDS: u64 = 32;
 
-/// A boot, and the values that it draws: those of `system.choices`, and then those of the settings.
-struct Boot {
-    number: u64,
-    values: Vec<SettingValue>,
+/// The ranks that the first seeds take in turns. A boot of rank 0 has the commonest value of each setting, one of rank
+/// 1 the second commonest, and so on. The lists of those settings have their values 3, 2 and 1 times in 6, as here.
+const RANKS: [usize; 6] = [0, 1, 0, 1, 0, 2];
+/// How many boots are looked at for one that fits a rank.
+const CANDIDATES: u64 = 1_024;
+
+/// The boots that the seeds so far have got.
+struct SharedBoots {
+    /// The number of each, with its rank.
+    boots: Vec<(u64, usize)>,
+    choices: NamedChoices,
+    /// For each list of `choices`, the values that no boot has drawn.
+    missing: Vec<Vec<&'static str>>,
+    /// The settings that a boot draws, each with its values from the commonest on.
+    settings: Vec<(&'static Setting, Vec<SettingValue>)>,
 }
 
-impl Boot {
-    /// Counts its values that none of the `others` has.
-    fn count_new(&self, others: &[&Self]) -> usize {
-        let values = self.values.iter().enumerate();
-        values
-            .filter(|(place, value)| others.iter().all(|other| other.values[*place] != **value))
-            .count()
+impl SharedBoots {
+    fn new(scenario: &Scenario) -> Self {
+        let choices = scenario.named_choices();
+        let settings = scenario.list_open_settings().into_iter();
+        Self {
+            boots: Vec::new(),
+            missing: choices.list_values(),
+            choices,
+            settings: settings.map(|it| (it, rank_values(it.drawn_values()))).collect(),
+        }
     }
 
-    /// Returns for each value whether `other` has it too. In a comparison of such lists, earlier values count more.
-    fn compare(&self, other: &Self) -> Vec<bool> {
-        let pairs = self.values.iter().zip(&other.values);
-        pairs.map(|(own, other)| own == other).collect()
+    /// Returns the boot of a seed. Call it for each seed in order, from 0 on.
+    fn assign(&mut self, seed: u64) -> u64 {
+        let rank = RANKS[seed as usize % RANKS.len()];
+        let of_rank = self.boots.iter().filter(|(_, other)| *other == rank);
+        let numbers: Vec<u64> = of_rank.map(|(number, _)| *number).collect();
+        if !numbers.is_empty() && self.count_incomplete_lists() == 0 {
+            // The seeds of one rank are two or six apart, and take turns among its boots.
+            let step = if rank == 2 { RANKS.len() } else { 2 };
+            return numbers[seed as usize / step % numbers.len()];
+        }
+        let number = self.find_new_boot(rank);
+        self.boots.push((number, rank));
+        for (missing, drawn) in self.missing.iter_mut().zip(self.choices.draw_values(number)) {
+            missing.retain(|value| *value != drawn);
+        }
+        number
     }
+
+    fn count_incomplete_lists(&self) -> usize {
+        self.missing.iter().filter(|values| !values.is_empty()).count()
+    }
+
+    /// Returns the first unused boot of a rank that draws the most of the missing choices.
+    fn find_new_boot(&self, rank: usize) -> u64 {
+        let mut best: Option<(u64, usize)> = None;
+        for number in 0..CANDIDATES {
+            if !self.has_rank(number, rank) || self.boots.iter().any(|(used, _)| *used == number) {
+                continue;
+            }
+            let drawn = self.missing.iter().zip(self.choices.draw_values(number));
+            let new = drawn.filter(|(missing, value)| missing.contains(value)).count();
+            if new == self.count_incomplete_lists() {
+                return number;
+            }
+            if best.is_none_or(|(_, most)| new > most) {
+                best = Some((number, new));
+            }
+        }
+        best.map_or(0, |(number, _)| number)
+    }
+
+    fn has_rank(&self, boot: u64, rank: usize) -> bool {
+        let mut settings = self.settings.iter();
+        settings.all(|(setting, values)| setting.draw(boot) == Some(values[rank % values.len()]))
+    }
+}
+
+/// Returns each value of a list once, with the commonest first.
+fn rank_values(list: &[SettingValue]) -> Vec<SettingValue> {
+    let mut values = Vec::new();
+    for value in list {
+        if !values.contains(value) {
+            values.push(*value);
+        }
+    }
+    values.sort_by_key(|value| Reverse(list.iter().filter(|other| *other == value).count()));
+    values
 }
 
 impl Scenario {
@@ -41,8 +108,8 @@ impl Scenario {
             _ => number_boot(seed),
         };
         self.set(&Setting::BOOT, SettingValue::Number(boot));
-        for (setting, value) in self.draw_settings(boot) {
-            self.set(setting, value);
+        for setting in self.list_open_settings() {
+            self.set(setting, setting.draw(boot).expect("it has values to draw"));
         }
         boot
     }
@@ -52,48 +119,23 @@ impl Scenario {
         self.clock.offset_max_ns == 0 && self.setting(&Setting::FIRST_BOOT_FAULTS) != SettingValue::Flag(true)
     }
 
-    /// Returns the settings that the scenario leaves to the boot, each with the value that `boot` draws.
-    fn draw_settings(&self, boot: u64) -> Vec<(&'static Setting, SettingValue)> {
+    /// Returns the settings that the scenario leaves to the boot.
+    fn list_open_settings(&self) -> Vec<&'static Setting> {
         let settings = self.known.settings.iter();
-        let open = settings.filter(|setting| setting.is_fixed() && self.setting(setting) == SettingValue::Off);
-        open.filter_map(|setting| Some((setting, setting.draw(boot)?)))
-            .collect()
+        let drawn = settings.filter(|it| it.is_fixed() && !it.drawn_values().is_empty());
+        drawn.filter(|it| self.setting(it) == SettingValue::Off).collect()
     }
 
-    fn describe_boot(&self, number: u64) -> Boot {
-        let choices = self.named_choices().draw_values(number).into_iter();
-        let settings = self.draw_settings(number).into_iter().map(|(_, value)| value);
-        Boot {
-            number,
-            values: choices.map(SettingValue::Word).chain(settings).collect(),
-        }
-    }
-
-    /// Returns the shared boot whose values are most like those of the seed's own. So each value stays about as common
-    /// as its list makes it.
     fn find_shared_boot(&self, seed: u64) -> u64 {
-        let mut numbers: Vec<u64> = (0..FIRST_SEEDS).map(number_boot).collect();
-        numbers.dedup();
-        let boots: Vec<Boot> = numbers.into_iter().map(|number| self.describe_boot(number)).collect();
-        let own = self.describe_boot(number_boot(seed));
-        let shared = choose_covering(&boots).into_iter();
-        let nearest = shared.min_by_key(|boot| Reverse(boot.compare(&own)));
-        nearest.expect("the first boot is always shared").number
+        let mut shared = SharedBoots::new(self);
+        for earlier in 0..seed {
+            shared.assign(earlier);
+        }
+        shared.assign(seed)
     }
 }
 
-/// Returns the first of `boots`, and then always the earliest one that adds the most values, until none is missing.
-fn choose_covering(boots: &[Boot]) -> Vec<&Boot> {
-    let mut chosen = vec![&boots[0]];
-    while let Some(best) = boots.iter().min_by_key(|boot| Reverse(boot.count_new(&chosen)))
-        && best.count_new(&chosen) > 0
-    {
-        chosen.push(best);
-    }
-    chosen
-}
-
-/// Returns a seed's own boot. Each of the first 8 has another. Then 2 seeds in a row have the same, then 4, and so on
+/// Returns the boot of any other seed. Each of the first 8 has another. Then 2 seeds in a row have the same, then 4, and so on
 /// up to 32.
 fn number_boot(seed: u64) -> u64 {
     let shared_bits = (u64::BITS - seed.leading_zeros()).saturating_sub(3).min(5);

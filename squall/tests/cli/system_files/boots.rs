@@ -25,7 +25,7 @@ fn count_boots(lab: &Lab, line: &str) -> (Called, usize) {
 #[test]
 fn a_run_from_a_copy_is_the_run_from_nothing() {
     let lab = describe_cluster();
-    let sweep = "sweep crashes broken-connections --seeds 16..19 -j1 --format json --verify-determinism";
+    let sweep = "sweep crashes broken-connections --seeds 32..35 -j1 --format json --verify-determinism";
     let (copied, boots) = count_boots(&lab, &format!("{sweep} off"));
     assert_eq!((copied.code, boots), (Some(0), 1), "{copied:?}");
     // Each is repeated from nothing. Had one differed, it would have been made a third time.
@@ -41,7 +41,7 @@ fn a_failure_of_a_copy_is_confirmed_from_nothing_once() {
         "system.toml",
         &(lab.read("system.toml") + &TEST.replace("true", "false")),
     );
-    let sweep = "sweep calm --seeds 16..20 -j1 --max-fail 0 --shrink off --verify-determinism off";
+    let sweep = "sweep calm --seeds 32..36 -j1 --max-fail 0 --shrink off --verify-determinism off";
     let (found, boots) = count_boots(&lab, sweep);
     found.assert_ends(100, &["4 of 4 runs failed", "test/any"]);
     assert_eq!(boots, 2, "the second run is confirmed, and the others fail as it did");
@@ -95,19 +95,21 @@ fn a_boot_draws_the_cores_and_the_slack_unless_they_are_given() {
         ["boot", "cores", "timer_slack"].map(|key| run["draw"]["settings"][key].as_str().unwrap().to_owned())
     };
     let drawn: Vec<_> = (0..10).map(|seed| draw(format!("--seed {seed}"))).collect();
-    assert_eq!(drawn[8], drawn[9]);
+    assert_eq!(drawn[0], drawn[8]);
+    let cheap = drawn[..6].iter().filter(|it| it[1..] == ["1", "2ms"]);
+    assert_eq!(cheap.count(), 3, "{drawn:?}");
     for key in 0..3 {
         assert!(drawn.iter().any(|other| other[key] != drawn[0][key]), "{drawn:?}");
     }
     let given = draw("--seed 0 --set system.boot=5 --set system.cores=3".to_owned());
-    assert_eq!(given, ["5", "3", &drawn[5][2]]);
+    assert_eq!(given, ["5", "3", "2ms"]);
 }
 
 #[test]
-fn the_first_seeds_share_four_boots_in_any_order() {
+fn the_first_seeds_share_three_boots_in_any_order() {
     let lab = Lab::new(&format!("time.chaos = '1s'\n{}{TEST}", script("echo boots; sleep 999")));
     let (swept, boots) = count_boots(&lab, "sweep calm --seeds 0..32 -j1 --verify-determinism off");
-    assert_eq!(boots, 4, "{swept:?}");
+    assert_eq!(boots, 3, "{swept:?}");
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn shared_boots_try_each_value_that_a_boot_draws() {
         "time.chaos = '1s'\nsystem.choices = 'size=s,m,l'\n{server}{TEST}"
     ));
     let mut values = BTreeSet::new();
-    for seed in 0..12 {
+    for seed in 0..6 {
         let run = lab.squall(&format!("run calm --format json --seed {seed}")).json();
         for key in ["choices", "cores", "timer_slack"] {
             values.insert(run["draw"]["settings"][key].as_str().unwrap().to_owned());

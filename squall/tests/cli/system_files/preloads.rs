@@ -20,7 +20,7 @@ fn describe_python(program: &str) -> Lab {
 
 /// Returns what the test has printed after `got`, in three runs of one boot. The last two start from a snapshot.
 fn list_results(lab: &Lab) -> Vec<String> {
-    let swept = lab.call_printing("sweep calm --seeds 16..19 -j1 --verify-determinism off --system system.toml");
+    let swept = lab.call_printing("sweep calm --seeds 32..35 -j1 --verify-determinism off --system system.toml");
     let lines = swept.err.lines().filter(|line| line.starts_with("c0 t="));
     let results: Vec<String> = lines
         .filter_map(|line| Some(line.split_once("got ")?.1.into()))
