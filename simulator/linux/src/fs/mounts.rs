@@ -23,10 +23,7 @@ use super::path::strip_folder;
 use super::real::is_in_system_folder;
 use rustix::io::Errno;
 use std::borrow::Cow;
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::fs::{self, FileType};
-use std::io;
+use std::{fs, io};
 
 /// The folder that holds all mounts.
 const TOP: &str = "/squall";
@@ -36,24 +33,6 @@ const LEVEL: &str = "/_";
 const LEVELS: usize = 6;
 /// path_resolution(7): the most symbolic links in one path.
 pub(super) const LINKS_MAX: u32 = 40;
-
-thread_local! {
-    /// The real folders of the system that paths have led through. An interpreter looks up thousands of names in a few.
-    static SYSTEM_FOLDERS: RefCell<BTreeMap<String, FileType>> = const { RefCell::new(BTreeMap::new()) };
-}
-
-/// Returns the kind of a real file, without following a link at its end.
-fn find_kind(real: &str) -> io::Result<FileType> {
-    if let Some(kind) = SYSTEM_FOLDERS.with_borrow(|known| known.get(real).copied()) {
-        return Ok(kind);
-    }
-    let kind = fs::symlink_metadata(real)?.file_type();
-    // Elsewhere, a test that embeds Squall may replace a folder between two runs.
-    if kind.is_dir() && is_in_system_folder(real) {
-        SYSTEM_FOLDERS.with_borrow_mut(|known| known.insert(real.to_owned(), kind));
-    }
-    Ok(kind)
-}
 
 /// Where real folders appear to a program. By default each appears at its own path.
 #[derive(Clone, Debug, Default)]
@@ -246,7 +225,7 @@ impl Mounts {
             }
             let next = self.unalias(&next).unwrap_or(next);
             let real = self.to_real(&next).ok_or(Errno::NOENT)?;
-            let kind = find_kind(&real)?;
+            let kind = fs::symlink_metadata(&real)?.file_type();
             if kind.is_symlink() && (follows || !names.is_empty()) {
                 links_left = links_left.checked_sub(1).ok_or(Errno::LOOP)?;
                 let target = fs::read_link(&real)?;

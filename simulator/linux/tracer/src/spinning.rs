@@ -17,6 +17,9 @@ pub(crate) const TIMER: [u64; 4] = [0, 1_000, 0, 1_000];
 /// The instructions that a round of a loop may have, for each tick for which the thread has run. Single steps are a
 /// thousand times slower, so a thread that only computes must not pay for many.
 const STEPS_PER_TICK: usize = 64;
+/// Most computations are over within this many ticks, and most spin loops are short. So the first looks take fewer.
+const EARLY_TICKS: usize = 16;
+const EARLY_STEPS_PER_TICK: usize = 12;
 const STEPS_MAX: usize = 1 << 15;
 
 const INSTRUCTION_BYTES_MAX: usize = 15;
@@ -44,8 +47,9 @@ impl Tracee {
         // A long computation is examined ever more rarely, at the ticks that are powers of two.
         let most = match ticks {
             1 => self.last_round,
-            _ if ticks.is_power_of_two() => (STEPS_PER_TICK * ticks).min(STEPS_MAX).max(self.last_round),
-            _ => 0,
+            _ if !ticks.is_power_of_two() => 0,
+            ..=EARLY_TICKS => (EARLY_STEPS_PER_TICK * ticks).max(self.last_round),
+            _ => (STEPS_PER_TICK * ticks).min(STEPS_MAX).max(self.last_round),
         };
         let mut round: Vec<Registers> = Vec::new();
         // How many steps of the later rounds have been like those of the first.
