@@ -103,7 +103,17 @@ impl Setting {
         "boot",
         SettingKind::NumberOrOff(SettingUnit::Items, 0, u32::MAX as u64),
         SettingValue::Off,
-        "the number that decides all up to a run's first event; seeds that lie close together draw the same",
+        "the seed of the cluster's boot, which consecutive seeds of a sweep share",
+    )
+    .fixed();
+
+    /// `system.first_boot_faults`, with which a run of such a system has no [boot](Self::BOOT) before its first event.
+    #[doc(hidden)]
+    pub const FIRST_BOOT_FAULTS: Self = Self::flag(
+        "first_boot_faults",
+        false,
+        "whether the run and its faults begin with the very first start of the servers, as in `first-boot`. \
+         A system file that says false is swept without that scenario",
     )
     .fixed();
 
