@@ -33,6 +33,58 @@ pub(super) struct Redis {
     /// The commands of the login, and then the user's. The first is the one that is sent or awaited.
     commands: VecDeque<Vec<String>>,
     is_sent: bool,
+    reply: Scan,
+}
+
+/// Finds the end of a reply that arrives in pieces. The decoder would start again at the first item for each piece.
+#[derive(Default)]
+struct Scan {
+    /// The bytes that have been found complete.
+    length: usize,
+    /// The values and lists among those, and the items that the lists have announced.
+    found: u64,
+    announced: u64,
+    lists: usize,
+}
+
+enum Scanned {
+    Complete,
+    Incomplete,
+    TooManyLists,
+    Garbled,
+}
+
+impl Scan {
+    /// `bytes` must begin with those of the last call.
+    fn advance(&mut self, bytes: &[u8]) -> Scanned {
+        // The reply itself is the one that no list announces.
+        while self.found <= self.announced {
+            let rest = &bytes[self.length..];
+            self.length += if rest.starts_with(b"*") {
+                let Some(end) = memchr::memmem::find(rest, b"\r\n") else {
+                    return Scanned::Incomplete;
+                };
+                let Ok(items) = String::from_utf8_lossy(&rest[1..end]).parse::<i64>() else {
+                    return Scanned::Garbled;
+                };
+                // A missing list has the length -1.
+                self.announced = self.announced.saturating_add(items.max(0).cast_unsigned());
+                self.lists += 1;
+                end + 2
+            } else {
+                match decode::decode_range(rest) {
+                    Ok(Some((_, length))) => length,
+                    Ok(None) => return Scanned::Incomplete,
+                    Err(_) => return Scanned::Garbled,
+                }
+            };
+            self.found += 1;
+            if self.lists > LISTS_MAX {
+                return Scanned::TooManyLists;
+            }
+        }
+        Scanned::Complete
+    }
 }
 
 impl Redis {
@@ -66,6 +118,7 @@ impl Redis {
         Ok(Self {
             commands,
             is_sent: false,
+            reply: Scan::default(),
         })
     }
 }
@@ -75,23 +128,24 @@ impl Exchange for Redis {
         if !std::mem::replace(&mut self.is_sent, true) {
             return Step::Send(encode_command(&self.commands[0]));
         }
-        if memchr::memmem::find_iter(&input.bytes, b"\n*").count() > LISTS_MAX {
-            let absent = Content::Absent("it must be one value or one list, and not lists within lists");
-            let answer = Answer::new("(nested lists)".to_owned(), Meaning::Done(absent));
-            return Answer {
-                keeps_connection: false,
-                ..answer
+        match self.reply.advance(&input.bytes) {
+            Scanned::Complete => self.reply = Scan::default(),
+            Scanned::Incomplete => return Step::Wait,
+            Scanned::Garbled => return Answer::garbled(&input.bytes).into(),
+            Scanned::TooManyLists => {
+                let absent = Content::Absent("it must be one value or one list, and not lists within lists");
+                let answer = Answer::new("(nested lists)".to_owned(), Meaning::Done(absent));
+                return Answer {
+                    keeps_connection: false,
+                    ..answer
+                }
+                .into();
             }
-            .into();
         }
-        let frame = match decode::decode(&input.bytes) {
-            Ok(Some((frame, length))) => {
-                input.bytes.advance(length);
-                frame
-            }
-            Ok(None) => return Step::Wait,
-            Err(_) => return Answer::garbled(&input.bytes).into(),
+        let Ok(Some((frame, length))) = decode::decode(&input.bytes) else {
+            return Answer::garbled(&input.bytes).into();
         };
+        input.bytes.advance(length);
         let command = self.commands.pop_front().expect("a command was sent");
         match (frame, self.commands.is_empty()) {
             (OwnedFrame::Error(error), true) => read_error(&error, &command[0]).into(),
