@@ -3,12 +3,13 @@
 //!
 //! | module | what it owns |
 //! |---|---|
-//! | `project` | reading the JSON of `docker compose config` |
+//! | `project`, `aliases` | reading the JSON of `docker compose config` |
 //! | `plan` | what concerns several services: their names, nodes and images |
 //! | `service`, `hosts`, `volumes` | the keys of one section |
 //! | `other_keys` | a comment for each key that is not carried over |
 //! | `section` | writing TOML and comments |
 
+mod aliases;
 mod archives;
 mod hosts;
 mod names;

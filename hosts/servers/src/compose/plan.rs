@@ -1,5 +1,6 @@
 //! Decides what each service becomes, where that depends on the others: its name, its nodes and the file of its image.
 
+use super::aliases::list_names;
 use super::archives::Archives;
 use super::names::Names;
 use super::project::{Condition, Project, Service};
@@ -18,6 +19,8 @@ pub(super) struct Plan<'a> {
     pub service: &'a Service,
     /// The name of its process or test.
     pub name: String,
+    /// The host names by which the service is reached, beginning with its own.
+    pub hosts: Vec<String>,
     /// The file of its image.
     pub archive: String,
     pub place: Place,
@@ -44,6 +47,7 @@ impl<'a> Plans<'a> {
             all.push(Plan {
                 service,
                 name: names.claim(&service.name),
+                hosts: list_names(service, project),
                 archive: archives.add(service, project)?,
                 place: if is_job { Place::Job } else { Place::Replicas },
             });

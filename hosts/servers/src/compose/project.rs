@@ -2,6 +2,8 @@
 
 use serde_json::{Map, Value};
 use squall_base::{plain, quantity};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const MAKE_JSON: &str = "make it with `docker compose config --format json > compose.json`";
@@ -27,6 +29,8 @@ pub(super) struct Service {
     /// The command of its health check. It is empty if the service turns off that of its image.
     pub health_check: Option<Vec<String>>,
     pub stop_grace: Option<Duration>,
+    /// The words of its command and its variables, in which each other service is looked for.
+    words: OnceCell<BTreeSet<String>>,
 }
 
 /// What a service waits for in another.
@@ -109,6 +113,7 @@ impl Service {
                 .get("stop_grace_period")
                 .map(|it| read_duration(it).ok_or_else(|| invalid("stop_grace_period")))
                 .transpose()?,
+            words: OnceCell::new(),
             keys,
         })
     }
@@ -152,10 +157,14 @@ impl Service {
 
     /// Returns whether its command or its variables have a host name as a whole word.
     pub(super) fn mentions(&self, host: &str) -> bool {
-        let words = self.entrypoint.iter().chain(&self.command).flatten();
-        let mut texts = words.chain(self.variables.iter().filter_map(|(_, value)| value.as_ref()));
-        let is_separator = |it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it);
-        texts.any(|text| text.split(is_separator).any(|word| word == host))
+        self.words.get_or_init(|| self.list_words()).contains(host)
+    }
+
+    fn list_words(&self) -> BTreeSet<String> {
+        let arguments = self.entrypoint.iter().chain(&self.command).flatten();
+        let texts = arguments.chain(self.variables.iter().filter_map(|(_, value)| value.as_ref()));
+        let words = texts.flat_map(|text| text.split(|it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it)));
+        words.map(str::to_owned).collect()
     }
 }
 
