@@ -368,6 +368,30 @@ static void stacks_in_a_mapping(void) {
     SHOW(caught[SIGUSR1]);
 }
 
+static char *log_of_faults;
+
+static void log_and_allow(int number) {
+    caught[number]++;
+    log_of_faults[caught[number] * PAGE] = 'h';
+    mprotect(forbidden, PAGE, READ_WRITE);
+}
+
+/* A handler of the program's own faults gets no others, and can store to the mapping with all signals blocked. */
+static void own_handler(void) {
+    int fd;
+    log_of_faults = map_pages(&fd, PAGES);
+    struct sigaction action = {.sa_handler = log_and_allow};
+    sigfillset(&action.sa_mask);
+    MUST(sigaction(SIGSEGV, &action, NULL));
+    for (int page = 8; page < 11; page++) {
+        forbidden = log_of_faults + page * PAGE;
+        MUST(mprotect(forbidden, PAGE, PROT_READ));
+        *(volatile char *)forbidden = 's';
+    }
+    SHOW(caught[SIGSEGV]);
+    show_pages("stored", fd);
+}
+
 /* More separate pages than can be protected one by one, and then runs of pages in both directions. */
 static void many_stores(void) {
     enum { MANY = 6000 };
@@ -403,7 +427,7 @@ static const struct test_case cases[] = {
     CASE(coherence), CASE(mprotect_then_read), CASE(mprotect_read_only), CASE(across_fork), CASE(memfd),
     CASE(posix_shared_memory), CASE(system_v_attachments), CASE(system_v_keys),
     CASE(stores_after_a_rest), CASE(calls_store_to_a_mapping), CASE(own_protection), CASE(moved_and_grown),
-    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read),
+    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read), CASE(own_handler),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }
