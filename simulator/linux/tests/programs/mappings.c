@@ -208,9 +208,12 @@ static char *map_pages(int *fd, long pages) {
     return (char *)MUST(mmap(NULL, pages * PAGE, READ_WRITE, MAP_SHARED, *fd, 0));
 }
 
-/* Reads so often that the pages which have been stored to are protected again. */
-static void rest(int fd) {
-    for (int i = 0; i < 2200; i++) byte_at(fd, 0);
+/* Keeps the later pages busy for so long that the others are protected again. Each read compares the busy ones. */
+static void rest(char *bytes, int fd) {
+    for (int round = 0; round < 3; round++) {
+        for (int page = 16; page < PAGES; page++) bytes[page * PAGE]++;
+        for (int i = 0; i < 25; i++) byte_at(fd, 0);
+    }
 }
 
 /* Prints the first byte of each of the first pages, as a read finds them. */
@@ -242,7 +245,7 @@ static void stores_after_a_rest(void) {
         bytes[PAGE] = bytes[5 * PAGE] = 'c';
         _exit(0);
     }
-    rest(fd);
+    rest(bytes, fd);
     bytes[3 * PAGE] = 'b';
     notify(gate);
     reap("child", child);
@@ -271,7 +274,7 @@ static void calls_store_to_a_mapping(void) {
     SHOW(madvise(bytes + 10 * PAGE, PAGE, MADV_POPULATE_WRITE) == 0 || errno == EINVAL);
     bytes[10 * PAGE] = 'p';
     show_pages("stored", fd);
-    rest(fd);
+    rest(bytes, fd);
     SHOW(madvise(bytes + 2 * PAGE, PAGE, MADV_REMOVE));
     show_pages("removed", fd);
     MUST(ftruncate(fd, 16 * PAGE));
@@ -310,11 +313,13 @@ static void own_protection(void) {
     show_pages("stored", fd);
     MUST(munmap(bytes + 6 * PAGE, PAGE));
     forbidden = (char *)MUST(mmap(bytes + 6 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+    SHOW(pread(fd, forbidden, 1, 0));
     in_child("unmapped", store_to_forbidden);
     forbidden = (char *)MUST(mmap(bytes + 8 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
+    SHOW(pread(fd, forbidden, 1, 0));
     in_child("replaced", store_to_forbidden);
     MUST(mmap(bytes + PAGE, PAGE, READ_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
-    rest(fd);
+    rest(bytes, fd);
     bytes[PAGE] = 'n';
     show_pages("not stored", fd);
 }
@@ -362,7 +367,7 @@ static void stacks_in_a_mapping(void) {
     mask(SIG_BLOCK, SIGUSR1);
     SHOW_ERROR(pthread_create(&thread, &attributes, sleep_until_signal, NULL));
     nap();
-    rest(fd);
+    rest(bytes, fd);
     pthread_kill(thread, SIGUSR1);
     pthread_join(thread, NULL);
     SHOW(caught[SIGUSR1]);
@@ -402,7 +407,10 @@ static void many_stores(void) {
     for (int page = 0; page < 700; page++) bytes[page * PAGE] += 2;
     for (int page = 1700; page > 1000; page--) bytes[page * PAGE] += 4;
     long sum = 0;
-    for (int page = 0; page < MANY; page++) sum += byte_at(fd, page * PAGE);
+    static char part[100 * PAGE];
+    while (read(fd, part, sizeof part) > 0) {
+        for (int page = 0; page < 100; page++) sum += part[page * PAGE];
+    }
     SHOW(sum);
 }
 
