@@ -208,9 +208,12 @@ static char *map_pages(int *fd, long pages) {
     return (char *)MUST(mmap(NULL, pages * PAGE, READ_WRITE, MAP_SHARED, *fd, 0));
 }
 
-/* Reads so often that the pages which have been stored to are protected again. */
-static void rest(int fd) {
-    for (int i = 0; i < 2200; i++) byte_at(fd, 0);
+/* Keeps the later pages busy for so long that the others are protected again. Each read compares the busy ones. */
+static void rest(char *bytes, int fd) {
+    for (int round = 0; round < 3; round++) {
+        for (int page = 16; page < PAGES; page++) bytes[page * PAGE]++;
+        for (int i = 0; i < 25; i++) byte_at(fd, 0);
+    }
 }
 
 /* Prints the first byte of each of the first pages, as a read finds them. */
@@ -242,7 +245,7 @@ static void stores_after_a_rest(void) {
         bytes[PAGE] = bytes[5 * PAGE] = 'c';
         _exit(0);
     }
-    rest(fd);
+    rest(bytes, fd);
     bytes[3 * PAGE] = 'b';
     notify(gate);
     reap("child", child);
@@ -271,7 +274,7 @@ static void calls_store_to_a_mapping(void) {
     SHOW(madvise(bytes + 10 * PAGE, PAGE, MADV_POPULATE_WRITE) == 0 || errno == EINVAL);
     bytes[10 * PAGE] = 'p';
     show_pages("stored", fd);
-    rest(fd);
+    rest(bytes, fd);
     SHOW(madvise(bytes + 2 * PAGE, PAGE, MADV_REMOVE));
     show_pages("removed", fd);
     MUST(ftruncate(fd, 16 * PAGE));
@@ -310,11 +313,13 @@ static void own_protection(void) {
     show_pages("stored", fd);
     MUST(munmap(bytes + 6 * PAGE, PAGE));
     forbidden = (char *)MUST(mmap(bytes + 6 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+    SHOW(pread(fd, forbidden, 1, 0));
     in_child("unmapped", store_to_forbidden);
     forbidden = (char *)MUST(mmap(bytes + 8 * PAGE, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
+    SHOW(pread(fd, forbidden, 1, 0));
     in_child("replaced", store_to_forbidden);
     MUST(mmap(bytes + PAGE, PAGE, READ_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0));
-    rest(fd);
+    rest(bytes, fd);
     bytes[PAGE] = 'n';
     show_pages("not stored", fd);
 }
@@ -362,10 +367,34 @@ static void stacks_in_a_mapping(void) {
     mask(SIG_BLOCK, SIGUSR1);
     SHOW_ERROR(pthread_create(&thread, &attributes, sleep_until_signal, NULL));
     nap();
-    rest(fd);
+    rest(bytes, fd);
     pthread_kill(thread, SIGUSR1);
     pthread_join(thread, NULL);
     SHOW(caught[SIGUSR1]);
+}
+
+static char *log_of_faults;
+
+static void log_and_allow(int number) {
+    caught[number]++;
+    log_of_faults[caught[number] * PAGE] = 'h';
+    mprotect(forbidden, PAGE, READ_WRITE);
+}
+
+/* A handler of the program's own faults gets no others, and can store to the mapping with all signals blocked. */
+static void own_handler(void) {
+    int fd;
+    log_of_faults = map_pages(&fd, PAGES);
+    struct sigaction action = {.sa_handler = log_and_allow};
+    sigfillset(&action.sa_mask);
+    MUST(sigaction(SIGSEGV, &action, NULL));
+    for (int page = 8; page < 11; page++) {
+        forbidden = log_of_faults + page * PAGE;
+        MUST(mprotect(forbidden, PAGE, PROT_READ));
+        *(volatile char *)forbidden = 's';
+    }
+    SHOW(caught[SIGSEGV]);
+    show_pages("stored", fd);
 }
 
 /* More separate pages than can be protected one by one, and then runs of pages in both directions. */
@@ -378,7 +407,10 @@ static void many_stores(void) {
     for (int page = 0; page < 700; page++) bytes[page * PAGE] += 2;
     for (int page = 1700; page > 1000; page--) bytes[page * PAGE] += 4;
     long sum = 0;
-    for (int page = 0; page < MANY; page++) sum += byte_at(fd, page * PAGE);
+    static char part[100 * PAGE];
+    while (read(fd, part, sizeof part) > 0) {
+        for (int page = 0; page < 100; page++) sum += part[page * PAGE];
+    }
     SHOW(sum);
 }
 
@@ -403,7 +435,7 @@ static const struct test_case cases[] = {
     CASE(coherence), CASE(mprotect_then_read), CASE(mprotect_read_only), CASE(across_fork), CASE(memfd),
     CASE(posix_shared_memory), CASE(system_v_attachments), CASE(system_v_keys),
     CASE(stores_after_a_rest), CASE(calls_store_to_a_mapping), CASE(own_protection), CASE(moved_and_grown),
-    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read),
+    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read), CASE(own_handler),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }
