@@ -28,6 +28,10 @@ impl Calls {
         let end = run.scenario.majority_healed_ns().unwrap_or(run.scenario.time.chaos_ns);
         let time_left = end.checked_sub(now.0)?;
         let (faults, _) = occasion.context.call_faults();
+        // Most runs strike no call, and need not mask the name of each.
+        if faults.waiting.is_empty() && faults.orders.is_empty() {
+            return None;
+        }
         let name = crate::secrets::mask(&self.table[row].name).into_owned();
         let (effect, lasts) = match take_planned(faults, &name, node, now) {
             // A capsule may have been edited, or the call may differ after a rebuild.

@@ -16,6 +16,7 @@ mod keys;
 mod layout;
 mod lifecycle;
 mod neighbours;
+mod pattern;
 mod placement;
 mod process;
 mod read;
@@ -33,6 +34,7 @@ pub(crate) use client::{Client, Observer, ObserverCommand};
 pub(crate) use command::{Command, Names};
 pub(crate) use keys::{NAME_BYTES_MAX, SCHEMA, SECTIONS_MAX};
 pub(crate) use lifecycle::{GRACE_PERIOD, Lifecycle};
+pub(crate) use pattern::Pattern;
 pub(crate) use placement::is_host_name;
 pub(crate) use placement::is_name_of_machine;
 pub(crate) use read::{can_override, read, read_with};
@@ -41,7 +43,6 @@ pub(crate) use situations::Function;
 pub(crate) use volumes::Volumes;
 
 use crate::protocols::Request;
-use regex_lite::Regex;
 use simulator::{ClientId, Endpoint, NodeId};
 use squall_base::plain;
 use squall_hosting::workload::Durability;
@@ -107,8 +108,8 @@ pub(crate) struct Process {
     pub is_dependency: bool,
     /// Whether only its links and its calls fail. It is a dependency too.
     pub is_fixture: bool,
-    pub leader: Option<Regex>,
-    pub follower: Option<Regex>,
+    pub leader: Option<Pattern>,
+    pub follower: Option<Pattern>,
     pub situations: situations::Situations,
 }
 
@@ -124,7 +125,7 @@ impl Process {
 pub(crate) enum Readiness {
     AtOnce,
     Listens,
-    Prints(Regex),
+    Prints(Pattern),
 }
 
 /// A `[[test]]`.

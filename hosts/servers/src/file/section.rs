@@ -1,7 +1,8 @@
 //! Checks one table of a system file against its declared `keys`, words what is wrong, and hands out the values.
 
 use super::keys::{Form, Key, NAME_BYTES_MAX, SECTIONS_MAX, TOP};
-use regex_lite::{Regex, RegexBuilder};
+use super::pattern::Pattern;
+use regex_lite::RegexBuilder;
 use squall_base::plain;
 use squall_scenario::scenario::nearest;
 use toml::{Table, Value};
@@ -118,12 +119,12 @@ impl<'a> Section<'a> {
     }
 
     /// Compiles a pattern, which is the only way to check it.
-    pub(super) fn find_pattern(&self, key: &str) -> Result<Option<Regex>> {
+    pub(super) fn find_pattern(&self, key: &str) -> Result<Option<Pattern>> {
         let Some(pattern) = self.find(key).and_then(Value::as_str) else {
             return Ok(None);
         };
         match RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build() {
-            Ok(regex) => Ok(Some(regex)),
+            Ok(regex) => Ok(Some(Pattern::new(regex))),
             Err(error) => self.refuse(
                 key,
                 format!("`{}` is no regular expression: {error}", shown(key)),

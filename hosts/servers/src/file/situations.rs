@@ -1,9 +1,9 @@
 //! The `situations` of a process: lines that it prints, and functions that it enters.
 
 use super::keys::SITUATIONS_MAX;
+use super::pattern::Pattern;
 use super::section::{Result, Section, shown};
 use super::{File, Process};
-use regex_lite::Regex;
 use simulator::DiskEffect;
 use squall_base::names::intern;
 use squall_run::situations::{Situation, Sometimes};
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// The situations of one process.
 #[derive(Default)]
 pub(crate) struct Situations {
-    pub lines: Vec<(Sometimes, Regex)>,
+    pub lines: Vec<(Sometimes, Pattern)>,
     pub functions: Vec<Function>,
     /// The names of those functions, each only once. The kernel reports an entry by its index here.
     pub watched: Vec<String>,

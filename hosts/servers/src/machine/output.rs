@@ -9,10 +9,9 @@ use crate::assertions::{self, Line, Outcome};
 use crate::calls::{Party, Stage};
 use crate::disk::IdealDisk;
 use crate::drains::OpenRequests;
-use crate::file::{Process, Readiness};
+use crate::file::{Pattern, Process, Readiness};
 use crate::setup::Setup;
 use crate::{console, packets, races, real_view};
-use regex_lite::Regex;
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Endpoint, StopSignal, Stream};
@@ -132,7 +131,7 @@ impl EventOwner<'_> {
             }
             return;
         };
-        let matches = |pattern: &Regex| pattern.is_match(line);
+        let matches = |pattern: &Pattern| pattern.is_match(line);
         let job = self.job(id);
         job.is_ready = job.is_ready || matches!(&process.ready, Readiness::Prints(pattern) if matches(pattern));
         // If both match, the node leads.

@@ -13,6 +13,7 @@ use crate::loops::KnownLoops;
 use crate::outcome::{Outcome, SyscallError, lose_control};
 use crate::thread::ThreadId;
 use rustix::io::Errno;
+use simulator::internal::delays::Moment;
 use squall_tracer::{Call, Empty};
 
 /// A fast path costs about as much as this many stops.
@@ -73,23 +74,34 @@ impl Kernel {
             socket,
             must_switch,
         } = thread.schedule.fast_paths;
-        // A delay, a hold or a slow site may hit at any call, so each must stop.
-        let is_disturbed = must_switch || self.threads.next_delay.is_some() || self.places.is_active();
-        if !(epoll.exists || socket.exists) || is_disturbed {
+        // A hold or a slow site may hit at any call, so each must stop.
+        if !(epoll.exists || socket.exists) || must_switch || self.places.is_active() {
             return Empty::default();
         }
+        // So must a call that a delay could hit. An empty poll gives way, and its thread is then woken again.
+        let delayed = self.threads.next_delay.map(|delay| delay.moment);
+        let epoll = epoll.last.filter(|_| epoll.exists && delayed != Some(Moment::Wake));
+        let socket = socket
+            .last
+            .filter(|_| socket.exists && delayed != Some(Moment::Operation));
         let descriptors = &self.processes[thread.pid].descriptors;
         let mut poller = Poller::new(&mut self.network.sockets, &self.processes, thread);
-        let mut find = |path: FastPath, is_of_kind: fn(&File) -> bool, needs_flag: bool| {
-            let fd = path.last.filter(|_| path.exists)?;
-            let open = descriptors.find(fd)?;
-            let fits = is_of_kind(&open.file.borrow()) && !(needs_flag && open.blocks());
-            (fits && poller.find_events(&open, IN) == 0).then_some(fd.0.cast_unsigned())
-        };
-        let empty = Empty {
-            epoll: find(epoll, |file| matches!(file, File::Epoll(_)), false),
-            socket: find(socket, is_connection, true),
-        };
+        let mut empty = Empty::default();
+        if let Some(fd) = epoll
+            && let Some(open) = descriptors.find(fd)
+            && matches!(*open.file.borrow(), File::Epoll(_))
+            && poller.find_events(&open, IN) == 0
+        {
+            empty.epoll = Some(fd.0.cast_unsigned());
+        }
+        if let Some(fd) = socket
+            && let Some(open) = descriptors.find(fd)
+            && !open.blocks()
+            && is_connection(&open.file.borrow())
+            && poller.find_events(&open, IN) == 0
+        {
+            empty.socket = Some(fd.0.cast_unsigned());
+        }
         // Another thread may run after any call. For one that does not stop, that is drawn beforehand.
         if empty != Empty::default() && self.threads.has_ready() && self.threads.delays.draw_switch(host.stream()) {
             self.threads.get(id).schedule.fast_paths.must_switch = true;
