@@ -174,3 +174,14 @@ fn any_last_line_explains_an_abort_but_not_an_invalid_address() {
     assert_eq!(output.explain_signal(false, 0), None);
     assert_eq!(output.explain_signal(true, 2 * SECOND), None);
 }
+
+#[test]
+fn plain_output_skips_the_parser_of_colours_with_the_same_result() {
+    for character in ('\0'..'\u{900}').chain(['\u{fffd}', '\u{1f600}']) {
+        let text = format!("{character}a{character}[1mb");
+        let mut output = Output::default();
+        output.add(text.as_bytes(), 0);
+        let parsed = anstream::adapter::strip_str(&text).to_string();
+        assert_eq!(output.text(), parsed, "{character:?}");
+    }
+}
