@@ -197,7 +197,15 @@ impl Output {
 
 /// Loggers colour their lines even if they go to a file.
 pub(super) fn to_plain_text(bytes: &[u8]) -> String {
-    anstream::adapter::strip_str(&String::from_utf8_lossy(bytes)).to_string()
+    const ESCAPE: u8 = 0x1b;
+    let text = String::from_utf8_lossy(bytes);
+    if bytes.contains(&ESCAPE) {
+        return anstream::adapter::strip_str(&text).to_string();
+    }
+    // The parser of escape sequences is slow, and `initdb` writes megabytes. It would only drop these characters.
+    let mut plain = Vec::from(text.into_owned());
+    plain.retain(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace());
+    String::from_utf8(plain).expect("only whole characters were removed")
 }
 
 /// Finds a phrase that is no part of a name, such as that of a function in a stack or of a setting.
