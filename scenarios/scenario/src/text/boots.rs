@@ -135,8 +135,8 @@ impl Scenario {
     }
 }
 
-/// Returns the boot of any other seed. Each of the first 8 has another. Then 2 seeds in a row have the same, then 4, and so on
-/// up to 32.
+/// Returns the boot of any other seed. Each of the first 8 has another. Then 2 seeds in a row have the same, then 4,
+/// and so on up to 32.
 fn number_boot(seed: u64) -> u64 {
     let shared_bits = (u64::BITS - seed.leading_zeros()).saturating_sub(3).min(5);
     let first = seed >> shared_bits << shared_bits;

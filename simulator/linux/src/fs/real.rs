@@ -192,8 +192,8 @@ impl RealFiles {
         Ok((path, real))
     }
 
-    /// See [`Mounts::resolve`]. An interpreter looks for thousands of files in a few folders of the system as it starts,
-    /// so the way to each of those is walked only once.
+    /// See [`Mounts::resolve`]. An interpreter looks for thousands of files in a few folders of the system as it
+    /// starts, so the way to each of those is walked only once.
     fn resolve(&self, path: &str, follows: bool) -> io::Result<String> {
         let Some((folder, name)) = path.rsplit_once('/').filter(|(folder, _)| is_in_system_folder(folder)) else {
             return self.mounts.resolve(path, follows);
