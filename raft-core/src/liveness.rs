@@ -244,6 +244,7 @@ impl Raft {
 
 impl Leader {
     /// Returns the next deadline. A leader with followers ticks once per heartbeat interval, for all of them.
+    #[inline]
     fn deadline(&self) -> Option<Time> {
         let tick = (!self.peers.is_empty()).then_some(self.tick_deadline);
         let transfer = self.transfer.as_ref().map(|transfer| transfer.deadline);
@@ -343,6 +344,7 @@ impl Leader {
     }
 }
 
+#[inline]
 fn earlier(a: Option<Time>, b: Option<Time>) -> Option<Time> {
     match (a, b) {
         (Some(a), Some(b)) => Some(a.min(b)),

@@ -38,7 +38,8 @@ impl Outbox {
     #[cold]
     #[inline(never)]
     fn grow(&mut self) {
-        self.outputs.reserve(1);
+        // A node that has just started would otherwise grow its buffer several times.
+        self.outputs.reserve(8);
     }
 
     /// Adds an [`Output::TakeSnapshot`]. The driver may apply more entries before it gets to that output.

@@ -241,7 +241,14 @@ impl Leader {
 
     /// Returns the end of the lease (section 6.4.1). It is measured from the *start* of the latest round that a quorum
     /// has acknowledged. Each member's promise not to elect another leader runs from its reply, which came later.
+    #[inline]
     fn lease_until(&self, server: &Server) -> Option<Time> {
+        // Most nodes take no leases, and a driver may ask after every input.
+        server.config.lease_drift_ppm?;
+        self.find_end_of_lease(server)
+    }
+
+    fn find_end_of_lease(&self, server: &Server) -> Option<Time> {
         let config = &server.config;
         let duration = mutate!(server, LeaseIgnoresDrift,
             config.lease_duration() => config.lease_drift_ppm.and(Some(config.election_timeout_min)))?;

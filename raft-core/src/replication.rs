@@ -75,7 +75,7 @@ impl Leader {
     }
 
     /// Sends a heartbeat to each follower that holds a committed entry, and was not told so with the last entries.
-    #[inline(never)]
+    #[inline(always)]
     fn announce_commit(server: &mut Server, peers: &mut [Progress]) {
         for peer in peers {
             if peer.commit_told < server.committed.index.min(peer.match_index()) {

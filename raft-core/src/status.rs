@@ -34,7 +34,9 @@ impl Raft {
     }
 
     /// Returns the leader of the current term, if known.
-    pub(crate) fn leader(&self) -> Option<NodeId> {
+    #[must_use]
+    #[inline]
+    pub fn leader(&self) -> Option<NodeId> {
         match &self.role {
             RoleState::Follower { leader } => *leader,
             RoleState::PreCandidate(_) => mutate!(self.server, PreCandidateKeepsLeader, None => self.memory.missed),
@@ -69,6 +71,29 @@ impl Raft {
     #[inline]
     pub fn commit_index(&self) -> Index {
         self.server.committed.index
+    }
+
+    /// The last entry that this node's state machine has applied.
+    #[must_use]
+    #[inline]
+    pub fn applied_index(&self) -> Index {
+        self.server.committed.applied
+    }
+
+    /// The last entry that this node's disk is known to have.
+    #[must_use]
+    #[inline]
+    pub fn durable_index(&self) -> Index {
+        self.server.storage.durable_index()
+    }
+
+    /// Whether this node has lost durable data and has not made up for it: it is [fenced](Status::fenced), or has
+    /// [amnesia](Status::amnesia).
+    #[must_use]
+    #[inline]
+    pub fn has_lost_data(&self) -> bool {
+        let promises = self.server.storage.promises();
+        promises.is_fenced() || promises.amnesia()
     }
 
     /// The latest snapshot.

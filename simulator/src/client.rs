@@ -115,11 +115,15 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
 pub struct ClientContext<'a, C: Client> {
     host: &'a mut dyn ClientHost<C::Request>,
     client: ClientId,
+    /// The true time, which stands still during an event.
+    now: Time,
 }
 
 impl<'a, C: Client> ClientContext<'a, C> {
+    #[inline(always)]
     pub(crate) fn new(host: &'a mut dyn ClientHost<C::Request>, client: ClientId) -> Self {
-        Self { host, client }
+        let now = host.now();
+        Self { host, client, now }
     }
 
     /// Returns this client's ID.
@@ -134,7 +138,7 @@ impl<'a, C: Client> ClientContext<'a, C> {
 
     /// Returns the true time.
     pub fn now(&self) -> Time {
-        self.host.now()
+        self.now
     }
 
     /// Returns the faults that have fired so far. That is for a host's reports, and must decide nothing in the run.

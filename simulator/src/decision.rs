@@ -197,29 +197,55 @@ impl From<u32> for DecisionIndex {
 /// Decisions, keyed by subject and position. The JSON form is an object of lists of `[number, value]`, or
 /// `[number, index, value]` after an occasion's first decision.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Decisions(BTreeMap<(Subject, DecisionIndex), u64>);
+pub struct Decisions(BTreeMap<Subject, DecisionList>);
+
+/// The decisions about one subject. In [`Decisions`], a list is never empty, and its positions ascend strictly.
+type DecisionList = Vec<(DecisionIndex, u64)>;
 
 impl Decisions {
     /// Inserts a decision, replacing any previous value.
     pub fn insert(&mut self, subject: Subject, place: impl Into<DecisionIndex>, value: u64) {
-        self.0.insert((subject, place.into()), value);
+        self.insert_all(subject, &[(place.into(), value)]);
+    }
+
+    /// Inserts decisions in any order. Of several at one position, the last stays.
+    fn insert_all(&mut self, subject: Subject, decisions: &[(DecisionIndex, u64)]) {
+        if decisions.is_empty() {
+            return;
+        }
+        let list = self.0.entry(subject).or_default();
+        let last_known = list.len().saturating_sub(1);
+        list.extend_from_slice(decisions);
+        // Nearly all decisions come in order.
+        if !list[last_known..].is_sorted_by(|one, next| one.0 < next.0) {
+            // The sort is stable and `dedup` keeps the first, so the newest goes to the front.
+            list.reverse();
+            list.sort_by_key(|(place, _)| *place);
+            list.dedup_by_key(|(place, _)| *place);
+        }
+    }
+
+    /// Returns the decisions about one subject, by position.
+    fn list(&self, subject: Subject) -> &[(DecisionIndex, u64)] {
+        self.0.get(&subject).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the value of a decision, if present.
     pub fn get(&self, subject: Subject, place: impl Into<DecisionIndex>) -> Option<u64> {
-        self.0.get(&(subject, place.into())).copied()
+        let list = self.list(subject);
+        let found = list.binary_search_by_key(&place.into(), |(place, _)| *place);
+        found.ok().map(|position| list[position].1)
     }
 
     /// Iterates over the decisions, ordered by subject and position.
     pub fn iter(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> + '_ {
-        self.0
-            .iter()
-            .map(|((subject, place), value)| (*subject, *place, *value))
+        let lists = self.0.iter();
+        lists.flat_map(|(subject, list)| list.iter().map(|&(place, value)| (*subject, place, value)))
     }
 
     /// Returns the number of decisions.
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.0.values().map(Vec::len).sum()
     }
 
     /// Returns whether there are no decisions.
@@ -229,22 +255,40 @@ impl Decisions {
 
     /// Retains only the decisions for which `keep` returns true.
     pub fn retain(&mut self, mut keep: impl FnMut(Subject, DecisionIndex, u64) -> bool) {
-        self.0.retain(|(subject, place), value| keep(*subject, *place, *value));
+        for (subject, list) in &mut self.0 {
+            list.retain(|&(place, value)| keep(*subject, place, value));
+        }
+        self.0.retain(|_, list| !list.is_empty());
+    }
+
+    fn extend_with(&mut self, decisions: &mut dyn Iterator<Item = (Subject, DecisionIndex, u64)>) {
+        // Each subject's decisions are collected first, so that they are sorted at most once.
+        let mut added: BTreeMap<Subject, DecisionList> = BTreeMap::new();
+        let mut decisions = decisions.peekable();
+        while let Some(&(subject, ..)) = decisions.peek() {
+            let list = added.entry(subject).or_default();
+            while let Some((_, place, value)) = decisions.next_if(|(next, ..)| *next == subject) {
+                list.push((place, value));
+            }
+        }
+        for (subject, list) in &added {
+            self.insert_all(*subject, list);
+        }
     }
 }
 
 impl<P: Into<DecisionIndex>> Extend<(Subject, P, u64)> for Decisions {
     fn extend<I: IntoIterator<Item = (Subject, P, u64)>>(&mut self, decisions: I) {
-        for (subject, place, value) in decisions {
-            self.insert(subject, place, value);
-        }
+        let convert = |(subject, place, value): (Subject, P, u64)| (subject, place.into(), value);
+        self.extend_with(&mut decisions.into_iter().map(convert));
     }
 }
 
 impl<P: Into<DecisionIndex>> FromIterator<(Subject, P, u64)> for Decisions {
     fn from_iter<I: IntoIterator<Item = (Subject, P, u64)>>(decisions: I) -> Self {
-        let entry = |(subject, place, value): (Subject, P, u64)| ((subject, place.into()), value);
-        Self(decisions.into_iter().map(entry).collect())
+        let mut all = Self::default();
+        all.extend(decisions);
+        all
     }
 }
 
@@ -307,16 +351,25 @@ impl Listed {
 
 impl Serialize for Decisions {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut lists: BTreeMap<Subject, Vec<Listed>> = BTreeMap::new();
-        for (subject, place, value) in self.iter() {
-            lists.entry(subject).or_default().push(Listed::new(place, value));
-        }
-        let mut map = serializer.serialize_map(Some(lists.len()))?;
-        for (subject, list) in &lists {
-            map.serialize_entry(&subject.to_string(), list)?;
+        let mut map = serializer.serialize_map(Some(self.0.len()))?;
+        for (subject, list) in &self.0 {
+            let listed: Vec<_> = list.iter().map(|&(place, value)| Listed::new(place, value)).collect();
+            map.serialize_entry(&subject.to_string(), &listed)?;
         }
         map.end()
     }
+}
+
+/// Returns a position that occurs twice in `known` and `added` together. Those in `known` ascend.
+fn find_repeat(known: &[(DecisionIndex, u64)], added: &[(DecisionIndex, u64)]) -> Option<DecisionIndex> {
+    let places = known.last().into_iter().chain(added).map(|(place, _)| place);
+    if places.is_sorted_by(|one, next| one < next) {
+        return None;
+    }
+    let mut all = [known, added].concat();
+    all.sort_unstable();
+    let mut pairs = all.array_windows();
+    pairs.find_map(|[(one, _), (next, _)]| (one == next).then_some(*one))
 }
 
 impl<'de> Deserialize<'de> for Decisions {
@@ -331,17 +384,17 @@ impl<'de> Deserialize<'de> for Decisions {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Decisions, A::Error> {
                 let mut all = Decisions::default();
+                let mut count = 0;
                 while let Some(key) = map.next_key::<String>()? {
                     let subject: Subject = key.parse().map_err(de::Error::custom)?;
-                    for listed in map.next_value::<Vec<Listed>>()? {
-                        let (place, value) = listed.parts();
-                        if all.get(subject, place).is_some() {
-                            let number = place.number;
-                            return Err(de::Error::custom(format!("`{key}` decides number {number} twice")));
-                        }
-                        all.insert(subject, place, value);
+                    let listed = map.next_value::<Vec<Listed>>()?;
+                    let list: DecisionList = listed.into_iter().map(Listed::parts).collect();
+                    if let Some(DecisionIndex { number, .. }) = find_repeat(all.list(subject), &list) {
+                        return Err(de::Error::custom(format!("`{key}` decides number {number} twice")));
                     }
-                    if all.len() > DECISIONS_MAX {
+                    all.insert_all(subject, &list);
+                    count += list.len();
+                    if count > DECISIONS_MAX {
                         return Err(de::Error::custom(format!("more than {DECISIONS_MAX} decisions")));
                     }
                 }

@@ -119,14 +119,23 @@ impl Stamp<'_> {
     /// Folds in length-prefixed bytes.
     #[inline(never)]
     pub fn bytes(&mut self, bytes: &[u8]) {
-        self.u64(bytes.len() as u64);
+        self.digester.put_slice(&(bytes.len() as u64).to_le_bytes());
         self.digester.put_slice(bytes);
     }
 
     /// Folds in a length-prefixed string.
     #[inline]
     pub fn str(&mut self, text: &str) {
-        self.bytes(text.as_bytes());
+        // Most strings are the names of variants. Inlined, their length is known, and they need no call of `memcpy`.
+        let start = self.digester.filled;
+        let end = start + 8 + text.len();
+        if end > BLOCK {
+            return self.bytes(text.as_bytes());
+        }
+        let (length, room) = self.digester.buffer[start..end].split_at_mut(8);
+        length.copy_from_slice(&(text.len() as u64).to_le_bytes());
+        room.copy_from_slice(text.as_bytes());
+        self.digester.filled = end;
     }
 }
 
@@ -188,15 +197,16 @@ impl Digester {
     /// Starts an entry with its kind, time, queue ticket and two endpoints (`u16::MAX` for none).
     #[inline(always)]
     pub fn entry(&mut self, entry: Entry, time: u64, ticket: u64, to: u16, from: u16) -> Stamp<'_> {
-        // One test for room lets the compiler drop those of the five parts.
         if self.filled > BLOCK - ENTRY_HEAD_BYTES {
             self.flush(&[]);
         }
-        self.put([entry as u8]);
-        self.put(time.to_le_bytes());
-        self.put(ticket.to_le_bytes());
-        self.put(to.to_le_bytes());
-        self.put(from.to_le_bytes());
+        // With `put`, the compiler stores these numbers a byte at a time, because they come from registers.
+        let head = &mut self.buffer[self.filled..self.filled + ENTRY_HEAD_BYTES];
+        head[0] = entry as u8;
+        head[1..9].copy_from_slice(&time.to_le_bytes());
+        head[9..17].copy_from_slice(&ticket.to_le_bytes());
+        head[17..].copy_from_slice(&(u32::from(to) | u32::from(from) << 16).to_le_bytes());
+        self.filled += ENTRY_HEAD_BYTES;
         Stamp { digester: self }
     }
 
@@ -238,7 +248,9 @@ impl Digester {
     #[inline(never)]
     fn hash_buffer_and(&mut self, more: &[u8]) {
         self.hasher.write(&self.buffer[..self.filled]);
-        self.hasher.write(more);
+        if !more.is_empty() {
+            self.hasher.write(more);
+        }
         self.hashed += (self.filled + more.len()) as u64;
     }
 

@@ -2,12 +2,12 @@
 //!
 //! This module only defines the types. `kernel` schedules events and [`crate::world`] dispatches them.
 
-use crate::disk::{DiskError, Inode, SyncToken};
+use crate::disk::{DiskError, FileId, Inode, SyncToken};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::{DropReason, MessageTag};
 use crate::process::Payload;
 use crate::random::Stream;
-use crate::time::Duration;
+use crate::time::{Duration, LocalTime};
 use serde::Serialize;
 
 /// The digest's placeholder for "no endpoint".
@@ -127,6 +127,31 @@ enum PayloadRef<'a, M, Q, R> {
     Peer(&'a M),
     Request(&'a Q),
     Response(&'a R),
+}
+
+/// The trace fields of a write. Frequent events have a struct, which is written faster than a `trace::object`.
+#[derive(Serialize)]
+pub(crate) struct WriteFields {
+    /// `None` for the main file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<FileId>,
+    pub len: usize,
+    pub offset: u64,
+}
+
+/// The trace fields of a sync's start or end.
+#[derive(Serialize)]
+pub(crate) struct SyncFields {
+    /// `None` for the main file, and at the end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<FileId>,
+    pub token: SyncToken,
+}
+
+/// The trace fields of a node's timer.
+#[derive(Serialize)]
+pub(crate) struct TimerFields {
+    pub local: LocalTime,
 }
 
 /// A message that has been sent and not yet delivered.

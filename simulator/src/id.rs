@@ -3,6 +3,7 @@
 //! Identifiers are dense and 0-based, so they can index plain vectors. Traces, plans and user-facing messages show them
 //! as `n0` and `c0`.
 
+use core::fmt::NumBuffer;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -18,8 +19,8 @@ pub struct NodeId(pub u16);
 pub struct ClientId(pub u16);
 
 /// One end of a link: a node or a client. In JSON a string, `"n0"` or `"c0"`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
+#[serde(try_from = "String")]
 pub enum Endpoint {
     /// A node, shown as `n0`.
     Node(NodeId),
@@ -96,6 +97,27 @@ impl fmt::Display for Endpoint {
             Self::Node(node) => node.fmt(f),
             Self::Client(client) => client.fmt(f),
         }
+    }
+}
+
+impl Endpoint {
+    /// Spells the endpoint without an allocation: a trace has two for each message.
+    fn spell(self, buffer: &mut [u8; 6]) -> &str {
+        let (letter, number) = match self {
+            Self::Node(node) => (b'n', node.0),
+            Self::Client(client) => (b'c', client.0),
+        };
+        let mut digits = NumBuffer::new();
+        let digits = number.format_into(&mut digits).as_bytes();
+        buffer[0] = letter;
+        buffer[1..=digits.len()].copy_from_slice(digits);
+        std::str::from_utf8(&buffer[..=digits.len()]).expect("a letter and digits")
+    }
+}
+
+impl Serialize for Endpoint {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.spell(&mut [0; 6]))
     }
 }
 

@@ -413,13 +413,17 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     /// Like [`schedule`](Self::schedule), but saves copying a large event.
     #[inline(always)]
     fn schedule_with(&mut self, at: Time, event: impl FnOnce() -> Event<M, Q, R>) {
-        if !self.queue.push(at, event) && self.halt.is_none() {
-            cold_path();
-            self.halt = Some(Halt::QueueFull {
-                at: self.now,
-                queued: self.queue.len(),
-            });
+        if !self.queue.push(at, event) {
+            self.halt_for_full_queue();
         }
+    }
+
+    #[cold]
+    fn halt_for_full_queue(&mut self) {
+        self.halt.get_or_insert(Halt::QueueFull {
+            at: self.now,
+            queued: self.queue.len(),
+        });
     }
 
     // --- timers and clocks ---
@@ -439,7 +443,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let at = self.nodes[node.index()].clock.true_time(deadline).max(self.now);
         // `Time::MAX` means never.
         if at < Time::MAX {
-            self.schedule(at, Event::Timer { node, generation });
+            self.schedule_with(at, || Event::Timer { node, generation });
         }
     }
 
@@ -453,9 +457,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
+    #[inline(never)]
     fn schedule_client_timer(&mut self, client: ClientId, at: Time, generation: u32) {
         if at < Time::MAX {
-            self.schedule(at.max(self.now), Event::ClientTimer { client, generation });
+            self.schedule_with(at.max(self.now), || Event::ClientTimer { client, generation });
         }
     }
 

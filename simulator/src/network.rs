@@ -196,7 +196,7 @@ pub(crate) struct Network {
     links: Vec<Link>,
     cuts: LiteMap<CutId, Cut>,
     /// For each link, the cuts that have not yet blocked a message on it.
-    fresh: Vec<BTreeSet<CutId>>,
+    fresh: Vec<Vec<CutId>>,
     /// The cuts and impairments that have affected a message.
     effective: BTreeSet<CutId>,
     /// The link profiles, created when the configuration first becomes non-plain.
@@ -217,7 +217,7 @@ impl Network {
             first_response: nodes * (nodes + clients),
             links: vec![Link::default(); links],
             cuts: LiteMap::new(),
-            fresh: vec![BTreeSet::new(); links],
+            fresh: vec![Vec::new(); links],
             effective: BTreeSet::new(),
             profiles: None,
             link_stream,
@@ -445,14 +445,14 @@ impl Network {
             link.cuts += 1;
             link.cuts_one_way += u32::from(kind.one_way);
             link.cuts_around_primary += u32::from(kind.around_primary);
-            self.fresh[index as usize].insert(id);
+            self.fresh[index as usize].push(id);
         }
         self.cuts.insert(id, Cut { links, kind });
     }
 
     /// Returns the links from each of `from` to each of `to`, and back unless `one_way`, sorted and deduplicated.
     pub fn links_between(&self, from: &[Endpoint], to: &[Endpoint], one_way: bool) -> Vec<u32> {
-        let mut links = Vec::new();
+        let mut links = Vec::with_capacity(2 * from.len() * to.len());
         for (&from, &to) in from.iter().flat_map(|from| to.iter().map(move |to| (from, to))) {
             if from == to {
                 continue;
@@ -468,6 +468,7 @@ impl Network {
     }
 
     /// The number of the link from one endpoint to another, as in [`Network::links_between`].
+    #[inline]
     pub fn link_number(&self, from: Endpoint, to: Endpoint) -> u32 {
         self.expect_link(from, to) as u32
     }
@@ -483,7 +484,10 @@ impl Network {
                 .expect("network: a link has fewer cuts than the cuts through it");
             link.cuts_one_way -= u32::from(cut.kind.one_way);
             link.cuts_around_primary -= u32::from(cut.kind.around_primary);
-            self.fresh[index as usize].remove(&id);
+            let fresh = &mut self.fresh[index as usize];
+            if let Some(position) = fresh.iter().position(|other| *other == id) {
+                fresh.swap_remove(position);
+            }
         }
         true
     }
@@ -550,6 +554,7 @@ impl Network {
     }
 
     /// Returns whether a cut currently blocks messages from `from` to `to`.
+    #[inline]
     pub fn is_cut(&self, from: Endpoint, to: Endpoint) -> bool {
         self.link(from, to).is_none_or(|index| self.links[index].cuts > 0)
     }
@@ -562,7 +567,9 @@ impl Network {
         seen.add_many(FaultClass::OneWayPartition, link.cuts_one_way);
         seen.add_many(FaultClass::Partition, both_ways);
         seen.add_many(FaultClass::IsolatePrimary, link.cuts_around_primary);
-        self.effective.extend(std::mem::take(&mut self.fresh[index]));
+        while let Some(id) = self.fresh[index].pop() {
+            self.effective.insert(id);
+        }
     }
 }
 

@@ -10,6 +10,10 @@ use crate::time::Time;
 use calendar::Calendar;
 pub(crate) use calendar::Due;
 
+/// A slot that was [reserved](Queue::reserve) for an event, which has no place in the order yet.
+#[derive(Debug)]
+pub(crate) struct Reserved(u32);
+
 /// Events in the order `(time, ticket)`.
 #[derive(Clone, Debug)]
 pub(crate) struct Queue<T> {
@@ -54,14 +58,47 @@ impl<T> Queue<T> {
     /// Schedules an event, which is built directly in its slot. Returns false and does nothing if the queue is full.
     #[inline(always)]
     pub fn push(&mut self, time: Time, event: impl FnOnce() -> T) -> bool {
-        let Some(slot) = self.free.pop().or_else(|| self.grow()) else {
-            return false;
-        };
-        // The slot is empty. An assignment would still drop what it holds, and build the event elsewhere first.
-        std::mem::forget(self.slots[slot as usize].replace(event()));
-        self.calendar.insert(time, self.next_ticket, slot);
-        self.next_ticket += 1;
+        let Some(slot) = self.reserve() else { return false };
+        self.fill(&slot, event);
+        self.commit(slot, time);
         true
+    }
+
+    /// Reserves a slot for an event whose time is not known yet. Returns `None` if the queue is full. The caller must
+    /// [`fill`](Self::fill) the slot, and then [`commit`](Self::commit) or [`cancel`](Self::cancel) it.
+    #[inline(always)]
+    pub fn reserve(&mut self) -> Option<Reserved> {
+        self.free.pop().or_else(|| self.grow()).map(Reserved)
+    }
+
+    #[inline(always)]
+    pub fn fill(&mut self, slot: &Reserved, event: impl FnOnce() -> T) {
+        // The slot is empty. An assignment would still drop what it holds, and build the event elsewhere first.
+        std::mem::forget(self.slots[slot.0 as usize].replace(event()));
+    }
+
+    #[inline(always)]
+    pub fn get_reserved(&mut self, slot: &Reserved) -> &mut T {
+        self.slots[slot.0 as usize]
+            .as_mut()
+            .expect("queue: a reserved slot is filled")
+    }
+
+    /// Schedules the event in a reserved slot.
+    #[inline(always)]
+    #[expect(clippy::needless_pass_by_value, reason = "the reservation ends")]
+    pub fn commit(&mut self, slot: Reserved, time: Time) {
+        self.calendar.insert(time, self.next_ticket, slot.0);
+        self.next_ticket += 1;
+    }
+
+    /// Frees a reserved slot, and returns its event.
+    #[expect(clippy::needless_pass_by_value, reason = "the reservation ends")]
+    pub fn cancel(&mut self, slot: Reserved) -> T {
+        self.free.push(slot.0);
+        self.slots[slot.0 as usize]
+            .take()
+            .expect("queue: a reserved slot is filled")
     }
 
     /// Finds the next event, if it is due by `until`. The caller must then [`take`](Self::take) it. Returning the event
@@ -122,6 +159,22 @@ mod tests {
         assert_eq!((queue.len(), queue.next_time()), (2, Some(Time(1))));
         assert_eq!(pop(&mut queue, 9), Some((1, 'b')));
         assert!(queue.push(Time(3), || 'd'));
+    }
+
+    #[test]
+    fn a_reserved_event_is_ordered_by_its_commit_and_a_cancelled_one_frees_its_slot() {
+        let mut queue = Queue::new(2);
+        let slot = queue.reserve().unwrap();
+        queue.fill(&slot, || 'a');
+        assert!(queue.push(Time(1), || 'b') && queue.reserve().is_none());
+        assert_eq!(queue.cancel(slot), 'a');
+        let slot = queue.reserve().unwrap();
+        queue.fill(&slot, || 'c');
+        queue.commit(slot, Time(1));
+        assert_eq!(
+            [pop(&mut queue, 1), pop(&mut queue, 1)],
+            [Some((1, 'b')), Some((1, 'c'))]
+        );
     }
 
     #[test]

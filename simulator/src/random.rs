@@ -9,7 +9,9 @@
 
 mod generator;
 
-use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Tape, Topic};
+#[cfg(test)]
+use crate::decision::DecisionIndex;
+use crate::decision::{DecisionScope, DecisionSource, Decisions, Subject, Tape, Topic};
 use crate::time::Duration;
 use blake3::hazmat::{ContextKey, HasherExt as _, hash_derive_key_context};
 pub(crate) use generator::Generator;
@@ -113,8 +115,7 @@ impl Stream {
     pub fn new(seed: u64, name: &str, index: u64) -> Self {
         static CONTEXT: LazyLock<ContextKey> = LazyLock::new(|| hash_derive_key_context(KEY_CONTEXT));
         let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT);
-        hasher.update(&seed.to_le_bytes());
-        hasher.update(&index.to_le_bytes());
+        hasher.update([seed, index].map(u64::to_le_bytes).as_flattened());
         hasher.update(name.as_bytes());
         Self {
             generator: Generator::new(*hasher.finalize().as_bytes()),
@@ -256,13 +257,16 @@ impl Stream {
     }
 
     /// Returns the recorded decisions that differ from their neutral default.
+    #[cfg(test)]
     pub(crate) fn recorded(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> {
         self.tape.iter().flat_map(|tape| tape.recorded())
     }
 
-    /// Adds what [`recorded`](Self::recorded) returns to `decisions`.
+    /// Adds the decisions made so far that were not neutral to `decisions`.
     pub(crate) fn add_recorded_to(&self, decisions: &mut Decisions) {
-        decisions.extend(self.recorded());
+        if let Some(tape) = &self.tape {
+            tape.add_recorded_to(decisions);
+        }
     }
 
     /// Returns the next 64 random bits.

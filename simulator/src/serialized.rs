@@ -223,7 +223,7 @@ impl Serializer for StampSerializer<'_, '_> {
 
     #[inline]
     fn serialize_str(self, value: &str) -> Result<(), SerializeError> {
-        self.stamp.bytes(value.as_bytes());
+        self.stamp.str(value);
         Ok(())
     }
 

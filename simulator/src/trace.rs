@@ -35,6 +35,7 @@ mod held;
 mod line;
 mod object;
 mod recorder;
+mod sends;
 mod states;
 
 pub use held::HeldLines;

@@ -18,7 +18,7 @@ use crate::client::{ClientContext, ClientOf, NoClient};
 use crate::config::{ConfigError, WorldConfig};
 use crate::digest::Entry;
 use crate::disk::{DiskModel, FaultAim};
-use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent};
+use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent, TimerFields};
 use crate::exposure::FaultClass;
 use crate::fault::PlannedFault;
 use crate::id::{ClientId, Endpoint, NodeId};
@@ -33,6 +33,7 @@ use crate::trace::{Recorder, TraceSink, object};
 use faults::Shift;
 use litemap::LiteMap;
 use serde::Serialize;
+use std::mem::ManuallyDrop;
 use std::sync::Arc;
 
 /// More events than this at a single instant indicate a livelock.
@@ -158,7 +159,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// [`Time::MAX`]) and returns `None`.
     pub fn step_until(&mut self, until: Time) -> Option<Step> {
         while self.kernel.halt.is_none() {
-            if let Some(fired_crash) = self.kernel.fired_crash.take() {
+            // Taking it without the test would write to memory at each event.
+            if self.kernel.fired_crash.is_some()
+                && let Some(fired_crash) = self.kernel.fired_crash.take()
+            {
                 std::hint::cold_path();
                 self.steps += 1;
                 return Some(self.cut_power(fired_crash));
@@ -181,10 +185,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                     self.kernel.queue.release(due);
                     self.handle_client_timer(client, generation)
                 }
-                _ => {
-                    let event = self.kernel.queue.take(due);
-                    self.take(event)
+                &Event::SyncDone {
+                    node,
+                    incarnation,
+                    file,
+                } => {
+                    self.kernel.queue.release(due);
+                    self.take_sync_done(node, incarnation, file)
                 }
+                _ => self.take(due),
             };
             self.kernel.current = 0;
             self.kernel.trace.end_event();
@@ -236,8 +245,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Dispatches a popped event. Returns `None` if the event is stale or must wait.
     #[inline(never)]
-    fn take(&mut self, event: EventOf<P>) -> Option<Step> {
-        match event {
+    fn take(&mut self, due: Due) -> Option<Step> {
+        match self.kernel.queue.take(due) {
             Event::DriftOver { .. }
             | Event::Thaw { .. }
             | Event::DiskFreed { .. }
@@ -253,15 +262,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.take_message(in_flight)
             }
             Event::Timer { node, generation } => self.admit(node, NodeEvent::Timer { generation }),
-            Event::SyncDone {
-                node,
-                incarnation,
-                file,
-            } => {
-                let current = self.kernel.nodes[node.index()].incarnation == incarnation;
-                current.then(|| self.take_sync_done(node, file)).flatten()
-            }
-            Event::ClientTimer { client, generation } => self.handle_client_timer(client, generation),
+            Event::SyncDone { .. } | Event::ClientTimer { .. } => unreachable!("`step_until` handles these"),
             Event::Drain { node } => self.drain(node),
             Event::Planned { index } => self.take_planned(index),
             Event::LoopCrash { node, incarnation } => self.take_loop_crash(node, incarnation),
@@ -294,7 +295,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     fn is_unhindered(&self, in_flight: &InFlightMessageOf<P>) -> bool {
         let (from, to) = in_flight.message.ends();
         in_flight.tag != MessageTag::Damaged
-            && self.kernel.holds.is_empty()
+            && (self.kernel.holds.is_empty() || !self.kernel.may_hold(&in_flight.message))
             && self.kernel.network.is_open(from, to)
             && to
                 .node()
@@ -407,16 +408,21 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     fn hand_over(&mut self, message: Message<P::Message, P::Request, P::Response>, seq: u64) -> Step {
         match message {
             Message::Peer { from, to, message } => {
+                // If a panic on the way had to drop the payload, the compiler would copy it at each step.
+                let message = ManuallyDrop::new(message);
                 if message.is_from_transport()
                     && let Some(traffic) = &mut self.kernel.traffic
                 {
                     traffic.is_arrival_from_transport = true;
                 }
-                self.with_process(to, |process, ctx| process.on_message(from, message, ctx));
+                let (process, mut ctx) = self.split_for_process(to);
+                process.on_message(from, ManuallyDrop::into_inner(message), &mut ctx);
                 self.step_at(seq, Some(to), StepKind::Delivered { from })
             }
             Message::Request { from, to, request } => {
-                self.with_process(to, |process, ctx| process.on_request(from, request, ctx));
+                let request = ManuallyDrop::new(request);
+                let (process, mut ctx) = self.split_for_process(to);
+                process.on_request(from, ManuallyDrop::into_inner(request), &mut ctx);
                 self.step_at(seq, Some(to), StepKind::Request { from })
             }
             Message::Response { from, to, response } => {
@@ -438,7 +444,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .entry(Entry::Timer, kernel.now.0, kernel.ticket, node.0, NO_ENDPOINT);
         let local = kernel.local_now(node);
         let seq = self.begin(Some(node.into()), "timer", (cause > 0).then_some(cause), || {
-            object(&[("local", &local)])
+            TimerFields { local }
         });
         self.with_process(node, P::on_timer);
         Some(self.step_at(seq, Some(node), StepKind::Timer))
@@ -458,6 +464,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.step_at(seq, Some(node), StepKind::Worked)
     }
 
+    #[inline(never)]
     fn handle_client_timer(&mut self, client: ClientId, generation: u32) -> Option<Step> {
         let cause = self.kernel.fire_client_timer(client, generation)?;
         if C::POLLS_TIMER && self.is_client_idle(client, cause) {
@@ -524,9 +531,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     #[inline(always)]
     fn with_process(&mut self, node: NodeId, call: impl FnOnce(&mut P, &mut Context<'_, P>)) {
+        let (process, mut ctx) = self.split_for_process(node);
+        call(process, &mut ctx);
+    }
+
+    #[inline(always)]
+    fn split_for_process(&mut self, node: NodeId) -> (&mut P, Context<'_, P>) {
         let process = self.hosts[node.index()].process.as_mut();
         let process = process.expect("world: an event is handled by a process that is down");
-        call(process, &mut Context::new(&mut self.kernel, node));
+        (process, Context::new(&mut self.kernel, node))
     }
 }
 

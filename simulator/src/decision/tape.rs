@@ -42,14 +42,10 @@ struct Track {
 
 impl Track {
     fn new(subject: Subject, given: Option<&Decisions>) -> Self {
-        let from_here = given
-            .into_iter()
-            .flat_map(|given| given.0.range((subject, DecisionIndex::default())..));
-        let own = from_here.map_while(|(&(of, place), &value)| (of == subject).then_some((place, value)));
         Self {
             subject,
             occasions: 0,
-            given: own.collect(),
+            given: given.map_or_else(Vec::new, |given| given.list(subject).to_vec()),
             cursor: 0,
             recorded: Vec::new(),
         }
@@ -142,6 +138,7 @@ impl Tape {
     }
 
     /// Iterates over the decisions made so far that were not neutral.
+    #[cfg(test)]
     pub fn recorded(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> {
         self.tracks.iter().flat_map(|track| {
             track
@@ -149,6 +146,13 @@ impl Tape {
                 .iter()
                 .map(|&(place, value)| (track.subject, place, value))
         })
+    }
+
+    /// Adds the decisions made so far that were not neutral to `decisions`.
+    pub fn add_recorded_to(&self, decisions: &mut Decisions) {
+        for track in &self.tracks {
+            decisions.insert_all(track.subject, &track.recorded);
+        }
     }
 
     /// Returns the next supplied or neutral decision of the current occasion. If the decision must be drawn instead,

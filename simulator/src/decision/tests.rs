@@ -154,3 +154,19 @@ fn what_interrupts_an_occasion_does_not_end_it() {
         ]
     );
 }
+
+#[test]
+fn decisions_may_come_in_any_order_and_the_last_at_a_position_stays() {
+    let (delay, replay) = (subject("delay n0>n1"), subject("replay"));
+    let mut all = Decisions::from_iter([(replay, 5, 1), (delay, 2, 2), (replay, 3, 3), (replay, 5, 4)]);
+    all.insert(delay, 2, 5);
+    let listed: Vec<_> = all.iter().map(|(of, place, value)| (of, place.number, value)).collect();
+    assert_eq!(listed, [(delay, 2, 5), (replay, 3, 3), (replay, 5, 4)]);
+    all.retain(|of, _, _| of == replay);
+    let read = serde_json::from_str::<Decisions>;
+    assert_eq!(
+        read(r#"{"replay":[[5,4]],"delay n0>n1":[],"replay":[[3,3]]}"#).unwrap(),
+        all
+    );
+    assert!(read(r#"{"replay":[[3,3],[5,4]],"replay":[[3,1]]}"#).is_err());
+}

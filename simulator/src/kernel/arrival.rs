@@ -70,8 +70,13 @@ impl Arrival<'_> {
         *self.seq += 1;
         let seq = *self.seq;
         pulse.begin_event(seq, self.now, Some(to));
-        let fields = || message.fields().of_copy(tag.is_copy());
-        self.trace.record(seq, self.now, Some(to), kind, Some(cause), fields);
+        if self.trace.on {
+            std::hint::cold_path();
+            let fields = message.fields().of_copy(tag.is_copy());
+            // The line of a copy has one more field than that of its send.
+            let is_as_sent = !tag.is_copy();
+            (self.trace).record_arrival(seq, self.now, to, kind, (cause, is_as_sent), &fields);
+        }
         *self.current = seq;
         seq
     }

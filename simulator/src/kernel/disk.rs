@@ -7,7 +7,7 @@ use crate::digest::Entry;
 use crate::disk::{
     Completion, DiskEffect, DiskError, DiskFull, Fate, FileId, Inode, SyncResult, SyncToken, WriteOutcome,
 };
-use crate::event::{Event, NO_ENDPOINT};
+use crate::event::{Event, NO_ENDPOINT, SyncFields, WriteFields};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::process::Payload;
@@ -24,8 +24,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     pub fn write(&mut self, node: NodeId, file: FileId, offset: u64, bytes: &[u8]) {
         let Some(bytes) = self.made(node, bytes) else { return };
         let len = bytes.len();
-        let seq = self.note(Some(node.into()), "write", || {
-            of_file(file, object(&[("offset", &offset), ("len", &len)]))
+        let seq = self.note(Some(node.into()), "write", || WriteFields {
+            file: (file != FileId::MAIN).then_some(file),
+            len,
+            offset,
         });
         self.name_file(node, file);
         let mut stamp = self
@@ -130,8 +132,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.is_cut(node) {
             return;
         }
-        let seq = self.note(Some(node.into()), "sync-start", || {
-            of_file(file, object(&[("token", &token)]))
+        let seq = self.note(Some(node.into()), "sync-start", || SyncFields {
+            file: (file != FileId::MAIN).then_some(file),
+            token,
         });
         let (file, _) = self.nodes[node.index()].open(file, seq);
         self.start_sync(node, file, token, seq);
@@ -162,12 +165,11 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             .file_mut(file)
             .expect("disk: a file is opened before it is synced");
         let at = disk.sync(token, seq, now, latency);
-        let done = Event::SyncDone {
+        self.schedule_with(at, || Event::SyncDone {
             node,
             incarnation,
             file,
-        };
-        self.schedule(at, done);
+        });
     }
 
     /// Schedules a process to exit after the current event.

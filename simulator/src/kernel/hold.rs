@@ -5,7 +5,7 @@
 //! with the number of holds.
 
 use super::Kernel;
-use crate::event::{Event, InFlightMessage};
+use crate::event::{Event, InFlightMessage, Message};
 use crate::exposure::FaultClass;
 use crate::fault::HoldFilter;
 use crate::id::Endpoint;
@@ -14,7 +14,7 @@ use crate::process::Payload;
 use crate::step::Halt;
 use crate::trace::object;
 use litemap::LiteMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 /// With at least this many other holds on a link, an ending hold hands its messages directly to the next one instead of
 /// requeueing each.
@@ -36,26 +36,29 @@ struct Hold<M, Q, R> {
     waiting: LiteMap<u32, HeldMessages<M, Q, R>>,
 }
 
-/// For each link, the keys of the holds that can still take messages from it.
+/// For each link, the keys of the holds that can still take messages from it, in ascending order.
 #[derive(Clone, Debug, Default)]
-struct HoldsByLink(LiteMap<u32, BTreeSet<u64>>);
+struct HoldsByLink(Vec<VecDeque<u64>>);
 
 impl HoldsByLink {
     #[inline]
-    fn get(&self, link: u32) -> Option<&BTreeSet<u64>> {
-        self.0.get(&link)
+    fn get(&self, link: u32) -> Option<&VecDeque<u64>> {
+        self.0.get(link as usize)
     }
 
+    /// Adds a hold whose key is the greatest so far.
     fn add(&mut self, link: u32, place: u64) {
-        self.0.entry(link).or_default().insert(place);
+        let link = link as usize;
+        if self.0.len() <= link {
+            self.0.resize(link + 1, VecDeque::new());
+        }
+        self.0[link].push_back(place);
     }
 
     fn forget(&mut self, link: u32, place: u64) {
-        if let Some(places) = self.0.get_mut(&link) {
-            places.remove(&place);
-            if places.is_empty() {
-                self.0.remove(&link);
-            }
+        let places = &mut self.0[link as usize];
+        if let Ok(position) = places.binary_search(&place) {
+            places.remove(position);
         }
     }
 }
@@ -164,7 +167,7 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         let mut released: Vec<(u64, InFlightMessage<M, Q, R>)> = Vec::new();
         for (link, messages) in std::mem::take(&mut hold.waiting) {
             let others = self.on_link.get(link).filter(|places| places.len() >= CROWD);
-            let next = others.and_then(|places| places.first());
+            let next = others.and_then(|places| places.front());
             match next.and_then(|place| self.holds.get_mut(place)) {
                 Some(next) if next.chosen.is_all() => {
                     self.effective.insert(next.id);
@@ -192,9 +195,13 @@ enum Takes {
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Hold<M, Q, R> {
+    fn is_about(&self, kind: &str) -> bool {
+        self.chosen.kind.as_ref().is_none_or(|chosen| chosen == kind)
+    }
+
     /// Decides whether to take a message on one of this hold's links, and counts it if its kind matches.
     fn takes(&mut self, kind: &str) -> Takes {
-        if self.chosen.kind.as_ref().is_some_and(|chosen| chosen != kind) {
+        if !self.is_about(kind) {
             return Takes::NotThis;
         }
         let end = self
@@ -239,6 +246,20 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         for id in all.drain(..) {
             self.release(id);
         }
+    }
+
+    /// Returns whether [`try_hold`](Self::try_hold) could hold or count a message. Most holds are about other links or
+    /// other kinds.
+    #[inline(never)]
+    pub fn may_hold(&self, message: &Message<M, Q, R>) -> bool {
+        let (from, to) = message.ends();
+        let places = self.holds.on_link.get(self.network.link_number(from, to));
+        let Some(places) = places.filter(|places| !places.is_empty()) else {
+            return false;
+        };
+        let kind = message.kind();
+        let is_about_kind = |place| self.holds.holds.get(place).is_some_and(|hold| hold.is_about(kind));
+        places.iter().any(is_about_kind)
     }
 
     /// Passes an arriving message to the first hold that takes it. Returns the message as `Err` if none does.

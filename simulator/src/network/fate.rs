@@ -35,6 +35,36 @@ impl Fate {
             return Self::on_tape(config, latency, link, stream);
         }
         let generator = stream.generator();
+        match Self::draw_uneventful(config, latency, generator) {
+            Some(fate) => fate,
+            None => Self::draw(config, latency, generator),
+        }
+    }
+
+    /// Does what [`draw`](Self::draw) does for most messages, with fewer steps. Returns `None` and draws nothing if the
+    /// message has more than its usual delay.
+    #[inline(always)]
+    fn draw_uneventful(config: &NetworkConfig, latency: &Latency, generator: &mut Generator) -> Option<Self> {
+        let words @ [loss, delay, tail, reorder, duplicate] = generator.peek()?;
+        let delay = latency.min.0 + delay.below((latency.max.0 - latency.min.0).checked_add(1)?)?;
+        let is_uneventful = loss.misses(config.loss)
+            && tail.misses(latency.tail)
+            && reorder.misses(config.reorder)
+            && duplicate.misses(config.duplicate);
+        is_uneventful.then(|| {
+            generator.skip(words.len());
+            Self {
+                lost: false,
+                delay: Duration(delay),
+                in_tail: false,
+                behind: None,
+                twice: None,
+            }
+        })
+    }
+
+    #[inline(never)]
+    fn draw(config: &NetworkConfig, latency: &Latency, generator: &mut Generator) -> Self {
         let lost = generator.chance(config.loss);
         let (delay, in_tail) = latency.sample(generator);
         Self {
@@ -82,4 +112,32 @@ fn maybe_delay(generator: &mut Generator, ratio: Ratio, max: Duration) -> Option
         cold_path();
         Duration(generator.range(0, max.0))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn the_shortcut_draws_what_the_whole_way_does(
+            key: [u8; 32],
+            ppms in prop::array::uniform4(prop::sample::select(&[0, 1, 200_000, 1_000_000][..])),
+            width in prop::sample::select(&[0, 1_000, 1 << 63, u64::MAX - 5][..]),
+        ) {
+            let [loss, tail, reorder, duplicate] = ppms.map(Ratio::from_ppm);
+            let config = NetworkConfig { loss, reorder, duplicate, ..NetworkConfig::default() };
+            let latency = Latency::uniform(Duration(5), Duration(5 + width)).with_tail(tail, Duration(u64::MAX));
+            let mut generator = Generator::new(key);
+            for _ in 0..40 {
+                let mut by_shortcut = generator.clone();
+                let before = generator.position();
+                let fate = Fate::draw(&config, &latency, &mut generator);
+                let drawn = Fate::draw_uneventful(&config, &latency, &mut by_shortcut);
+                prop_assert!(drawn.is_none_or(|drawn| drawn == fate));
+                prop_assert_eq!(by_shortcut.position(), drawn.map_or(before, |_| generator.position()));
+            }
+        }
+    }
 }

@@ -16,6 +16,26 @@ pub(crate) struct Generator {
     chacha: ChaCha8Core,
 }
 
+/// A word that has not been drawn yet.
+#[derive(Clone, Copy)]
+pub(crate) struct Word(u64);
+
+impl Word {
+    /// Returns what [`Generator::below`] would make of this word, or `None` if that might need another.
+    #[inline(always)]
+    pub fn below(self, bound: u64) -> Option<u64> {
+        let product = u128::from(self.0) * u128::from(bound);
+        (product as u64 >= bound).then_some((product >> 64) as u64)
+    }
+
+    /// Returns whether [`Generator::chance`] would draw only this word, and return false.
+    #[inline(always)]
+    pub fn misses(self, ratio: Ratio) -> bool {
+        self.below(u64::from(Ratio::ONE.0))
+            .is_some_and(|drawn| drawn >= u64::from(ratio.0))
+    }
+}
+
 impl Generator {
     pub fn new(key: [u8; 32]) -> Self {
         Self {
@@ -41,6 +61,18 @@ impl Generator {
         }
         self.next = next + 1;
         self.word(next)
+    }
+
+    /// Returns the next `N` words without drawing them, unless the block ends before that.
+    #[inline(always)]
+    pub fn peek<const N: usize>(&self) -> Option<[Word; N]> {
+        (self.next <= WORDS - N).then(|| std::array::from_fn(|offset| Word(self.word(self.next + offset))))
+    }
+
+    /// Draws words that [`peek`](Self::peek) has returned.
+    #[inline(always)]
+    pub fn skip(&mut self, words: usize) {
+        self.next += words;
     }
 
     #[inline(always)]

@@ -4,13 +4,17 @@ use super::line::Head;
 use super::{EventLine, LogLevel, LogRecord};
 use simulator_trace::format::LINE_LIMIT;
 use simulator_trace::internal::{LOG, STATE, abbreviated, make_log_record};
+use std::borrow::Cow;
 use std::fmt::Write as _;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The most log records kept for one event.
 pub(super) const RECORDS_MAX: usize = 200;
 /// The most bytes kept of a record's target and of its text.
 const RECORD_BYTES_MAX: usize = 2_000;
+/// A larger buffer is freed after its step.
+const KEPT_BYTES_MAX: usize = 1 << 20;
 
 /// The lines that a world has not yet given to its sink.
 ///
@@ -22,7 +26,8 @@ pub struct HeldLines(Arc<Mutex<Held>>);
 #[derive(Debug, Default)]
 struct Held {
     lines: Vec<HeldLine>,
-    bytes: usize,
+    /// The JSON of all lines, end to end.
+    text: String,
     /// Present during a poll, whose records belong to no line yet.
     early: Option<Vec<LogRecord>>,
 }
@@ -30,7 +35,8 @@ struct Held {
 #[derive(Debug)]
 struct HeldLine {
     head: Head,
-    json: String,
+    /// Its place in [`Held::text`].
+    json: Range<usize>,
     /// Whether a process or a client handles this event.
     is_handled: bool,
     /// Whether the node's state after the event was looked at, and the update if there is one.
@@ -52,24 +58,37 @@ impl HeldLines {
     }
 
     pub(super) fn drain(&self, mut take: impl FnMut(Head, &str)) {
-        let held = std::mem::take(&mut *self.lock());
-        held.lines.into_iter().for_each(|line| take(line.head, &line.finish()));
+        // A sink may log, so it is not called under the lock.
+        let Held {
+            mut lines, mut text, ..
+        } = std::mem::take(&mut *self.lock());
+        for line in &mut lines {
+            take(line.head, &line.finish(&text));
+        }
+        // The buffers serve the next step too.
+        let mut held = self.lock();
+        if held.lines.is_empty() && text.capacity() <= KEPT_BYTES_MAX {
+            lines.clear();
+            text.clear();
+            (held.lines, held.text) = (lines, text);
+        }
     }
 
     /// Adds a line, and returns the bytes held.
     pub(super) fn push(&self, head: Head, json: &str, is_handled: bool) -> usize {
         let mut held = self.lock();
+        let start = held.text.len();
+        held.text.push_str(json);
         held.lines.push(HeldLine {
             head,
-            json: json.to_owned(),
+            json: start..start + json.len(),
             is_handled,
             is_inspected: false,
             state: None,
             records: Vec::new(),
             records_left_out: 0,
         });
-        held.bytes += json.len();
-        held.bytes
+        held.text.len()
     }
 
     /// Returns whether `node` has handled an event after which its state was not looked at.
@@ -112,8 +131,12 @@ impl Held {
 }
 
 impl HeldLine {
-    /// Returns the line with its remarks.
-    fn finish(mut self) -> String {
+    /// Returns the line with its remarks. `text` is that of all held lines.
+    fn finish<'a>(&mut self, text: &'a str) -> Cow<'a, str> {
+        let json = &text[self.json.clone()];
+        if self.state.is_none() && self.records.is_empty() {
+            return Cow::Borrowed(json);
+        }
         if self.records_left_out > 0 {
             let text = format!(
                 "{} records after the first {RECORDS_MAX} are left out",
@@ -130,11 +153,10 @@ impl HeldLine {
             let _ = write!(remarks, ",\"{LOG}\":{records}");
         }
         // Readers refuse a longer line, so the message gives way.
-        if self.json.len() + remarks.len() > LINE_LIMIT {
-            self.json = abbreviated(&self.json).unwrap_or(self.json);
-        }
-        self.json.insert_str(self.json.len() - 1, &remarks);
-        self.json
+        let is_too_long = json.len() + remarks.len() > LINE_LIMIT;
+        let short = is_too_long.then(|| abbreviated(json).ok()).flatten();
+        let json = short.as_deref().unwrap_or(json);
+        Cow::Owned([&json[..json.len() - 1], &remarks, "}"].concat())
     }
 }
 

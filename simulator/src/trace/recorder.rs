@@ -4,6 +4,7 @@
 
 use super::held::{HeldLines, RECORDS_MAX};
 use super::line::{EventFields, Head, LineWriter};
+use super::sends::RecentSends;
 use super::states::ShownState;
 use super::{EventLine, Fields, LogLevel, LogRecord, TraceEvent, TraceSink, is_handled};
 use crate::id::{Endpoint, NodeId};
@@ -20,6 +21,7 @@ pub(crate) struct Recorder {
     pub left_out: u64,
     pub recorded: u64,
     writer: LineWriter,
+    sends: RecentSends,
     output: Output,
     /// Present if the output wants remarks. It is boxed to keep the kernel of an untraced world small.
     remarks: Option<Box<Remarks>>,
@@ -86,6 +88,7 @@ impl Recorder {
             left_out: 0,
             recorded: 0,
             writer: LineWriter::default(),
+            sends: RecentSends::default(),
             output,
             remarks: None,
         }
@@ -148,22 +151,59 @@ impl Recorder {
         fields: &dyn EventFields,
     ) {
         if self.make_room() {
-            let head = Head {
-                seq,
-                t: now.0,
-                node: at.and_then(Endpoint::node).map(|node| node.0),
-                client: at.and_then(Endpoint::client).map(|client| client.0),
-                kind,
-                cause,
-            };
+            let head = Head::new(seq, now, at, kind, cause);
             self.writer.line(&head, fields);
             self.pass_on(head);
             self.attach_early(at, kind);
         }
     }
 
+    /// Records that a message is sent. The recorder must be on.
+    pub fn record_send(&mut self, seq: u64, now: Time, from: Endpoint, cause: Option<u64>, fields: &dyn EventFields) {
+        if self.make_room() {
+            let head = Head::new(seq, now, Some(from), "send", cause);
+            self.writer.line(&head, fields);
+            if let Some(fields) = self.writer.last_fields() {
+                self.sends.remember(seq, fields);
+            }
+            self.pass_on(head);
+        }
+    }
+
+    /// Records the arrival of the message that event `send` has sent. If it `is_as_sent`, `fields` are those of that
+    /// event. The recorder must be on.
+    pub fn record_arrival(
+        &mut self,
+        seq: u64,
+        now: Time,
+        to: Endpoint,
+        kind: &'static str,
+        (send, is_as_sent): (u64, bool),
+        fields: &dyn EventFields,
+    ) {
+        if self.make_room() {
+            let head = Head::new(seq, now, Some(to), kind, Some(send));
+            match self.sends.find(send).filter(|_| is_as_sent) {
+                Some(known) => self.writer.repeat(&head, known),
+                None => _ = self.writer.line(&head, fields),
+            }
+            self.pass_on(head);
+            self.attach_early(Some(to), kind);
+        }
+    }
+
+    /// Notes that the message of event `send` was changed on its way.
+    pub fn forget_send(&mut self, send: u64) {
+        self.sends.forget(send);
+    }
+
     fn attach_early(&mut self, at: Option<Endpoint>, kind: &str) {
-        let (Some(remarks), Some(at)) = (self.remarks.as_mut().filter(|_| is_handled(kind)), at) else {
+        let (Some(remarks), Some(at)) = (
+            self.remarks
+                .as_mut()
+                .filter(|it| !it.early.is_empty() && is_handled(kind)),
+            at,
+        ) else {
             return;
         };
         // A new process has not written those of its predecessor.

@@ -21,9 +21,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.departures = is_on.then(Vec::new);
     }
 
-    /// Returns the messages between nodes that have set out since the last call, in order.
-    pub fn take_departures(&mut self) -> impl Iterator<Item = Departure> {
-        self.kernel.departures.iter_mut().flat_map(|all| all.drain(..))
+    /// Passes on the messages between nodes that have set out since the last call, in order.
+    #[inline]
+    pub fn take_departures(&mut self, mut take: impl FnMut(Departure)) {
+        if let Some(departures) = &mut self.kernel.departures {
+            for &departure in &*departures {
+                take(departure);
+            }
+            departures.clear();
+        }
     }
 
     /// Starts or stops collecting for [`take_traffic`](Self::take_traffic).

@@ -4,7 +4,7 @@ use super::World;
 use crate::client::ClientOf;
 use crate::digest::Entry;
 use crate::disk::{Disk, DiskError, Inode, SyncToken};
-use crate::event::{Event, NO_ENDPOINT, NodeEvent};
+use crate::event::{Event, NO_ENDPOINT, NodeEvent, SyncFields};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::kernel::Ending;
@@ -15,8 +15,13 @@ use crate::trace::object;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Handles a sync that is due. A stalled disk delays it, but a paused process does not.
-    pub(super) fn take_sync_done(&mut self, node: NodeId, file: Inode) -> Option<Step> {
-        let faults = &mut self.kernel.nodes[node.index()].file_mut(file)?.faults;
+    #[inline(never)]
+    pub(super) fn take_sync_done(&mut self, node: NodeId, incarnation: u32, file: Inode) -> Option<Step> {
+        let state = &mut self.kernel.nodes[node.index()];
+        if state.incarnation != incarnation {
+            return None;
+        }
+        let faults = &mut state.file_mut(file)?.faults;
         if faults.stalled {
             faults.held += 1;
             self.kernel.exposure.add(FaultClass::DiskStall);
@@ -83,7 +88,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             state.files.all_mut().for_each(|(_, disk)| disk.notified());
         }
         let Some(error) = error else {
-            let seq = self.begin(Some(node.into()), "sync", Some(cause), || object(&[("token", &token)]));
+            let seq = self.begin(Some(node.into()), "sync", Some(cause), || SyncFields {
+                file: None,
+                token,
+            });
             self.with_process(node, |process, ctx| process.on_sync(token, ctx));
             return self.step_at(seq, Some(node), StepKind::Synced { token });
         };

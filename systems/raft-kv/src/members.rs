@@ -248,7 +248,7 @@ impl Members {
             }
         }
         let (commit, last_index) = (raft.commit_index(), raft.log().last_index());
-        if commit != self.accounted && commit == last_index && raft.status().applied == commit {
+        if commit != self.accounted && commit == last_index && raft.applied_index() == commit {
             self.accounted = commit;
             tell(Observation::Uncommitted {
                 bytes: raft.uncommitted_bytes() as u64,

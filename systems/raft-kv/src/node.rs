@@ -17,7 +17,7 @@ use super::store::{Command, Store, Written};
 use super::tracker::{CoreState, is_reported};
 use super::{frame, traced};
 use raft_core::{
-    Answer, Content, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, Refusal, RequestId, Role,
+    Answer, Body, Content, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, Refusal, RequestId, Role,
     Snapshot, Time,
 };
 use simulator::internal::trace::events::Apply;
@@ -190,17 +190,17 @@ impl Process for KvNode {
         let Some(synced) = self.storage.synced(token) else {
             return;
         };
-        while let Some(persist) = self.storage.pop_durable(synced) {
+        while let Some(persist) = &mut self.storage.pop_durable(synced) {
             match &mut self.liberties {
-                None => self.observer.durable(&persist),
+                None => self.observer.durable(persist),
                 Some(liberties) => {
                     cold_path();
-                    if let Some(whole) = liberties.completed_by(&persist) {
+                    if let Some(whole) = liberties.completed_by(persist) {
                         self.observer.durable(&whole);
                     }
                 }
             }
-            for message in persist.then {
+            for message in &mut persist.then {
                 self.send(message, ctx);
             }
         }
@@ -243,45 +243,37 @@ impl KvNode {
     pub(super) fn request(&mut self, from: ClientId, request: Request, ctx: &mut Ctx<'_>) {
         let id = RequestId(self.next_request);
         self.next_request = self.next_request.wrapping_add(1);
-        let Some(input) = self.input_of(id, &request) else {
-            let leader = self.raft.status().leader.map(node_number);
-            let response = Response {
-                sequence: request.sequence,
-                reply: Reply::NotLeader { leader },
-                applied: self.applied,
-            };
-            return ctx.respond(from, response);
-        };
-        match input {
-            Input::Read { id } => self.observer.read_asked(id),
-            Input::Propose { id, .. } | Input::ChangeMembership { id, .. } => self.observer.proposal_asked(id),
-            Input::Campaign => self.observer.campaign_asked(),
-            Input::Transfer { id, .. } if self.is_primary() => self.observer.transfer_asked(id),
-            _ => {}
+        let sequence = request.sequence;
+        if !self.serves(&request.operation) {
+            let leader = self.raft.leader().map(node_number);
+            return self.respond(from, sequence, Reply::NotLeader { leader }, ctx);
         }
-        let Request {
-            sequence, operation, ..
-        } = request;
-        if matches!(operation, Operation::Campaign) {
+        // The core does not answer an order to campaign.
+        let is_answered = matches!(request.operation, Operation::Campaign);
+        if is_answered {
             cold_path();
-            ctx.respond(
-                from,
-                Response {
-                    sequence,
-                    reply: Reply::Done,
-                    applied: self.applied,
-                },
-            );
-        } else {
+            self.respond(from, sequence, Reply::Done, ctx);
+        }
+        self.give_request(id, &request, ctx);
+        if !is_answered {
             self.pending.push_back(Pending {
                 id,
                 client: from,
                 sequence,
-                operation,
+                operation: request.operation,
                 since: ctx.now(),
             });
         }
-        self.input(input, ctx);
+        self.execute_outputs(ctx);
+    }
+
+    fn respond(&self, client: ClientId, sequence: u64, reply: Reply, ctx: &mut Ctx<'_>) {
+        let response = Response {
+            sequence,
+            reply,
+            applied: self.applied,
+        };
+        ctx.respond(client, response);
     }
 }
 
@@ -324,8 +316,22 @@ impl KvNode {
         &mut self.observer
     }
 
-    /// Converts a request into an input for the core. Returns `None` if this node does not serve it.
-    fn input_of(&self, id: RequestId, request: &Request) -> Option<Input> {
+    /// Returns whether this node passes a request on to its core.
+    #[inline(always)]
+    fn serves(&self, operation: &Operation) -> bool {
+        let is_read = match operation {
+            Operation::Read { .. } => true,
+            Operation::Call { call, .. } => call.is_query(),
+            _ => false,
+        };
+        // A quiet group must see every request, even one that would be turned away. Otherwise it would not notice that
+        // its leader is gone.
+        !is_read || self.follower_reads || self.is_primary() || self.raft.is_quiet()
+    }
+
+    /// Passes a request to the core.
+    #[inline(always)]
+    fn give_request(&mut self, id: RequestId, request: &Request, ctx: &mut Ctx<'_>) {
         if let Some(command) = Command::of(request) {
             // Any node but the leader refuses a proposal without reading it, so a long command is not copied for that.
             let payload = if self.is_primary() {
@@ -333,31 +339,43 @@ impl KvNode {
             } else {
                 Arc::clone(&self.empty_payload)
             };
-            return Some(Input::Propose { id, payload });
+            self.observer.proposal_asked(id);
+            self.give(Input::Propose { id, payload }, ctx);
+        } else if matches!(request.operation, Operation::Read { .. } | Operation::Call { .. }) {
+            self.observer.read_asked(id);
+            self.give(Input::Read { id }, ctx);
+        } else {
+            self.give_order(id, &request.operation, ctx);
         }
+    }
+
+    /// Passes an operator's request to the core.
+    #[cold]
+    fn give_order(&mut self, id: RequestId, operation: &Operation, ctx: &mut Ctx<'_>) {
         let ids = |list: &[u16]| list.iter().map(|id| NodeId(u64::from(*id))).collect();
-        match &request.operation {
-            Operation::Read { .. } | Operation::Call { .. } => {
-                // A quiet group must see every request, even one that would be turned away. Otherwise it would not
-                // notice that its leader is gone.
-                let serves = self.follower_reads || self.is_primary() || self.raft.status().quiet;
-                serves.then_some(Input::Read { id })
-            }
+        let input = match operation {
             Operation::Change { voters, learners } => {
                 let members = Members {
                     voters: ids(voters),
                     learners: ids(learners),
                 };
-                Some(Input::ChangeMembership { id, members })
+                Input::ChangeMembership { id, members }
             }
-            Operation::Join { node, learner } => Some(self.one_member(id, *node, Some(*learner))),
-            Operation::Leave { node } => Some(self.one_member(id, *node, None)),
-            Operation::Transfer { to } => Some(Input::Transfer {
+            Operation::Join { node, learner } => self.one_member(id, *node, Some(*learner)),
+            Operation::Leave { node } => self.one_member(id, *node, None),
+            Operation::Transfer { to } => Input::Transfer {
                 id,
                 to: NodeId(u64::from(*to)),
-            }),
-            _ => Some(Input::Campaign),
+            },
+            _ => Input::Campaign,
+        };
+        match input {
+            Input::ChangeMembership { .. } => self.observer.proposal_asked(id),
+            Input::Campaign => self.observer.campaign_asked(),
+            _ if self.is_primary() => self.observer.transfer_asked(id),
+            _ => {}
         }
+        self.give(input, ctx);
     }
 
     /// Builds a membership change from this node's configuration that makes `node` a voter or a learner, or removes it.
@@ -379,12 +397,36 @@ impl KvNode {
     }
 
     /// Passes one input to the core and executes all resulting outputs.
+    #[inline(always)]
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
+        self.give(input, ctx);
+        self.execute_outputs(ctx);
+    }
+
+    /// Passes the first input of an event to the core. Only the rare branch borrows it, so it is built where the core
+    /// reads it, and not copied.
+    #[inline(always)]
+    fn give(&mut self, input: Input, ctx: &mut Ctx<'_>) {
+        if self.mutant.bug.is_some() || self.contract.is_on() {
+            return self.give_with_extras(input, ctx);
+        }
+        self.observer.clock(now(ctx).0);
+        self.raft.handle(now(ctx), input);
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn give_with_extras(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         if self.mutant.bug.is_some() {
             self.mutant_begin(ctx);
         }
         self.observer.clock(now(ctx).0);
         self.handle(input, ctx);
+    }
+
+    /// Executes all outputs of the core, and those of the inputs that they lead to.
+    #[inline(never)]
+    fn execute_outputs(&mut self, ctx: &mut Ctx<'_>) {
         let mut snapshot_due = false;
         let mut outputs = self.outputs.take().unwrap_or_default();
         loop {
@@ -399,34 +441,18 @@ impl KvNode {
             if outputs.is_empty() && !is_late && !snapshot_due {
                 break;
             }
-            for output in outputs.drain(..) {
+            // Outputs are large, so they are executed where they lie.
+            for output in &mut outputs {
                 match output {
                     Output::Send(message) => self.send(message, ctx),
-                    Output::Persist(persist) => {
-                        if persist.snapshot.is_some() || persist.start.is_some() {
-                            cold_path();
-                            self.sizes.note_compaction(&self.raft, self.storage.file.position().end);
-                        }
-                        mutate!(self.mutant.bug, TornTermVote | CompactLosesHardState | LeaderSendsBeforePersist,
-                            self.write(persist, ctx) => self.mutant_write(persist, ctx));
-                    }
-                    output @ (Output::Apply(_) | Output::Answer(_)) if is_late && self.waits(&output) => {
-                        cold_path();
-                        mutate!(self.mutant.bug, AppliedBeforeApply,
-                            () => applied = Self::mutant_applied(&output).or(applied));
-                        self.backlog.push(output);
-                    }
-                    Output::Apply(entry) => applied = Some(self.apply(&entry, ctx)),
-                    Output::Restore(snapshot) => {
-                        self.give_up_backlog(ctx);
-                        applied = Some(self.restore(&snapshot));
-                    }
-                    Output::TakeSnapshot { index } if self.liberties.is_some() => {
-                        self.snapshot_asked_freely(index, ctx);
-                    }
-                    Output::TakeSnapshot { .. } => snapshot_due = true,
-                    Output::Answer(answer) => self.answer(answer, ctx),
+                    Output::Answer(answer) if !is_late => self.answer(*answer, ctx),
+                    Output::TakeSnapshot { .. } if self.liberties.is_none() => snapshot_due = true,
+                    _ => applied = self.execute_output(output, is_late, ctx).or(applied),
                 }
+            }
+            // What is left of them owns nothing. `clear` would look at each for something to drop.
+            while let Some(spent) = outputs.pop() {
+                std::mem::forget(spent);
             }
             if is_late {
                 cold_path();
@@ -465,6 +491,38 @@ impl KvNode {
         Contract::audit(self, ctx);
     }
 
+    /// Executes an output, and leaves one that owns nothing in its place. Returns the index up to which the state
+    /// machine has got by that. If it `is_late`, the state machine takes its time.
+    #[inline(never)]
+    fn execute_output(&mut self, output: &mut Output, is_late: bool, ctx: &mut Ctx<'_>) -> Option<u64> {
+        const SPENT: Output = Output::TakeSnapshot { index: 0 };
+        if is_late && matches!(output, Output::Apply(_) | Output::Answer(_)) && self.waits(output) {
+            cold_path();
+            let applied = mutate!(self.mutant.bug, AppliedBeforeApply, None => Self::mutant_applied(output));
+            self.backlog.push(std::mem::replace(output, SPENT));
+            return applied;
+        }
+        match std::mem::replace(output, SPENT) {
+            Output::Persist(persist) => {
+                if persist.snapshot.is_some() || persist.start.is_some() {
+                    cold_path();
+                    self.sizes.note_compaction(&self.raft, self.storage.file.position().end);
+                }
+                mutate!(self.mutant.bug, TornTermVote | CompactLosesHardState | LeaderSendsBeforePersist,
+                    self.write(persist, ctx) => self.mutant_write(persist, ctx));
+            }
+            Output::Apply(entry) => return Some(self.apply(&entry, ctx)),
+            Output::Restore(snapshot) => {
+                self.give_up_backlog(ctx);
+                return Some(self.restore(&snapshot));
+            }
+            Output::TakeSnapshot { index } => self.snapshot_asked_freely(index, ctx),
+            Output::Answer(answer) => self.answer(answer, ctx),
+            Output::Send(_) => unreachable!("the caller sends messages"),
+        }
+        None
+    }
+
     /// Shows what the core has just done to the checkers, the contract and the trace.
     #[inline(always)]
     fn report_turn(&mut self, outputs: &[Output], ctx: &mut Ctx<'_>) {
@@ -488,7 +546,7 @@ impl KvNode {
     /// Takes a snapshot of the state machine, and returns the input that reports it.
     #[cold]
     fn take_snapshot(&self) -> Input {
-        let (index, data) = (self.raft.status().applied, self.store.encode());
+        let (index, data) = (self.raft.applied_index(), self.store.encode());
         Input::SnapshotTaken { index, data }
     }
 
@@ -508,7 +566,7 @@ impl KvNode {
         }
     }
 
-    #[inline(always)]
+    #[inline(never)]
     fn handle(&mut self, input: Input, ctx: &Ctx<'_>) {
         self.contract.given(ctx.now().0, &input, &self.raft);
         self.raft.handle(now(ctx), input);
@@ -523,14 +581,17 @@ impl KvNode {
         ctx.set_timer(earliest);
     }
 
-    fn send(&mut self, mut message: Message, ctx: &mut Ctx<'_>) {
-        self.observer.sent(&message);
+    /// Sends a message, and leaves one that owns nothing in its place.
+    #[inline(never)]
+    fn send(&mut self, message: &mut Message, ctx: &mut Ctx<'_>) {
+        self.observer.sent(message);
         if self.codec != Codec::Off {
             cold_path();
-            self.pass_through_codec(&mut message);
+            self.pass_through_codec(message);
         }
         let to = simulator::NodeId(u16::try_from(message.to.0).expect("nodes are numbered from 0 by the world"));
-        ctx.send(to, RaftMessage(message));
+        let body = std::mem::replace(&mut message.body, Body::TimeoutNow);
+        ctx.send(to, RaftMessage(Message { body, ..*message }));
     }
 
     /// Replaces a message with what the receiver decodes from its frame.
@@ -649,14 +710,7 @@ impl KvNode {
         };
         self.observer.answered(answer, &reply);
         self.contract.responded(&pending.operation, answer.outcome, &reply);
-        ctx.respond(
-            pending.client,
-            Response {
-                sequence: pending.sequence,
-                reply,
-                applied: self.applied,
-            },
-        );
+        self.respond(pending.client, pending.sequence, reply, ctx);
     }
 }
 

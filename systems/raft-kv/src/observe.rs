@@ -496,6 +496,7 @@ impl Observer {
     }
 
     /// Observes an outgoing message. A vote counts as cast when it leaves the node.
+    #[inline(always)]
     pub(super) fn sent(&mut self, message: &Message) {
         if let Some(batched) = self.benefits.sent(message) {
             self.sometimes(batched);

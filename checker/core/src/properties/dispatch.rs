@@ -30,6 +30,7 @@ impl Properties {
         self.enabled.pass(verdict)
     }
 
+    #[inline(always)]
     pub(super) fn check(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         match *observation {
             Observation::Booted {

@@ -377,7 +377,11 @@ impl Properties {
         }
         self.ghost.admit(node);
         let step = Step { at, node };
-        let verdict = self.settle(at.event).and_then(|()| self.check(step, observation));
+        // With `and_then`, the checks would stay in a function of their own.
+        let verdict = match self.settle(at.event) {
+            Ok(()) => self.check(step, observation),
+            broken => broken,
+        };
         let Err(violation) = verdict else { return Ok(()) };
         if !self.enabled.holds(violation.property) {
             self.lost = true;
@@ -395,7 +399,7 @@ impl Properties {
     /// # Errors
     ///
     /// See [`observe`](Self::observe).
-    #[inline]
+    #[inline(always)]
     pub fn event_over(&mut self) -> PropertyResult {
         if let Some(violation) = &self.violation {
             cold_path();

@@ -170,13 +170,27 @@ pub(crate) fn run_and_record(
         result.replay.clone_from(replay);
     }
     // A capsule is made from further runs of the seed. If those differ there can be none, and the run is no pass.
+    let mut recorded = None;
     if capsule.is_some() && result.failure.is_none() {
         let (scenario, first) = (subject.scenario.clone(), report.clone());
         let compare = move || {
-            let second = guarded(&scenario, seed, options);
-            divergence::compare_reports(&scenario, options.bug, &first, &second)
+            // This run also records the plan for the capsule.
+            let second = guarded(
+                &scenario,
+                seed,
+                RunOptions {
+                    run_plan: true,
+                    ..options
+                },
+            );
+            (
+                divergence::compare_reports(&scenario, options.bug, &first, &second),
+                second,
+            )
         };
-        if let Some(failure) = run.watch(global, compare).map_err(|cut| run.report(global, &cut))? {
+        let (difference, second) = run.watch(global, compare).map_err(|cut| run.report(global, &cut))?;
+        recorded = Some(second);
+        if let Some(failure) = difference {
             let replay = subject.replay_of(seed, &failure);
             result.set_nondeterministic(failure, replay);
             capsule = None;
@@ -189,11 +203,22 @@ pub(crate) fn run_and_record(
     result.history = try_write(global, history, |draft| history::write_history(draft, &report.history));
     try_write(global, capsule, |draft| {
         let subject = subject.clone();
-        let made = run.watch(global, move || capsule_of(&subject, seed));
+        let made = run.watch(global, move || capture(&subject, seed, recorded));
         let made = made.map_err(|cut| format!("no capsule was made: {}", to_failure(&cut).message))?;
         Ok::<_, Box<dyn std::error::Error>>(draft.write_capsule(&made?)?)
     });
     Ok((report, result))
+}
+
+/// Makes the capsule of a seed, from a run that has `recorded` its plan if there is one.
+fn capture(subject: &Subject, seed: u64, recorded: Option<RunReport>) -> Result<Capsule, LoadError> {
+    let Some(report) = recorded else {
+        return capsule_of(subject, seed);
+    };
+    Capsule::of_report(&subject.name, &subject.scenario, subject.bug, report).map_err(|error| LoadError::NoCapsule {
+        seed: format_seed(seed),
+        error: Box::new(error),
+    })
 }
 
 /// Reports the verdict before any further work. Text output gets the result's heading. For the other formats, a failure

@@ -21,6 +21,12 @@ pub(crate) struct Sign {
     pub kind: Option<&'static str>,
 }
 
+/// Returns whether two kinds of message are equal. They are constants, so equal ones nearly always have one address.
+#[inline]
+pub(super) fn is_same_kind(one: &str, other: &str) -> bool {
+    std::ptr::eq(one, other) || one == other
+}
+
 /// The messages of one kind.
 #[derive(Clone, Debug)]
 struct KindCount {
@@ -82,6 +88,13 @@ impl CueWatcher {
         })
     }
 
+    /// Returns whether a fault waits for a message.
+    pub(crate) fn wants_messages(&self) -> bool {
+        self.wanted
+            .iter()
+            .any(|cue| matches!(cue, Cue::Sent(_) | Cue::Incoming(_)))
+    }
+
     /// Returns the signs of this step, in order.
     #[inline]
     pub(crate) fn signs(&self) -> &[Sign] {
@@ -95,10 +108,16 @@ impl CueWatcher {
     }
 
     /// Records that a cue has occurred, if a fault waits for it.
-    fn signal(&mut self, cue: Cue, node: NodeId, kind: Option<&'static str>) {
-        let sign = Sign { cue, node, kind };
+    #[inline(never)]
+    fn signal(&mut self, cue: Cue, node: NodeId) {
+        if self.wanted.contains(&cue) {
+            self.add(Sign { cue, node, kind: None });
+        }
+    }
+
+    fn add(&mut self, sign: Sign) {
         // The signs are forgotten after each step, so a broadcast counts once for its sender.
-        if self.wanted.contains(&cue) && !self.signs.contains(&sign) {
+        if !self.signs.contains(&sign) {
             self.signs.push(sign);
         }
     }
@@ -106,7 +125,7 @@ impl CueWatcher {
     /// Counts a message that has left a node, and signals the cues about it for its sender and its receiver.
     pub(crate) fn note_departure(&mut self, departure: Departure) {
         let Departure { from, to, kind, .. } = departure;
-        let known = self.counts.iter().position(|count| count.kind == kind);
+        let known = self.counts.iter().position(|count| is_same_kind(count.kind, kind));
         let place = known.unwrap_or_else(|| {
             self.counts.push(KindCount::new(kind, &self.wanted));
             self.counts.len() - 1
@@ -115,43 +134,47 @@ impl CueWatcher {
         self.total += 1;
         let is_rare = self.counts[place].sent * RARE <= self.total;
         for index in 0..self.counts[place].cues.len() {
-            match self.counts[place].cues[index] {
-                Cue::Sent(Kinds::Rare) | Cue::Incoming(Kinds::Rare) if !is_rare => {}
-                cue @ Cue::Sent(_) => self.signal(cue, from, Some(kind)),
-                incoming => self.signal(incoming, to, Some(kind)),
-            }
+            let cue = self.counts[place].cues[index];
+            let node = match cue {
+                Cue::Sent(Kinds::Rare) | Cue::Incoming(Kinds::Rare) if !is_rare => continue,
+                Cue::Sent(_) => from,
+                _ => to,
+            };
+            let kind = Some(kind);
+            self.add(Sign { cue, node, kind });
         }
     }
 
     /// Notes where a node stands after its step. A node that is down does not lead.
+    #[inline]
     pub(crate) fn note_standing(&mut self, node: NodeId, leads: bool, epoch: u64) {
         if epoch > self.epoch {
             self.epoch = epoch;
-            self.signal(Cue::NewEpoch, node, None);
+            self.signal(Cue::NewEpoch, node);
         }
         let led = std::mem::replace(&mut self.leads[node.index()], leads);
         if leads && !led {
-            self.signal(Cue::NewLeader, node, None);
+            self.signal(Cue::NewLeader, node);
         }
     }
 
     /// Notes that a client has learnt from `node` that its update has succeeded.
     pub(crate) fn note_answer(&mut self, node: NodeId) {
         if self.leads[node.index()] {
-            self.signal(Cue::Answered, node, None);
+            self.signal(Cue::Answered, node);
         }
     }
 
     /// Notes that a node seems to have begun an election.
     pub(crate) fn note_candidate(&mut self, node: NodeId) {
-        self.signal(Cue::Candidate, node, None);
+        self.signal(Cue::Candidate, node);
     }
 
     /// Notes the restart of a node whose disk has lost durable data `losses` times in all.
     pub(crate) fn note_restart(&mut self, node: NodeId, losses: u64) {
-        self.signal(Cue::Restarted, node, None);
+        self.signal(Cue::Restarted, node);
         if std::mem::replace(&mut self.losses[node.index()], losses) != losses {
-            self.signal(Cue::Damaged, node, None);
+            self.signal(Cue::Damaged, node);
         }
     }
 
@@ -173,7 +196,7 @@ impl CueWatcher {
         self.effective_at_last_look = Some(effective);
         while let Some(place) = self.empty_holds.iter().position(|(id, _)| has_caught(*id)) {
             let (_, node) = self.empty_holds.remove(place);
-            self.signal(Cue::Held, node, None);
+            self.signal(Cue::Held, node);
         }
     }
 }

@@ -20,11 +20,16 @@ pub(crate) fn find_aims(
     if origins.is_empty() {
         return infer_power_cuts(plan);
     }
+    // A fault may have hundreds of actions.
+    let mut by_fault = vec![None; scenario.faults.len()];
     let mut aims = Vec::new();
     for (index, origin) in origins.iter().enumerate() {
         // An action that injects no fault, such as one that ends a partition, has no origin.
         let Some(origin) = origin else { continue };
-        let aim = find_aim(scenario, origin.fault);
+        let Some(known) = by_fault.get_mut(origin.fault) else {
+            continue;
+        };
+        let aim = *known.get_or_insert_with(|| find_aim(scenario, origin.fault));
         if aim != FaultAim::default() {
             aims.push((index, aim));
         }

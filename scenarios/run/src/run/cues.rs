@@ -2,7 +2,6 @@
 //! a restart. Each occurrence, called a sign, goes to `triggers`, which holds the waiting faults.
 
 use super::Run;
-use crate::nemesis::LeaderGuess;
 use crate::system::Runnable;
 use simulator::{NodeId, Process, Step, StepKind};
 use squall_scenario::scenario::Cue;
@@ -22,21 +21,31 @@ impl<S: Runnable> Run<'_, S> {
             || status.is_some_and(|status| status.is_primary == Some(true))
     }
 
+    /// For a system that reports no roles, faults that target the leader hit the guessed one. Updates that guess, and
+    /// returns whether it is the node of the step, which may also say that it `leads`.
+    #[inline(never)]
+    fn guess_leader(&mut self, step: &Step, leads: bool) -> bool {
+        let traffic = self.world.take_traffic();
+        let (Some(guess), Some(cues)) = (&mut self.leader, &mut self.cues) else {
+            return false;
+        };
+        guess.observe(step, leads, &traffic);
+        self.world.presume_primary(guess.leader());
+        let is_guessed = guess.leader() == step.node;
+        if let Some(candidate) = guess.take_candidate() {
+            cues.note_candidate(candidate);
+        }
+        is_guessed
+    }
+
     /// Finds the cues in one step, such as a new leader or a message of some kind, and triggers their faults.
     #[inline(never)]
     fn pass_on_cues(&mut self, step: &Step) {
         let mut leads = step.node.is_some_and(|node| self.leads(node));
-        let traffic = self.world.take_traffic();
-        // For a system that reports no roles, faults that target the leader hit the guessed one.
-        if let Some(guess) = &mut self.leader {
-            guess.observe(step, leads, &traffic);
-            self.world.presume_primary(guess.leader());
-            leads |= guess.leader() == step.node;
+        if self.leader.is_some() {
+            leads |= self.guess_leader(step, leads);
         }
         let Some(cues) = &mut self.cues else { return };
-        if let Some(candidate) = self.leader.as_mut().and_then(LeaderGuess::take_candidate) {
-            cues.note_candidate(candidate);
-        }
         // A hold is a fault that keeps messages back. The first message that it catches is a cue.
         cues.find_catches(self.world.count_effective(), |id| self.world.is_effective(id));
         match (step.kind, step.node) {
@@ -57,9 +66,7 @@ impl<S: Runnable> Run<'_, S> {
         {
             cues.note_answer(from);
         }
-        for departure in self.world.take_departures() {
-            cues.note_departure(departure);
-        }
+        self.world.take_departures(|departure| cues.note_departure(departure));
         for &sign in cues.signs() {
             self.triggers.take_sign(step.time, sign);
             if let (Some(aim), Cue::NewLeader) = (&mut self.aim, sign.cue) {

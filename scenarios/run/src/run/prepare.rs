@@ -81,7 +81,7 @@ pub(super) fn prepare<'a, S: Runnable>(
     }
     world.watch_traffic(infers_leader);
     let cues = CueWatcher::new(wanted, draw.all_nodes());
-    world.watch_departures(cues.is_some());
+    world.watch_departures(cues.as_ref().is_some_and(CueWatcher::wants_messages));
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);

@@ -147,9 +147,6 @@ impl<S: Runnable> Run<'_, S> {
         ) {
             self.watch_disk(node);
         }
-        if step.kind == StepKind::Restarted {
-            self.report_disk_damage(at, node)?;
-        }
         match step.kind {
             StepKind::Crashed => {
                 cold_path();
@@ -160,7 +157,10 @@ impl<S: Runnable> Run<'_, S> {
                 let verdict = self.properties.observe(at, node.0.into(), &Observation::Crashed);
                 return verdict.or_else(|violation| self.violated(&violation));
             }
-            StepKind::Restarted => self.restarted(node),
+            StepKind::Restarted => {
+                self.report_disk_damage(at, node)?;
+                self.restarted(node);
+            }
             // With this setting, a node is told that its disk was wiped only until its first successful sync.
             StepKind::Synced { .. } if self.scenario.disk.is_wipe_said_once => self.world.forget_wipe(node),
             // Fails if the node's timer fires over and over while hardly any time passes.

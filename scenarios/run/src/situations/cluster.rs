@@ -21,16 +21,10 @@ pub struct Connectivity {
 impl Connectivity {
     /// Builds the matrix for `nodes` nodes. `is_cut(from, to)` returns whether messages in that direction are blocked.
     pub fn new(nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> Self {
-        let mut cut: Vec<NodeMask> = vec![0; nodes];
-        let mut unheard: Vec<NodeMask> = vec![0; nodes];
-        for (from, receivers) in cut.iter_mut().enumerate() {
-            for (to, senders) in unheard.iter_mut().enumerate() {
-                if from != to && is_cut(from, to) {
-                    *receivers |= bit(to);
-                    *senders |= bit(from);
-                }
-            }
-        }
+        let receivers = |from| select_nodes(nodes, |to| from != to && is_cut(from, to));
+        let cut: Vec<NodeMask> = (0..nodes).map(receivers).collect();
+        let senders = |to| select_nodes(nodes, |from| cut[from] & bit(to) != 0);
+        let unheard = (0..nodes).map(senders).collect();
         let any = cut.iter().any(|set| *set != 0);
         let mut links = Self {
             unheard,

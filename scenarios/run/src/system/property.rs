@@ -184,7 +184,7 @@ impl<'a, P: Process> Moment<'a, P> {
     /// Returns whether the event is a node restart.
     pub fn has_restarted(&self) -> bool {
         self.step
-            .is_some_and(|step| step.kind == simulator::StepKind::Restarted)
+            .is_some_and(|step| matches!(step.kind, simulator::StepKind::Restarted))
     }
 
     /// Returns the process of `node`, if it is up.

@@ -107,7 +107,9 @@ impl ClientHistory {
 /// to try first. Operations that were refused must have had no effect, so they are left out.
 pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes, clients: u16) -> ClientHistory {
     recorded.retain(|operation| !operation.is_refused());
-    sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
+    sort::by_key(&mut recorded, |operation| {
+        (operation.call.0, u64::from(operation.process))
+    });
     let mut history = History::new();
     let text_bytes = recorded.iter().map(|record| count_new_bytes(&record.operation)).sum();
     history.reserve(recorded.len(), text_bytes);
@@ -129,7 +131,8 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes, cli
             placed.push((place, id));
         }
     }
-    sort::ascending(&mut placed);
+    // The sort is stable, so operations of one place stay in the order of their IDs.
+    sort::by_key(&mut placed, |(place, _)| place.to_key());
     let order = placed.into_iter().map(|(_, id)| id).collect();
     let events = recorded.iter().map(|operation| (operation.event, operation.end));
     ClientHistory {

@@ -26,6 +26,11 @@ impl Place {
     pub(super) fn query_after(index: u64) -> Self {
         Self { index, is_query: true }
     }
+
+    /// Returns numbers that are in the same order as the places.
+    pub(super) fn to_key(self) -> (u64, u64) {
+        (self.index, self.is_query.into())
+    }
 }
 
 /// What the answers show of one log.

@@ -22,11 +22,11 @@ use simulator::DiskConfig;
 
 /// Returns the warnings that apply to any seed of a scenario, at most one for each key.
 pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
-    // Each variant is written and read again, so they are listed only once.
-    let variants: Vec<Scenario> = list_variants(scenario).collect();
-    let mut all = warn_of_breaches(scenario, &variants);
-    all.extend(find_undrawn_classes(scenario));
-    for variant in &variants {
+    // Each variant is written and read again, so they are visited only once.
+    let mut all = Vec::new();
+    let mut others = Vec::new();
+    visit_variants(scenario, &mut |variant| {
+        add_breaches(&mut all, variant);
         let limits = [check_disk_space(variant), check_steps_back(variant)];
         let of_script = late::find_late(variant)
             .into_iter()
@@ -34,39 +34,47 @@ pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
             .chain(progress::find_untestable_progress(variant))
             .chain(progress::find_untestable_catching_up(variant))
             .chain(overlap::find_overlaps(variant));
-        add_new(&mut all, of_script.chain(limits.into_iter().flatten()));
-    }
+        add_new(&mut others, of_script.chain(limits.into_iter().flatten()));
+    });
+    all.extend(warn_of_swarm_beyond_assumptions(scenario));
+    all.extend(find_undrawn_classes(scenario));
+    add_new(&mut all, others.into_iter());
     all
 }
 
 /// Returns only the warnings about the system's assumptions. A scenario that expects a violation means to break them.
 pub fn find_breach_warnings(scenario: &Scenario) -> Vec<Warning> {
-    let variants: Vec<Scenario> = list_variants(scenario).collect();
-    warn_of_breaches(scenario, &variants)
+    let mut all = Vec::new();
+    visit_variants(scenario, &mut |variant| add_breaches(&mut all, variant));
+    all.extend(warn_of_swarm_beyond_assumptions(scenario));
+    all
 }
 
-fn warn_of_breaches(scenario: &Scenario, variants: &[Scenario]) -> Vec<Warning> {
-    let mut all = Vec::new();
-    let expects_failure = |variant: &Scenario| {
-        matches!(
-            variant.expect.verdict,
-            Verdict::SafetyViolation | Verdict::LivenessViolation
-        )
-    };
-    for variant in variants.iter().filter(|variant| !expects_failure(variant)) {
+fn expects_failure(scenario: &Scenario) -> bool {
+    matches!(
+        scenario.expect.verdict,
+        Verdict::SafetyViolation | Verdict::LivenessViolation
+    )
+}
+
+fn add_breaches(all: &mut Vec<Warning>, variant: &Scenario) {
+    if !expects_failure(variant) {
         let parameters = Parameters::new(variant, 0);
         let breaches = Assumptions::find(variant, &parameters).find_breaches(variant, &parameters);
-        add_new(&mut all, breaches.iter().map(|breach| breach.warning().clone()));
+        add_new(all, breaches.iter().map(|breach| breach.warning().clone()));
     }
-    if scenario.swarm.as_ref().is_some_and(|swarm| swarm.is_beyond_assumptions) && !expects_failure(scenario) {
+}
+
+fn warn_of_swarm_beyond_assumptions(scenario: &Scenario) -> Option<Warning> {
+    let is_beyond = scenario.swarm.as_ref().is_some_and(|swarm| swarm.is_beyond_assumptions);
+    (is_beyond && !expects_failure(scenario)).then(|| {
         let what = format!(
             "the swarm may draw what {} does not claim to survive",
             scenario.known.system
         );
         let remedy = "remove `beyond_assumptions`, or expect failures that are no bugs";
-        all.push(Warning::new("swarm.beyond_assumptions", &what, remedy));
-    }
-    all
+        Warning::new("swarm.beyond_assumptions", &what, remedy)
+    })
 }
 
 fn add_new(all: &mut Vec<Warning>, more: impl Iterator<Item = Warning>) {
@@ -79,8 +87,8 @@ fn add_new(all: &mut Vec<Warning>, more: impl Iterator<Item = Warning>) {
 
 /// Returns the scenario with the combinations of its lists, each with every size of the cluster and the heaviest
 /// workload.
-fn list_variants(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
-    scenario.list_combinations().flat_map(|mut chosen| {
+fn visit_variants(scenario: &Scenario, visit: &mut dyn FnMut(&Scenario)) {
+    for mut chosen in scenario.list_combinations() {
         let workload = &mut chosen.workload;
         workload.value_bytes = Choice::one(workload.value_bytes.largest());
         workload.clients = Choice::one(workload.clients.largest());
@@ -88,13 +96,12 @@ fn list_variants(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
         let mut sizes = chosen.cluster.nodes.options().to_vec();
         sizes.sort_unstable();
         sizes.dedup();
-        sizes.into_iter().map(move |nodes| {
-            let mut sized = chosen.clone();
-            sized.cluster.nodes = Choice::one(nodes);
-            sized.cluster.spares = Choice::one(chosen.cluster.spares.largest());
-            sized
-        })
-    })
+        chosen.cluster.spares = Choice::one(chosen.cluster.spares.largest());
+        for nodes in sizes {
+            chosen.cluster.nodes = Choice::one(nodes);
+            visit(&chosen);
+        }
+    }
 }
 
 /// Warns of classes that `[swarm]` lists and that no seed draws, because the system does not survive them.

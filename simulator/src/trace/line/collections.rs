@@ -3,11 +3,12 @@
 use super::{FieldSpan, HIDDEN, LineWriter, Unwritable, Written};
 use serde::ser::{self, Serialize};
 use simulator_trace::{RESERVED, format_value};
+use std::cmp::Ordering;
 
 impl LineWriter {
     pub(super) fn begin_object(&mut self, is_variant: bool) -> Object<'_> {
         let start = self.out.len();
-        self.out.push(b'{');
+        self.out.push('{');
         Object {
             names: self.names.len(),
             entries: self.entries.len(),
@@ -20,7 +21,7 @@ impl LineWriter {
     }
 
     pub(super) fn begin_array(&mut self, is_variant: bool) -> Array<'_> {
-        self.out.push(b'[');
+        self.out.push('[');
         Array {
             place: 0,
             hidden: 0,
@@ -45,7 +46,7 @@ impl LineWriter {
             return self.begin_array(false);
         }
         self.begin_variant(HIDDEN);
-        self.plain(&hidden);
+        self.number(hidden as u64);
         Array {
             place: 0,
             hidden,
@@ -67,8 +68,19 @@ impl LineWriter {
     }
 }
 
+impl FieldSpan {
+    #[inline(always)]
+    fn compare_names(&self, other: &Self, names: &[u8]) -> Ordering {
+        if self.prefix != other.prefix {
+            return self.prefix.cmp(&other.prefix);
+        }
+        // The lengths tell a short name from one that goes on with zero bytes.
+        (&names[self.rest.clone()], self.length).cmp(&(&names[other.rest.clone()], other.length))
+    }
+}
+
 /// An array being written.
-pub(in crate::trace) struct Array<'a> {
+pub(crate) struct Array<'a> {
     writer: &'a mut LineWriter,
     /// The position of the next item, and the number of first items that are skipped.
     place: usize,
@@ -92,23 +104,23 @@ impl Array<'_> {
             return false;
         }
         if place > 0 {
-            self.writer.out.push(b',');
+            self.writer.out.push(',');
         }
         if self.hidden > 0 {
-            self.writer.out.push(b'"');
-            self.writer.plain(&place);
-            self.writer.out.extend_from_slice(b"\":");
+            self.writer.out.push('"');
+            self.writer.number(place as u64);
+            self.writer.out.push_str("\":");
         }
         true
     }
 
     fn finish(self) -> Written {
-        let end: &[u8] = match (self.is_variant, self.hidden) {
-            (true, _) => b"]}",
-            (false, 0) => b"]",
-            (false, _) => b"}",
+        let end = match (self.is_variant, self.hidden) {
+            (true, _) => "]}",
+            (false, 0) => "]",
+            (false, _) => "}",
         };
-        self.writer.out.extend_from_slice(end);
+        self.writer.out.push_str(end);
         Ok(())
     }
 }
@@ -138,7 +150,7 @@ array!(
 );
 
 /// An object being written. Its fields are sorted when it ends.
-pub(in crate::trace) struct Object<'a> {
+pub(crate) struct Object<'a> {
     writer: &'a mut LineWriter,
     /// The object's starting offsets in the writer's `out`, `names` and `entries`.
     start: usize,
@@ -156,30 +168,44 @@ impl Object<'_> {
     fn name(&mut self, name: &str) {
         let writer = &mut *self.writer;
         if writer.entries.len() > self.entries {
-            writer.out.push(b',');
+            writer.out.push(',');
         }
-        let (names, text) = (writer.names.len(), writer.out.len());
-        writer.names.extend_from_slice(name.as_bytes());
+        let (head, rest) = name.as_bytes().split_at(name.len().min(8));
+        let prefix = head.iter().fold(0, |prefix, byte| prefix << 8 | u64::from(*byte));
+        let names = writer.names.len();
+        if !rest.is_empty() {
+            writer.names.extend_from_slice(rest);
+        }
         writer.entries.push(FieldSpan {
-            name: names..writer.names.len(),
-            text: text..text,
+            prefix: prefix.unbounded_shl(8 * (8 - head.len() as u32)),
+            length: name.len(),
+            rest: names..writer.names.len(),
+            text: writer.out.len()..writer.out.len(),
         });
         // Top-level fields share an object with the reserved keys, and `node` must not become another field `node_`.
-        if self.start == writer.fields_at && RESERVED.contains(&name.trim_end_matches('_')) {
-            let is_taken = |name: &str| {
-                let quoted = format!("\"{name}\"");
-                let mut earlier = writer.entries[self.entries..].iter();
-                RESERVED.contains(&name) || earlier.any(|it| writer.out[it.text.clone()].starts_with(quoted.as_bytes()))
-            };
-            let mut free = name.to_owned();
-            while is_taken(&free) {
-                free.push('_');
-            }
-            writer.text(&free);
+        if self.start == writer.fields_at && (name.ends_with('_') || RESERVED.contains(&name)) {
+            let free = self.find_free_name(name);
+            self.writer.text(&free);
         } else {
             writer.text(name);
         }
-        writer.out.push(b':');
+        self.writer.out.push(':');
+    }
+
+    #[cold]
+    fn find_free_name(&self, name: &str) -> String {
+        let LineWriter { entries, out, .. } = &*self.writer;
+        let is_taken = |name: &str| {
+            let quoted = format!("\"{name}\"");
+            let mut earlier = entries[self.entries..].iter();
+            RESERVED.contains(&name) || earlier.any(|it| out[it.text.clone()].starts_with(&quoted))
+        };
+        let may_clash = RESERVED.contains(&name.trim_end_matches('_'));
+        let mut free = name.to_owned();
+        while may_clash && is_taken(&free) {
+            free.push('_');
+        }
+        free
     }
 
     fn written<T: Serialize + ?Sized>(&mut self, value: &T) {
@@ -191,30 +217,30 @@ impl Object<'_> {
     fn finish(self) -> Written {
         let writer = self.writer;
         let names = &writer.names;
-        let is_before = |one: &FieldSpan, other: &FieldSpan| names[one.name.clone()] < names[other.name.clone()];
+        let is_before = |one: &FieldSpan, other: &FieldSpan| one.compare_names(other, names).is_lt();
         let entries = &mut writer.entries[self.entries..];
         if !self.keeps_order && !entries.is_sorted_by(is_before) {
-            entries.sort_by(|one, other| names[one.name.clone()].cmp(&names[other.name.clone()]));
+            entries.sort_by(|one, other| one.compare_names(other, names));
             writer.spare.clear();
-            writer.spare.extend_from_slice(&writer.out[self.start..]);
+            writer.spare.push_str(&writer.out[self.start..]);
             writer.out.truncate(self.start + 1);
             for (index, entry) in entries.iter().enumerate() {
                 // If a name is repeated, the last field wins.
                 let is_last = entries.get(index + 1).is_none_or(|next| is_before(entry, next));
                 if is_last {
                     if writer.out.len() > self.start + 1 {
-                        writer.out.push(b',');
+                        writer.out.push(',');
                     }
                     let text = entry.text.start - self.start..entry.text.end - self.start;
-                    writer.out.extend_from_slice(&writer.spare[text]);
+                    writer.out.push_str(&writer.spare[text]);
                 }
             }
         }
         writer.entries.truncate(self.entries);
         writer.names.truncate(self.names);
-        writer.out.push(b'}');
+        writer.out.push('}');
         if self.is_variant {
-            writer.out.push(b'}');
+            writer.out.push('}');
         }
         Ok(())
     }
@@ -258,7 +284,7 @@ impl ser::SerializeMap for Object<'_> {
         if self.hidden_left > 0 {
             return Ok(());
         }
-        let mut text = std::mem::take(&mut self.writer.spare);
+        let mut text = std::mem::take(&mut self.writer.key);
         text.clear();
         let is_written = serde_json::to_writer(&mut text, key).is_ok();
         let is_plain = |inner: &[u8]| is_written && !inner.contains(&b'\\');
@@ -273,7 +299,7 @@ impl ser::SerializeMap for Object<'_> {
                 other => self.name(&format_value(&other, usize::MAX)),
             },
         }
-        self.writer.spare = text;
+        self.writer.key = text;
         Ok(())
     }
 

@@ -134,3 +134,15 @@ fn a_line_beyond_the_limit_of_readers_loses_other_fields_too() {
     let text = line(&json!({ "dump": "x".repeat(LINE_LIMIT), "view": 3 }));
     assert!(text.len() < 1_000 && text.ends_with(r#""view":3}"#), "{}", text.len());
 }
+
+#[test]
+fn names_that_begin_alike_are_sorted_as_texts() {
+    struct Backwards(&'static [&'static str]);
+    impl Serialize for Backwards {
+        fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+            serializer.collect_map(self.0.iter().rev().map(|name| (name, i64::MIN)))
+        }
+    }
+    let fields = Backwards(&["", "a", "a\0", "abcdefgh", "abcdefghaz", "abcdefghb", "b", "é"]);
+    assert_eq!(line(&fields), by_tree(&fields));
+}

@@ -233,3 +233,24 @@ fn damaged_frames_are_refused_unless_the_codec_is_blind() {
     assert!(wrong > 15);
     assert_eq!(world.exposure().undetected(), wrong as u64);
 }
+
+#[test]
+fn the_trace_shows_a_message_as_it_arrives() {
+    let mut config = with_links(LinkConfig {
+        corrupt: Ratio::from_percent(50),
+        ..LinkConfig::default()
+    });
+    config.trace = true;
+    config.network.duplicate = Ratio::from_percent(20);
+    let ops = [Op::Say(NodeId(1), Word::UNGUARDED)];
+    let script: Vec<(u64, u16, &[Op])> = (0..50).map(|i| (i, 0, &ops[..])).collect();
+    let mut world = world(config, 2, &script);
+    world.run_until(at(100_000));
+    let trace = world.take_trace();
+    let lines = trace.iter().filter(|event| event.kind == "deliver");
+    let lines: Vec<_> = lines.map(|event| serde_json::to_value(event).unwrap()).collect();
+    let shown: Vec<u64> = lines.iter().map(|line| line["message"].as_u64().unwrap()).collect();
+    assert_eq!(shown, words(&world, 1));
+    assert!(shown.contains(&Word::UNGUARDED) && shown.iter().any(|word| *word != Word::UNGUARDED));
+    assert!(lines.iter().any(|line| line["copy"] == true));
+}

@@ -169,6 +169,12 @@ impl Contract {
         }
     }
 
+    /// Returns whether the contract is checked in this run.
+    #[inline(always)]
+    pub(super) fn is_on(&self) -> bool {
+        self.clauses.is_some()
+    }
+
     /// Records the input that the core is about to handle.
     #[inline(always)]
     pub(super) fn given(&mut self, now: u64, input: &Input, raft: &Raft) {

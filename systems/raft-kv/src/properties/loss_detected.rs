@@ -79,14 +79,13 @@ impl Property<KvNode> for LossDetected {
         let Some((id, node)) = moment.node() else {
             return Ok(());
         };
-        let status = node.raft.status();
-        if moment.has_restarted() || status.amnesia || status.fenced {
+        if moment.has_restarted() || node.raft.has_lost_data() {
             return self.judge_recovery(moment, id, node);
         }
         let (_, promised) = &mut self.nodes[id.index()];
         *promised = Disk {
             hard_state: node.observer.on_disk.hard_state,
-            last: status.durable_index,
+            last: node.raft.durable_index(),
             fence: None,
             amnesia: false,
         };
