@@ -22,7 +22,7 @@ pub(crate) mod progress;
 mod world;
 
 use crate::client_machine::ClientMachine;
-use crate::machine::Start;
+use crate::machine::{Machine, Start};
 use crate::servers::{STARTING_FOR, Servers, Slot};
 use crate::setup::Setup;
 use failure::FailedBoot;
@@ -47,6 +47,13 @@ pub(crate) struct Booted {
     pub nodes: Vec<Servers>,
     /// They boot once the servers are ready, or at once if a test has `after`. The first has the tests.
     pub clients: Vec<ClientMachine>,
+}
+
+impl Booted {
+    fn list_machines(&self) -> impl Iterator<Item = &Machine> {
+        let of_clients = self.clients.iter().map(|client| &client.machine);
+        self.nodes.iter().map(|node| &node.machine).chain(of_clients)
+    }
 }
 
 struct Boot<'a> {
@@ -217,7 +224,7 @@ impl Boot<'_> {
         Ok(())
     }
 
-    /// Runs the rest of the tests of the phase `setup`, and then starts the clients.
+    /// Runs the rest of the tests of the phase `setup`, and then starts the clients and preloads the tests.
     fn set_up(&mut self) -> Result<(), Box<Failure>> {
         self.setup.record().order.has_all_come_up = true;
         self.start_tests()?;
@@ -238,7 +245,18 @@ impl Boot<'_> {
                 self.wake(id);
             }
         }
+        self.preload_tests();
         Ok(())
+    }
+
+    fn preload_tests(&mut self) {
+        let mut machines = self.machines.borrow_mut();
+        if let Some(ClientMachine { tests, machine, .. }) = machines.clients.first_mut()
+            && tests.preload(machine)
+        {
+            drop(machines);
+            self.wake(ClientId(0));
+        }
     }
 
     fn is_set_up(&self) -> bool {
@@ -269,12 +287,12 @@ impl Boot<'_> {
         (booted, report)
     }
 
-    /// Returns whether no packet is on its way, and no sync. A machine that waits for one cannot be copied.
+    /// Returns whether no packet is on its way, no test is loading, and no machine waits for a sync. Such a machine
+    /// cannot be copied.
     fn is_quiet(&self) -> bool {
-        let Booted { nodes, clients } = &*self.machines.borrow();
-        let of_clients = clients.iter().map(|client| &client.machine);
-        let mut machines = nodes.iter().map(|node| &node.machine).chain(of_clients);
-        self.world.kinds_in_flight().next().is_none() && !machines.any(|machine| machine.kernel.is_syncing())
+        let machines = self.machines.borrow();
+        let mut kernels = machines.list_machines().map(|machine| &machine.kernel);
+        self.world.kinds_in_flight().next().is_none() && !kernels.any(|it| it.is_syncing() || it.is_preloading())
     }
 
     fn run_until(&mut self, limit: Time, is_done: impl Fn(&Self) -> bool) {

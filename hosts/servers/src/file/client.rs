@@ -1,6 +1,7 @@
 //! The `[client]` and the observer of each `[[effect]]`. Either is a command, or requests to a `url`.
 
 use super::command::{Command, Names};
+use super::keys::list_command_keys;
 use super::section::{Mistake, Result, Section, shown};
 use super::volumes::Volumes;
 use crate::protocols::{self, Answers, Filling, OBSERVE, Operation, Protocol, Request, Url, Yield};
@@ -8,18 +9,6 @@ use serde_json::json;
 use squall_hosting::workload::effects::{Effect, EffectKeys};
 use squall_scenario::scenario::{NamedChoices, nearest};
 use toml::Value;
-
-const OF_COMMAND: [&str; 9] = [
-    "command",
-    "image",
-    "directory",
-    "env",
-    "files",
-    "volumes",
-    "hostname",
-    "user",
-    "init",
-];
 
 pub(crate) enum Client {
     Program(Box<Command>),
@@ -107,7 +96,11 @@ pub(super) fn is_builtin(section: &Section<'_>, requests: &str) -> Result<bool> 
         _ => "request = \"SMEMBERS set\"",
     };
     let remedy = format!("write url = \"redis://{{node}}:6379\" and {example}, or else name a program in `command`");
-    match (has("url"), has(requests), OF_COMMAND.into_iter().find(|key| has(key))) {
+    match (
+        has("url"),
+        has(requests),
+        list_command_keys().into_iter().find(|key| has(key)),
+    ) {
         (true, true, None) => Ok(true),
         (true, _, Some(key)) => {
             let what = format!("`{key}` is for a program, but `url` chooses a built-in client");
@@ -302,9 +295,7 @@ fn refuse<T>(path: &str, what: String, remedy: &str) -> Result<T> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::keys::{Form, Key, TOP};
     use super::super::read;
-    use super::OF_COMMAND;
 
     /// Returns the error for a file whose line 8 begins `text`.
     fn find_error(workload: &str, text: &str) -> String {
@@ -421,26 +412,5 @@ mod tests {
             let text = format!("command = 'true'\n[[effect]]\nname = 'a'\n{keys}");
             assert_error("effects", &text, line, words);
         }
-    }
-
-    #[test]
-    fn the_manual_has_each_key_of_the_client_and_of_a_request() {
-        const MANUAL: &str = include_str!("../../../../docs/reference/clients.md");
-        fn assert_documented(key: &Key) {
-            let mut first_cells = MANUAL
-                .lines()
-                .filter_map(|line| line.split(" | ").next()?.strip_prefix("| "));
-            let is_documented = first_cells.any(|cell| cell.contains(&format!("`{}`", key.name)));
-            assert!(is_documented || OF_COMMAND.contains(&key.name), "{}", key.name);
-            if let Form::Entries(each) = key.form
-                && let Form::TextOr(keys) = each.form
-            {
-                keys.iter().for_each(assert_documented);
-            }
-        }
-        let Some(Form::Section(keys)) = TOP.iter().find(|key| key.name == "client").map(|key| key.form) else {
-            panic!("[client] is a section");
-        };
-        keys.iter().for_each(assert_documented);
     }
 }

@@ -1,18 +1,19 @@
 //! The keys of a `[[process]]`.
 
-use super::command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
+use super::command::{COMMAND, with_command};
 use super::{AFTER, Form, Key, optional, pattern, required};
 use squall_scenario::scenario::MAX_NODES;
 
-pub(super) const PROCESS: &[Key] = &[
-    required(
-        "name",
-        Form::Name,
-        r#""etcd""#,
-        "the name of the process in stories, and a host name for all its nodes",
-    ),
-    COMMAND,
-    IMAGE,
+pub(super) const PROCESS: &[Key] = &with_command::<26>(PROCESS_FIRST, COMMAND, PROCESS_LAST);
+
+const PROCESS_FIRST: &[Key] = &[required(
+    "name",
+    Form::Name,
+    r#""etcd""#,
+    "the name of the process in stories, and a host name for all its nodes",
+)];
+
+const PROCESS_LAST: &[Key] = &[
     optional(
         "upgrade",
         Form::TextOr(UPGRADE),
@@ -23,7 +24,7 @@ pub(super) const PROCESS: &[Key] = &[
         "nodes",
         Form::Nodes,
         r#"["n0", "n1"]"#,
-        "the nodes that run the process; default all that are no replica",
+        "the nodes that run the process; default all of `cluster.nodes`",
     ),
     optional(
         "replicas",
@@ -37,13 +38,6 @@ pub(super) const PROCESS: &[Key] = &[
         r#"["api.pay.example"]"#,
         "more host names for all its nodes",
     ),
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
     pattern(
         "ready",
         "the line after which the process can serve; by default it is ready when it listens on a TCP port, and with \
@@ -104,7 +98,7 @@ pub(super) const PROCESS: &[Key] = &[
             "a regular expression for a line that says that the situation is reached, or a table with a `function`",
         )),
         r#"{ failover = "switch-master" }"#,
-        "names for lines and functions, which reports count and faults can wait for",
+        "up to 24 names for lines of output and functions, which reports count and faults can wait for",
     ),
 ];
 
