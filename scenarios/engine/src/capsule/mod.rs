@@ -210,6 +210,22 @@ impl Capsule {
         Ok(capsule)
     }
 
+    /// Like [`of_seed`](Self::of_seed), for a `report` of that seed that has its plan, so that it need not run again.
+    ///
+    /// # Errors
+    /// Same as [`of_seed`](Self::of_seed).
+    #[doc(hidden)]
+    pub fn of_report(
+        name: &str,
+        scenario: &Scenario,
+        bug: Option<&'static PlantedBug>,
+        report: RunReport,
+    ) -> Result<Self, CaptureError> {
+        let mut capsule = Self::of_run(name, scenario, report.seed, bug, |_, _| report)?;
+        capsule.source = Some(Arc::new(to_source(scenario)));
+        Ok(capsule)
+    }
+
     /// Runs a search candidate and captures the run. `name` is the scenario's name as given.
     ///
     /// # Errors
@@ -233,7 +249,7 @@ impl Capsule {
         scenario: &Scenario,
         seed: u64,
         bug: Option<&'static PlantedBug>,
-        run: impl Fn(&Scenario, RunOptions) -> RunReport,
+        run: impl FnOnce(&Scenario, RunOptions) -> RunReport,
     ) -> Result<Self, CaptureError> {
         let resolved = swarm::resolve(scenario, seed)?.into_owned();
         let options = RunOptions {

@@ -57,7 +57,7 @@ pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(Pla
             .plan
             .retain_mut(|(planned, _)| lasting.keep_on(planned.at, &mut planned.action));
     }
-    sort::by_any_key(&mut planner.plan, |(planned, _)| planned.at);
+    sort::by_key(&mut planner.plan, |(planned, _)| planned.at.0);
     planner.plan
 }
 

@@ -6,6 +6,7 @@
 //! A situation is a state of the cluster, such as a split vote. A cue is an event that shows in any system, such as a
 //! restart or a message of some kind.
 
+use super::cues::is_same_kind;
 use super::exclusive::Exclusive;
 use super::lasting::Lasting;
 use super::until::{ActiveFault, Awaited, Until, find_expiry};
@@ -41,6 +42,8 @@ pub struct PendingAction {
 pub struct Triggers<'a> {
     planner: Planner<'a>,
     armed: Vec<Armed>,
+    /// The places in `armed` by what they wait for. A cue may come with every message, and an `Armed` is large.
+    waiting: Vec<(Awaited, Vec<usize>)>,
     /// For each `[[fault]]`, the situation that ends it, if any.
     until: Vec<Option<Until>>,
     active: Vec<ActiveFault>,
@@ -66,10 +69,37 @@ struct Armed {
     kind: FaultKind,
     /// How often the trigger has fired. At a cue about messages each kind has its own count, so that a frequent kind
     /// does not use up the limit.
-    fired: LiteMap<Option<&'static str>, u32>,
+    fired: Vec<(Option<&'static str>, u32)>,
     stream: Stream,
     /// The number of that stream.
     stream_number: u64,
+}
+
+impl Armed {
+    /// Returns the count for this kind of message, or for no message.
+    fn count_fired(&mut self, message: Option<&'static str>) -> &mut u32 {
+        let is_same = |other: Option<&str>| match (other, message) {
+            (Some(other), Some(message)) => is_same_kind(other, message),
+            (other, message) => other == message,
+        };
+        let known = self.fired.iter().position(|(other, _)| is_same(*other));
+        let place = known.unwrap_or_else(|| {
+            self.fired.push((message, 0));
+            self.fired.len() - 1
+        });
+        &mut self.fired[place].1
+    }
+}
+
+fn group_by_awaited(armed: &[Armed]) -> Vec<(Awaited, Vec<usize>)> {
+    let mut groups: Vec<(Awaited, Vec<usize>)> = Vec::new();
+    for (place, armed) in armed.iter().enumerate() {
+        match groups.iter_mut().find(|(awaited, _)| *awaited == armed.awaited) {
+            Some((_, places)) => places.push(place),
+            None => groups.push((armed.awaited, vec![place])),
+        }
+    }
+    groups
 }
 
 /// Arms those of `faults` that wait for a situation. They are numbered from `first`.
@@ -84,7 +114,7 @@ fn arm(faults: &[Fault], first: usize, seed: u64) -> Vec<Armed> {
                 awaited,
                 trigger,
                 kind: fault.kind,
-                fired: LiteMap::new(),
+                fired: Vec::new(),
                 stream: Stream::new(seed, "trigger", find_stream(fault, number)),
                 stream_number: find_stream(fault, number),
             });
@@ -104,6 +134,7 @@ impl<'a> Triggers<'a> {
         let exclusive = (0..scenario.faults.len()).filter(|fault| scenario.faults[*fault].is_exclusive);
         let mut triggers = Self {
             planner,
+            waiting: group_by_awaited(&armed),
             armed,
             until: scenario.faults.iter().map(Until::of).collect(),
             active: Vec::new(),
@@ -189,6 +220,7 @@ impl<'a> Triggers<'a> {
             armed.stream = Stream::new(seed, "trigger", armed.stream_number);
         }
         self.armed.extend(arm(faults, first, seed));
+        self.waiting = group_by_awaited(&self.armed);
         self.linger_stream = Stream::new(seed, "linger", 0);
         self.subscribe(watcher);
         for (number, fault) in (first..).zip(faults) {
@@ -223,6 +255,7 @@ impl<'a> Triggers<'a> {
         Self {
             planner: Planner::new(scenario, draw, 0),
             armed: Vec::new(),
+            waiting: Vec::new(),
             until: Vec::new(),
             active: Vec::new(),
             exclusive: Exclusive::default(),
@@ -240,6 +273,7 @@ impl<'a> Triggers<'a> {
             return false;
         }
         self.armed.clear();
+        self.waiting.clear();
         self.active.clear();
         self.queue.clear();
         true
@@ -264,13 +298,15 @@ impl<'a> Triggers<'a> {
 
     /// Ends and starts the faults that wait for `awaited`. `message` is the kind of message that it is about, if any.
     fn react(&mut self, now: Time, awaited: Awaited, node: Option<u32>, message: Option<&'static str>) {
-        self.end_until(now, awaited, node);
+        if self.active.iter().any(|active| active.is_ended_by(awaited, node)) {
+            self.end_until(now, awaited, node);
+        }
+        let Some(group) = self.waiting.iter().position(|(other, _)| *other == awaited) else {
+            return;
+        };
         let mut has_exclusive_fired = false;
-        for number in 0..self.armed.len() {
-            let armed = &mut self.armed[number];
-            if armed.awaited != awaited {
-                continue;
-            }
+        for place in 0..self.waiting[group].1.len() {
+            let armed = &mut self.armed[self.waiting[group].1[place]];
             // Another process may have a situation of the same name. On other nodes, it must not use up the limit.
             if let FaultKind::HoldThread {
                 target: Target::Process { nodes, .. },
@@ -285,11 +321,10 @@ impl<'a> Triggers<'a> {
                 continue;
             }
             let probability = Ratio::from_ppm(armed.trigger.probability_ppm);
-            let fired = armed.fired.entry(message).or_insert(0);
-            if *fired >= armed.trigger.limit || !armed.stream.chance(probability) {
+            if *armed.count_fired(message) >= armed.trigger.limit || !armed.stream.chance(probability) {
                 continue;
             }
-            *fired += 1;
+            *armed.count_fired(message) += 1;
             let after = armed.trigger.after;
             let at = now + simulator::Duration(armed.stream.range(after.min_ns, after.max_ns));
             let mut kind = match (armed.kind.target(), node) {
@@ -361,7 +396,9 @@ impl<'a> Triggers<'a> {
             }
         }
         // Once the plan has ended a fault, a situation must not end it again.
-        self.active.retain(|active| active.end != *action);
+        // The same goes for one that has expired on its own.
+        self.active
+            .retain(|active| active.end != *action && active.over.is_none_or(|over| over > now));
         let Some(until) = self.until.get(fault).copied().flatten() else {
             return;
         };
@@ -393,6 +430,7 @@ impl<'a> Triggers<'a> {
     }
 
     /// Ends the active faults that last until `awaited`: now, or after a random delay if they have a `linger`.
+    #[inline(never)]
     fn end_until(&mut self, now: Time, awaited: Awaited, node: Option<u32>) {
         // Forget the faults that have already expired on their own.
         self.active.retain(|active| active.over.is_none_or(|over| over > now));
