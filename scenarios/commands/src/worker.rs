@@ -93,7 +93,8 @@ fn run(global: &Global) -> Done {
 fn read_request<T: for<'a> Deserialize<'a>>(stdin: &mut impl BufRead) -> Result<T, CliError> {
     let mut line = String::new();
     stdin.read_line(&mut line).map_err(LoadError::NoProcess)?;
-    serde_json::from_str(&line).map_err(|error| {
+    // As bytes, so that the header shares the parser of journals.
+    serde_json::from_slice(line.as_bytes()).map_err(|error| {
         CliError::Usage(format!(
             "this command is for {} itself, which sends it instructions on standard input: {error}",
             program::name()

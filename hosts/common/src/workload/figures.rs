@@ -4,6 +4,7 @@
 
 use super::{Service, Settings};
 use checker::history::{Atom, History, Op, Operation, Output};
+use checker::internal::sort;
 use squall_base::text::{counted, span};
 use squall_run::run::activity::{Activity, Counter};
 use squall_run::situations::{Situation, Situations, Sometimes};
@@ -195,7 +196,7 @@ fn list_reads(history: &History) -> Vec<Read> {
     for operation in history.operations() {
         if let (Some(Output::Value(Atom::List(list))), Some(returned)) = (operation.output, operation.returned) {
             let mut elements: Vec<i64> = history.list(list).iter().copied().filter_map(to_number).collect();
-            elements.sort_unstable();
+            sort::ascending(&mut elements);
             reads.push(Read {
                 call: operation.call,
                 returned,

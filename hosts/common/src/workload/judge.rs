@@ -7,6 +7,7 @@ use checker::findings::{self, Report, Verdict};
 use checker::history::{History, Op, OperationId};
 use checker::internal::duplicates::find_duplicates;
 use checker::internal::kafka;
+use checker::internal::sort;
 use checker::transactions::{Anomaly, IsolationVerdict, Level, check_isolation};
 use serde_json::Value;
 use simulator::trace::format_value;
@@ -113,7 +114,9 @@ fn to_failure(workload: &Workload, records: &[&OperationRecord], mut finding: Fi
     }
     // The failure is dated to the last of these operations to return, which is sorted to the front. Those with an
     // unknown outcome go to the back.
-    shown_by.sort_by_key(|record| std::cmp::Reverse(record.returned.as_ref().and(record.end)));
+    sort::by_any_key(&mut shown_by, |record| {
+        std::cmp::Reverse(record.returned.as_ref().and(record.end))
+    });
     let last = shown_by
         .first()
         .and_then(|record| Some((record.end?, record.returned.as_ref()?.0)));

@@ -237,9 +237,13 @@ impl Script {
 
     /// Returns a request that polls each of `keys` from where this client has got to.
     fn poll(&self, keys: impl IntoIterator<Item = impl ToString>) -> Value {
-        let keys = keys.into_iter().map(|key| key.to_string());
-        let position = |key: String| (key.clone(), self.positions.get(&key).map_or(0, |at| *at).into());
-        json!({ "type": "poll", "offsets": keys.map(position).collect::<Map<_, _>>() })
+        let mut offsets = Map::new();
+        for key in keys {
+            let key = key.to_string();
+            let position = self.positions.get(&key).map_or(0, |at| *at);
+            offsets.insert(key, position.into());
+        }
+        json!({ "type": "poll", "offsets": offsets })
     }
 
     /// Draws a request of `kafka`. Without a rate, half are sends and most others polls, a few of them from the start.

@@ -3,6 +3,7 @@
 //! The command is the user's own, so a file that it names counts as declared. Anything else is declared by a link
 //! beside the program, as it is beside a system file.
 
+use checker::internal::sort;
 use squall_base::shell;
 use squall_engine::internal::real_files;
 use squall_hosting::programs::{self, SEARCH_PATHS, list_entries};
@@ -213,7 +214,7 @@ pub(super) fn for_process(words: &[String]) -> Readable {
     for path in declared.iter().filter_map(|path| path.canonicalize().ok()) {
         grant(path, &mut paths);
     }
-    paths.sort();
+    sort::ascending(&mut paths);
     paths.dedup();
     Readable { paths }
 }

@@ -1,6 +1,7 @@
 //! The requests that a node gets after each boot, before those of any client: `init`, and `topology` for `broadcast`.
 
 use crate::settings::Settings;
+use checker::internal::sort;
 use serde_json::{Map, Value, json};
 use simulator::NodeId;
 use squall_hosting::workload::Service;
@@ -38,7 +39,9 @@ fn list_neighbours(settings: &Settings, count: u16, node: u16) -> Vec<u16> {
     // A scenario with a rate imitates Maelstrom, whose order is down, up, right, left. That shapes the spanning tree
     // that a program may build.
     if settings.topology == "grid" && settings.workload.rate.is_some() {
-        neighbours.sort_by_key(|other| std::cmp::Reverse((other.abs_diff(node), *other)));
+        sort::by_any_key(&mut neighbours, |other| {
+            std::cmp::Reverse((other.abs_diff(node), *other))
+        });
     }
     neighbours
 }

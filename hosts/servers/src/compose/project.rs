@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 use squall_base::{plain, quantity};
+use squall_engine::checker::internal::sort;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -65,7 +66,7 @@ pub(super) fn read(json: &str) -> Result<Project, String> {
         let explain = |what| format!("the service \"{}\" {what}: {MAKE_JSON}", plain::line(name));
         services.push(service.map_err(explain)?);
     }
-    services.sort_by(|one, other| one.name.cmp(&other.name));
+    sort::by(&mut services, &|one, other| one.name.cmp(&other.name));
     Ok(Project {
         name: to_text(&top["name"]).unwrap_or_default(),
         services,

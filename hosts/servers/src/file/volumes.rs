@@ -5,6 +5,7 @@ use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
 use simulator::{ClientId, Endpoint, NodeId};
 use squall_base::plain;
+use squall_engine::checker::internal::sort;
 use squall_fs::{Directory, Entry, Files, LOANS_MAX, LowerTree, Mount, strip_folder};
 use squall_linux::{Tmpfs, read_real_tree};
 use squall_scenario::scenario::nearest;
@@ -349,7 +350,7 @@ impl Volumes {
             }
         }
         // A real folder inside another is a part of that one's volume. The order of the file stays among equals.
-        uses.sort_by_key(|(identity, ..)| identity.len());
+        sort::by_any_key(&mut uses, |(identity, ..)| identity.len());
         let mut volumes: Vec<Volume> = Vec::new();
         for (identity, machine, role, mounted) in uses {
             let mount = mounted.mount_alone(&machine.to_string());

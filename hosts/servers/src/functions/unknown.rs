@@ -1,6 +1,7 @@
 //! Looks for a function in the files that a process has loaded, and says why it may be missing.
 
 use squall_base::plain;
+use squall_engine::checker::internal::sort;
 use squall_places::{Executable, is_runtime_library};
 use std::collections::BTreeSet;
 
@@ -61,7 +62,7 @@ pub(super) fn describe(function: &str, process: &str, paths: &BTreeSet<String>) 
 
 /// Lists the nearest of these names, each of which comes with its distance.
 fn list_nearest(mut near: Vec<(usize, String)>) -> Option<String> {
-    near.sort();
+    sort::ascending(&mut near);
     near.dedup();
     let nearest = near.iter().take(NEAR_NAMES_MAX);
     let names: Vec<String> = nearest.map(|(_, name)| format!("`{name}`")).collect();

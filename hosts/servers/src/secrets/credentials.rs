@@ -3,6 +3,7 @@
 use super::{MASK, compile, headers};
 use memchr::memmem;
 use regex_lite::Regex;
+use squall_engine::checker::internal::sort;
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -174,7 +175,7 @@ pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
             }
         }
     }
-    found.sort_by_key(|range| range.start);
+    sort::by_any_key(&mut found, |range| range.start);
     found
 }
 

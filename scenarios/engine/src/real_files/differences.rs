@@ -7,6 +7,7 @@ use super::FilesRead;
 use super::hashes::{Change, ChangedFile, find_changes, weigh};
 use super::record::{Found, RealFile, RealView, SeenPath};
 use super::view::NotedView;
+use checker::internal::sort;
 use serde::Serialize;
 use squall_base::plain;
 use std::collections::BTreeSet;
@@ -132,7 +133,7 @@ impl Differences {
                 now: now.processor.clone(),
             });
         }
-        changes.sort();
+        sort::ascending(&mut changes);
         // Every machine has files with other times, and folders with other names. They would bury a likelier cause.
         let has_major = changes.first().is_some_and(|(change, _)| !change.is_minor());
         let has_other_cause = !self.changed_programs.is_empty() || self.changed_declaration.is_some();

@@ -2,6 +2,7 @@
 
 use super::brief::{Difference, find_difference, is_long, show};
 use checker::history::{ClientName, Clock};
+use checker::internal::sort;
 use checker::linearizability::{OperationLine, Refusal};
 use squall_run::operation::Operation;
 use squall_run::operation::own::{self, OwnCommand};
@@ -116,7 +117,7 @@ pub(super) fn explain(lines: &[Line], refusal: &Refusal, predict: &Predict<'_>) 
 
     let mut details = format!("{sentence}\nthese cannot all be right, whatever the other commands did:");
     let mut rows = [&core[..], &context[..]].concat();
-    rows.sort_by_key(|&call| (lines[call].called, call));
+    sort::by_any_key(&mut rows, |&call| (lines[call].called, call));
     if rows.len() > ROWS_MAX {
         details += &format!("\n  … {} earlier ones", rows.len() - ROWS_MAX);
     }

@@ -10,6 +10,7 @@
 
 use super::explain::Line;
 use super::states::States;
+use checker::internal::sort;
 use squall_run::watchdog::is_abandoned;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
@@ -111,9 +112,9 @@ impl<'a> Search<'a> {
     fn new(lines: &'a [Line], calls: &[usize], hint: &[usize], states: &States) -> Self {
         let (mut answered, mut unknown): (Vec<usize>, Vec<usize>) =
             calls.iter().partition(|&&call| lines[call].answer.is_some());
-        answered.sort_by_key(|&call| lines[call].returned());
+        sort::by_key(&mut answered, |&call| lines[call].returned());
         unknown.retain(|&call| !states.is_read(call));
-        unknown.sort_by_key(|&call| lines[call].called);
+        sort::by_key(&mut unknown, |&call| lines[call].called);
 
         let mut in_flight = vec![Vec::new(); answered.len()];
         for (own, &call) in answered.iter().enumerate() {

@@ -9,6 +9,7 @@ use crate::workload::{Settings, Workload, list_items};
 use checker::findings::Verdict;
 use checker::history::{Clock, History, Op, Output, Value as Atom};
 use checker::internal::effects::{self, Key, MISSING};
+use checker::internal::sort;
 use simulator::Time;
 use squall_base::names::intern;
 use squall_run::system::own_workload::OperationRecord;
@@ -83,7 +84,9 @@ pub(in crate::workload) fn judge(
         }
     }
     // No restart and no outage excuses an excess, so that comes first.
-    findings.sort_by_key(|finding| finding.rule.rsplit('/').next() == Some(MISSING));
+    sort::by_any_key(&mut findings, |finding| {
+        finding.rule.rsplit('/').next() == Some(MISSING)
+    });
     combine(workload, records, findings)
 }
 

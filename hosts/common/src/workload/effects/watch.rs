@@ -8,6 +8,7 @@ use super::{Effect, SharedLedger, identifier};
 use crate::workload::effect::measure_watch;
 use crate::workload::{Workload, list_items, to_operation, to_reply};
 use checker::internal::effects::{Anomaly, Outcome};
+use checker::internal::sort;
 use serde_json::{Value, json};
 use simulator::trace::format_value;
 use simulator::{Duration, Time};
@@ -89,7 +90,7 @@ impl Watch {
         };
         // A slow observer of another effect may have kept this one from its turn, so that is no reason to give up.
         polls.retain(|poll| poll.due <= poll.last_deadline + PATIENCE);
-        polls.sort_by_key(|poll| poll.due);
+        sort::by_any_key(polls, |poll| poll.due);
         polls.first().map_or(now, |poll| poll.due.min(now + TICK))
     }
 

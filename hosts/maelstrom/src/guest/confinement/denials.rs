@@ -5,6 +5,7 @@
 
 use super::REMINDER;
 use crate::guest::readable::{self, Readable};
+use checker::internal::sort;
 use squall_run::binding;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -48,7 +49,7 @@ fn find_hidden(line: &str, readable: &Readable) -> Option<PathBuf> {
         let ends = cuts.iter().copied().chain([line.len()]);
         stretches.extend(ends.filter(|end| *end > start).map(|end| &line[start..end]));
     }
-    stretches.sort_by_key(|stretch| std::cmp::Reverse(stretch.len()));
+    sort::by_any_key(&mut stretches, |stretch| std::cmp::Reverse(stretch.len()));
     let mut paths = stretches.iter().filter_map(|it| Path::new(it).canonicalize().ok());
     // No link would open a device, or the variables of another process.
     paths.find(|path| !readable.has(path) && !path.starts_with("/proc") && !path.starts_with("/dev"))

@@ -1,6 +1,7 @@
 //! Reads a value from the JSON that `write` has made of it.
 
 use super::{MAP, NUMBER, SOME, find_only_field};
+use checker::internal::sort;
 use serde::de::value::{MapAccessDeserializer, MapDeserializer, SeqDeserializer};
 use serde::de::{Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_json::{Error, Map, Value};
@@ -89,7 +90,9 @@ impl<'de> Deserializer<'de> for Reader<'de> {
 
 fn order_fields<'de>(fields: &'de Map<String, Value>, declared: &[&str]) -> Vec<(&'de str, Reader<'de>)> {
     let mut entries: Vec<_> = fields.iter().map(|(name, value)| (&**name, Reader(value))).collect();
-    entries.sort_by_key(|(name, _)| declared.iter().position(|known| known == name));
+    sort::by_any_key(&mut entries, |(name, _)| {
+        declared.iter().position(|known| known == name)
+    });
     entries
 }
 

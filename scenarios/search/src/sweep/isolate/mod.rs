@@ -136,6 +136,13 @@ enum WorkerReply {
     Panicked,
 }
 
+impl WorkerReply {
+    /// Parses the line as bytes, as a journal's records are. A parser of `str` would be compiled in addition.
+    fn parse(line: &str) -> serde_json::Result<Self> {
+        serde_json::from_slice(line.as_bytes())
+    }
+}
+
 /// Runs the worker's side of the pipe: reads one job per line from `jobs`, runs that job, and writes its
 /// progress and its outcome to `answers`. `begun` says which jobs are sampled.
 ///

@@ -136,11 +136,7 @@ impl Worker {
         let mut worker = Self::spawn(isolation)?;
         let watch = WallWatch::start();
         while watch.elapsed() < START_TIME_MAX && !is_cancelled() {
-            match worker
-                .answers
-                .recv_timeout(TICK)
-                .map(|line| serde_json::from_str(&line))
-            {
+            match worker.answers.recv_timeout(TICK).map(|line| WorkerReply::parse(&line)) {
                 Ok(Ok(WorkerReply::Ready)) => {
                     worker.cpu_at_ready = cpu_time_of(worker.child.id()).unwrap_or_default();
                     return Ok(worker);
@@ -234,7 +230,7 @@ impl Worker {
         let mut wall = Duration::ZERO;
         let mut since_sample = WallWatch::start();
         loop {
-            match self.answers.recv_timeout(TICK).map(|line| serde_json::from_str(&line)) {
+            match self.answers.recv_timeout(TICK).map(|line| WorkerReply::parse(&line)) {
                 Ok(Ok(WorkerReply::Done(reply))) => {
                     if let Some((answered, outcome)) = reply.outcome()
                         && answered == index
