@@ -15,7 +15,7 @@ use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::internal::delays::Moment;
-use squall_tracer::{Call, Empty, Stop};
+use squall_tracer::{Call, Stop};
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
@@ -81,11 +81,9 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            let empty = self.find_empty(id, host);
-            self.clock_page.name_empty(empty);
+            self.offer_answers(id, host);
             let stop = self.run_stretch(id, host);
-            // All processes of a run share the page.
-            self.clock_page.name_empty(Empty::default());
+            self.withdraw_answers(id);
             let Some(stop) = stop? else {
                 break;
             };
@@ -173,11 +171,7 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
-        let mut must_switch = false;
-        if self.threads.has(id) {
-            must_switch = std::mem::take(&mut self.threads.get(id).schedule.fast_paths.must_switch);
-            self.note_for_fast_path(id, call, &outcome)?;
-        }
+        let must_switch = self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.
             self.processes[pid].space.code.borrow_mut().spins = None;

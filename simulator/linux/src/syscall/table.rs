@@ -503,7 +503,7 @@ pub(crate) fn list_untraced() -> Vec<Untraced> {
         when(
             libc::SYS_mmap,
             3,
-            libc::MAP_ANONYMOUS | libc::MAP_SHARED,
+            libc::MAP_ANONYMOUS | libc::MAP_SHARED | libc::MAP_FIXED,
             libc::MAP_ANONYMOUS,
         ),
         when(libc::SYS_brk, 0, 0, 0),

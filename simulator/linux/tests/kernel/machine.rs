@@ -305,11 +305,16 @@ fn a_reply_leaves_before_the_next_change_of_the_disk() {
 }
 
 #[test]
-fn a_process_answers_every_second_poll_and_read_in_vain_itself() {
+fn a_process_answers_about_half_of_its_commonest_calls_itself() {
     let folder = tempfile::tempdir().unwrap();
     let program = compile("fast_paths", folder.path(), &[]);
-    // The cases make 1,200 such polls and 1,000 such reads.
-    for (case, name, stops) in [("polls", " epoll_wait(", 600..650), ("reads", " read(", 500..550)] {
+    // The cases make 1,200 such polls, 1,000 such reads, 400 wakes with 200 waits, and 400 calls of `getpid`.
+    for (case, name, stops) in [
+        ("polls", " epoll_wait(", 600..650),
+        ("reads", " read(", 500..550),
+        ("wakes", " futex(", 400..450),
+        ("process_ids", " getpid(", 200..250),
+    ] {
         let run = Run {
             traces_calls: true,
             ..Run::new(&program, &[case])

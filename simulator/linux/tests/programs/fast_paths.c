@@ -1,5 +1,7 @@
-/* Polls and reads at places that have found nothing so often that the process answers them itself. */
+/* Calls that are made so often at one place that the process answers them itself. */
 #include "check.h"
+
+#include <linux/futex.h>
 
 /* Enough calls in vain for a fast path. */
 #define OFTEN 200
@@ -7,7 +9,10 @@
 /* A read with the number loaded right before the call, as Go has it. glibc's has no room for a jump. */
 static __attribute__((noinline)) long raw_read(int fd, void *bytes, size_t length) {
     long result;
-    __asm__ volatile("nop; movl $0, %%eax; syscall" : "=a"(result) : "D"(fd), "S"(bytes), "d"(length) : "rcx", "r11", "cc", "memory");
+    __asm__ volatile("nop; movl $0, %%eax; syscall"
+                     : "=a"(result)
+                     : "D"(fd), "S"(bytes), "d"(length)
+                     : "rcx", "r11", "cc", "memory");
     return result;
 }
 
@@ -105,6 +110,49 @@ static void busy_poll(void) {
     SHOW_ERROR(pthread_join(writer, NULL));
 }
 
-static const struct test_case cases[] = {CASE(polls), CASE(reads), CASE(busy_poll)};
+static __attribute__((noinline)) long raw_wake(int *word) {
+    long result;
+    __asm__ volatile("nop; movl $202, %%eax; syscall"
+                     : "=a"(result)
+                     : "D"(word), "S"(FUTEX_WAKE_PRIVATE), "d"(1)
+                     : "rcx", "r11", "cc", "memory");
+    return result;
+}
+
+static int awaited;
+
+static void *wait_often(void *unused) {
+    for (int i = 0; i < OFTEN; i++) syscall(SYS_futex, &awaited, FUTEX_WAIT_PRIVATE, 0, NULL);
+    return unused;
+}
+
+/* The waiter ends only if each wake that has returned 1 has reached it. */
+static void wakes(void) {
+    int other = 0, woken = 0, strays = 0;
+    pthread_t waiter = start_thread(wait_often, NULL);
+    while (woken < OFTEN) {
+        usleep(100);
+        strays += raw_wake(&other);
+        woken += raw_wake(&awaited);
+    }
+    SHOW_ERROR(pthread_join(waiter, NULL));
+    SHOW(strays);
+    SHOW(raw_wake(&awaited));
+}
+
+static void process_ids(void) {
+    pid_t parent = getpid();
+    int same = 0;
+    for (int i = 0; i < OFTEN; i++) same += getpid() == parent;
+    SHOW(same);
+    pid_t child = must_fork();
+    if (child == 0) {
+        for (int i = 0; i < OFTEN; i++) same += getpid() == parent;
+        _exit(same - OFTEN);
+    }
+    reap("child", child);
+}
+
+static const struct test_case cases[] = {CASE(polls), CASE(reads), CASE(busy_poll), CASE(wakes), CASE(process_ids)};
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

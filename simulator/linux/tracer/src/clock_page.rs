@@ -7,20 +7,31 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-/// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, and the two
-/// descriptors of an [`Empty`].
-type Words = [AtomicU64; 7];
+/// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, the
+/// [`Answers`], and the futex that has been woken.
+type Words = [AtomicU64; 10 + WAITERS_MAX];
 const READINGS: usize = 4;
 pub(crate) const EMPTY_EPOLL: usize = 5;
 pub(crate) const EMPTY_SOCKET: usize = 6;
+pub(crate) const PROCESS_ID: usize = 7;
+pub(crate) const WOKEN: usize = 8;
+/// The addresses end with a zero.
+pub(crate) const FUTEXES: usize = 9;
 
-/// The descriptors for which a [fast path](crate::Tracee::add_fast_path) may answer one call each.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Empty {
-    /// A wait without a timeout returns 0.
-    pub epoll: Option<u32>,
-    /// A `read` fails with `EAGAIN`.
-    pub socket: Option<u32>,
+/// The most futexes among [`Answers`].
+pub const WAITERS_MAX: usize = 8;
+
+/// What [fast paths](crate::Tracee::add_fast_path) may answer. Each field is good for one call.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Answers {
+    /// A wait of this `epoll` without a timeout returns 0.
+    pub empty_epoll: Option<u32>,
+    /// A `read` of this descriptor fails with `EAGAIN`.
+    pub empty_socket: Option<u32>,
+    /// What `getpid` returns, unless it is 0.
+    pub process_id: u32,
+    /// Private futexes that have a waiter, up to the first 0. A `FUTEX_WAKE` of one thread returns 1.
+    pub futexes: [u64; WAITERS_MAX],
 }
 
 /// It is mapped, since a system call for each change would slow every stop.
@@ -78,11 +89,26 @@ impl ClockPage {
         self.words()[READINGS].store(readings, Relaxed);
     }
 
-    /// Names what is empty for whichever thread runs next.
-    pub fn name_empty(&self, empty: Empty) {
-        for (word, descriptor) in [(EMPTY_EPOLL, empty.epoll), (EMPTY_SOCKET, empty.socket)] {
-            self.words()[word].store(descriptor.map_or(0, |it| u64::from(it) + 1), Relaxed);
+    /// Gives these answers to whichever thread runs next.
+    pub fn offer(&self, answers: &Answers) {
+        let words = self.words();
+        for (word, descriptor) in [(EMPTY_EPOLL, answers.empty_epoll), (EMPTY_SOCKET, answers.empty_socket)] {
+            words[word].store(descriptor.map_or(0, |it| u64::from(it) + 1), Relaxed);
         }
+        words[PROCESS_ID].store(answers.process_id.into(), Relaxed);
+        for (word, address) in words[FUTEXES..].iter().zip(answers.futexes) {
+            word.store(address, Relaxed);
+        }
+    }
+
+    /// Withdraws the answers. Returns the futex whose waiter the caller must now wake, if the thread has used one.
+    pub fn withdraw(&self) -> Option<u64> {
+        let words = self.words();
+        let woken = words[WOKEN].load(Relaxed);
+        for word in &words[EMPTY_EPOLL..=FUTEXES] {
+            word.store(0, Relaxed);
+        }
+        (woken != 0).then_some(woken)
     }
 
     /// Returns how many of the allowed readings are left. It is negative after a reading that had to make the call.

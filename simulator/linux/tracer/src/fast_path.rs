@@ -1,13 +1,14 @@
-//! Answers two kinds of call inside the process: an `epoll` that has nothing to report, and a `read` of an empty socket.
+//! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of an empty socket, a
+//! `futex` that wakes one thread, and `getpid`.
 //!
-//! An event loop makes many of these, and a stop costs a hundred times as much as the answer. The instruction before a
-//! `syscall` is replaced by a jump to a stub. The stub compares the descriptor with the one that the tracer has
-//! [named as empty](crate::ClockPage::name_empty), and either skips the `syscall` or goes back to it. So a thread still
-//! stops only in the program's own code, where stack traces and signal handlers expect it.
+//! A stop costs a hundred times as much as such an answer. The instruction before a `syscall` is replaced by a jump to
+//! a stub. The stub compares the call with the [answers](crate::Answers) that the tracer has offered, and either skips
+//! the `syscall` or goes back to it. So a thread still stops only in the program's own code, where stack traces and
+//! signal handlers expect it.
 //!
-//! The stub clears a name as it uses it. A loop of such calls therefore stops at every second one.
+//! The stub clears an answer as it uses it. A loop of such calls therefore stops at every second one.
 
-use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET};
+use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET, FUTEXES, PROCESS_ID, WOKEN};
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
 use std::io;
@@ -25,7 +26,7 @@ const DISTANCE: u64 = 1 << 30;
 const TRIES: u64 = 8;
 
 /// The jump behind the `syscall` follows the stub, and then the jump to it.
-const STUB_BYTES: usize = 128;
+const STUB_BYTES: usize = 256;
 
 // Like a `syscall`, it changes only rax, rcx, r11 and the flags.
 std::arch::global_asm!(
@@ -34,6 +35,10 @@ std::arch::global_asm!(
     ".hidden squall_fast_path",
     "squall_fast_path:",
     "movabs rcx, {page}",
+    "cmp rax, {getpid}",
+    "je 6f",
+    "cmp rax, {futex}",
+    "je 7f",
     // The page has a descriptor plus one, so that 0 names none.
     "mov r11d, edi",
     "inc r11",
@@ -64,6 +69,26 @@ std::arch::global_asm!(
     "mov qword ptr [rcx + {socket}], 0",
     "mov rax, {again}",
     "jmp 4f",
+    "6: mov r11, [rcx + {process_id}]",
+    "test r11, r11",
+    "jz 5f",
+    "mov qword ptr [rcx + {process_id}], 0",
+    "mov rax, r11",
+    "jmp 4f",
+    "7: cmp esi, {wake}",
+    "jne 5f",
+    "cmp edx, 1",
+    "jne 5f",
+    "lea r11, [rcx + {futexes} - 8]",
+    "8: add r11, 8",
+    "cmp qword ptr [r11], 0",
+    "je 5f",
+    "cmp [r11], rdi",
+    "jne 8b",
+    "mov [rcx + {woken}], rdi",
+    "mov qword ptr [rcx + {futexes}], 0",
+    "mov eax, 1",
+    "jmp 4f",
     ".org squall_fast_path + {bytes}",
     "4:",
     ".org squall_fast_path + {bytes} + {jump_bytes}",
@@ -73,6 +98,12 @@ std::arch::global_asm!(
     read = const libc::SYS_read,
     epoll_wait = const libc::SYS_epoll_wait,
     epoll_pwait = const libc::SYS_epoll_pwait,
+    getpid = const libc::SYS_getpid,
+    futex = const libc::SYS_futex,
+    wake = const libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG,
+    process_id = const 8 * PROCESS_ID,
+    woken = const 8 * WOKEN,
+    futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
     socket = const 8 * EMPTY_SOCKET,
     again = const -libc::EAGAIN,
