@@ -10,7 +10,7 @@
 //! | `compose` | making a system file of a Compose project |
 //! | `secrets`, `shown` | the secrets that traces and failures hide, and the real paths that they show |
 //! | `identifiers` | a path or a key without its numbers |
-//! | `lost_effects` | which restarts may have lost an effect |
+//! | `lost_effects`, `shared_volumes` | the restarts that may have lost data, and the data that no fault reaches |
 //! | `unknown_names` | the host names that were looked up in vain |
 //! | `fixtures` | the faults that a scenario may not aim at a fixture |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
@@ -25,6 +25,7 @@
 //! | `drains` | the requests that servers have read and not answered |
 //! | `console` | the output and the end of the command of `replay --exec` |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
+//! | `python_start` | what lets a test in Python load its modules in the boot |
 //! | `builtin`, `observer` | a built-in client, and the command that observes an effect |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `backlog` | the order in which a node reads after a pause |
@@ -74,6 +75,7 @@ mod containers;
         mod order;
         mod packets;
         mod protocols;
+        mod python_start;
         mod races;
         mod real_view;
         mod record;
@@ -86,6 +88,7 @@ mod containers;
         mod servers;
         mod settings;
         mod setup;
+        mod shared_volumes;
         mod shown;
         mod system;
         mod test_programs;

@@ -2,6 +2,9 @@
 
 use serde_json::{Map, Value};
 use squall_base::{plain, quantity};
+use squall_engine::checker::internal::sort;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const MAKE_JSON: &str = "make it with `docker compose config --format json > compose.json`";
@@ -27,6 +30,8 @@ pub(super) struct Service {
     /// The command of its health check. It is empty if the service turns off that of its image.
     pub health_check: Option<Vec<String>>,
     pub stop_grace: Option<Duration>,
+    /// The words of its command and its variables, in which each other service is looked for.
+    words: OnceCell<BTreeSet<String>>,
 }
 
 /// What a service waits for in another.
@@ -61,7 +66,7 @@ pub(super) fn read(json: &str) -> Result<Project, String> {
         let explain = |what| format!("the service \"{}\" {what}: {MAKE_JSON}", plain::line(name));
         services.push(service.map_err(explain)?);
     }
-    services.sort_by(|one, other| one.name.cmp(&other.name));
+    sort::by(&mut services, &|one, other| one.name.cmp(&other.name));
     Ok(Project {
         name: to_text(&top["name"]).unwrap_or_default(),
         services,
@@ -109,6 +114,7 @@ impl Service {
                 .get("stop_grace_period")
                 .map(|it| read_duration(it).ok_or_else(|| invalid("stop_grace_period")))
                 .transpose()?,
+            words: OnceCell::new(),
             keys,
         })
     }
@@ -152,10 +158,14 @@ impl Service {
 
     /// Returns whether its command or its variables have a host name as a whole word.
     pub(super) fn mentions(&self, host: &str) -> bool {
-        let words = self.entrypoint.iter().chain(&self.command).flatten();
-        let mut texts = words.chain(self.variables.iter().filter_map(|(_, value)| value.as_ref()));
-        let is_separator = |it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it);
-        texts.any(|text| text.split(is_separator).any(|word| word == host))
+        self.words.get_or_init(|| self.list_words()).contains(host)
+    }
+
+    fn list_words(&self) -> BTreeSet<String> {
+        let arguments = self.entrypoint.iter().chain(&self.command).flatten();
+        let texts = arguments.chain(self.variables.iter().filter_map(|(_, value)| value.as_ref()));
+        let words = texts.flat_map(|text| text.split(|it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it)));
+        words.map(str::to_owned).collect()
     }
 }
 

@@ -9,10 +9,9 @@ use crate::assertions::{self, Line, Outcome};
 use crate::calls::{Party, Stage};
 use crate::disk::IdealDisk;
 use crate::drains::OpenRequests;
-use crate::file::{Process, Readiness};
+use crate::file::{Pattern, Process, Readiness};
 use crate::setup::Setup;
-use crate::{console, races, real_view, secrets};
-use regex_lite::Regex;
+use crate::{console, packets, races, real_view};
 use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Endpoint, StopSignal, Stream};
@@ -132,7 +131,7 @@ impl EventOwner<'_> {
             }
             return;
         };
-        let matches = |pattern: &Regex| pattern.is_match(line);
+        let matches = |pattern: &Pattern| pattern.is_match(line);
         let job = self.job(id);
         job.is_ready = job.is_ready || matches!(&process.ready, Readiness::Prints(pattern) if matches(pattern));
         // If both match, the node leads.
@@ -227,9 +226,9 @@ impl EventOwner<'_> {
 }
 
 impl Owner for EventOwner<'_> {
-    fn send(&mut self, to: Endpoint, packet: Packet) {
+    fn send(&mut self, to: Endpoint, mut packet: Packet) {
         *self.sent += 1;
-        secrets::learn_from_packet(&packet);
+        packets::prepare(&mut packet);
         if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
             self.setup.record().coverage.datagrams -= 1;
         }
@@ -328,6 +327,10 @@ impl Owner for EventOwner<'_> {
                 (true, true) => Stage::Stopping,
             },
         };
+        if let (Access::File(operation, path), Some(process)) = (access, party.process) {
+            let written = &mut self.setup.record().written_volumes;
+            written.note(&self.setup.volumes, process, at, operation, path);
+        }
         let run = self.setup.surroundings();
         let interference = self.setup.calls().intercept(party, access, run, self.context)?;
         if let Access::Send(end, _) | Access::Receive(end) = access

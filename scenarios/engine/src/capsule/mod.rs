@@ -104,6 +104,20 @@ pub struct Size {
     pub events: u64,
 }
 
+impl Size {
+    /// Returns whether a run of this size is a shrunk one of a run of the size `before`.
+    #[doc(hidden)]
+    pub fn is_shrunk_from(&self, before: &Self) -> bool {
+        self.nodes < before.nodes
+            || self.clients < before.clients
+            || self.faults < before.faults
+            || self.operations < before.operations
+            || self.decisions < before.decisions - before.decisions / 50
+            // A capsule's run lacks the few events of the seed's run in which a fault was skipped.
+            || self.events < before.events - before.events / 50
+    }
+}
+
 /// The outcome of a run, as recorded in its capsule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -196,6 +210,22 @@ impl Capsule {
         Ok(capsule)
     }
 
+    /// Like [`of_seed`](Self::of_seed), for a `report` of that seed that has its plan, so that it need not run again.
+    ///
+    /// # Errors
+    /// Same as [`of_seed`](Self::of_seed).
+    #[doc(hidden)]
+    pub fn of_report(
+        name: &str,
+        scenario: &Scenario,
+        bug: Option<&'static PlantedBug>,
+        report: RunReport,
+    ) -> Result<Self, CaptureError> {
+        let mut capsule = Self::of_run(name, scenario, report.seed, bug, |_, _| report)?;
+        capsule.source = Some(Arc::new(to_source(scenario)));
+        Ok(capsule)
+    }
+
     /// Runs a search candidate and captures the run. `name` is the scenario's name as given.
     ///
     /// # Errors
@@ -219,7 +249,7 @@ impl Capsule {
         scenario: &Scenario,
         seed: u64,
         bug: Option<&'static PlantedBug>,
-        run: impl Fn(&Scenario, RunOptions) -> RunReport,
+        run: impl FnOnce(&Scenario, RunOptions) -> RunReport,
     ) -> Result<Self, CaptureError> {
         let resolved = swarm::resolve(scenario, seed)?.into_owned();
         let options = RunOptions {

@@ -81,7 +81,10 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            let Some(stop) = self.run_stretch(id, host)? else {
+            self.offer_answers(id, host);
+            let stop = self.run_stretch(id, host);
+            self.withdraw_answers(id);
+            let Some(stop) = stop? else {
                 break;
             };
             next = match stop {
@@ -168,6 +171,7 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        let must_switch = self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.
             self.processes[pid].space.code.borrow_mut().spins = None;
@@ -244,7 +248,7 @@ impl Kernel {
         // A thread that this one has just woken may run first. One that polls under a lock must let it: at the
         // place of its loop, it may hold that lock again.
         let polls = call.number == libc::SYS_futex && self.threads[id].looping.has_given_way();
-        if self.threads.has_ready() && (polls || self.threads.delays.draw_switch(host.stream())) {
+        if self.threads.has_ready() && (polls || must_switch || self.threads.delays.draw_switch(host.stream())) {
             self.threads.make_ready(id, answer);
             return Ok(Next::GivesWay);
         }

@@ -42,7 +42,7 @@ pub(super) enum Support {
 
 impl Entry {
     pub(super) fn name(&self) -> &'static str {
-        self.constant.trim_start_matches("SYS_")
+        &self.constant["SYS_".len()..]
     }
 }
 
@@ -271,7 +271,8 @@ table! {
         SYS_msync => simulated(memory::msync),
         SYS_brk => simulated(memory::brk),
         SYS_mremap => simulated(memory::mremap),
-        SYS_munmap | SYS_mincore => native(),
+        SYS_munmap => native(),
+        SYS_mincore => simulated(memory::mincore, "every page that is mapped is resident"),
         SYS_mlock | SYS_mlock2 | SYS_munlock | SYS_mlockall | SYS_munlockall => simulated(machine::succeed, HINT),
         SYS_membarrier => simulated(machine::succeed, HINT),
         SYS_memfd_create => simulated(open::memfd_create),
@@ -467,6 +468,11 @@ pub(crate) fn name_call(number: i64) -> &'static str {
     find(number).map_or("syscall", Entry::name)
 }
 
+/// Returns whether the call with this number is always passed on to Linux.
+pub(crate) fn is_native(number: i64) -> bool {
+    find(number).is_some_and(|entry| matches!(entry.support, Support::Native))
+}
+
 /// Returns whether a call is meant to create, move or remove a name.
 pub(super) fn changes_names(number: i64) -> bool {
     use libc::{
@@ -497,7 +503,7 @@ pub(crate) fn list_untraced() -> Vec<Untraced> {
         when(
             libc::SYS_mmap,
             3,
-            libc::MAP_ANONYMOUS | libc::MAP_SHARED,
+            libc::MAP_ANONYMOUS | libc::MAP_SHARED | libc::MAP_FIXED,
             libc::MAP_ANONYMOUS,
         ),
         when(libc::SYS_brk, 0, 0, 0),

@@ -1,14 +1,15 @@
 //! The one declaration of each key of a system file.
 //!
 //! `section` checks a file against these tables, and `schema` makes the JSON Schema of them. To add a key, declare it
-//! here, and take its value in `read`. A test then asks for its row in the manual.
+//! here, and take its value in `read`. The manual's tables are generated from the schema.
 
 mod client;
 mod command;
 mod process;
 
 use client::{CLIENT, EFFECT};
-use command::{COMMAND, DIRECTORY, ENV, FILES, HOSTNAME, IMAGE, INIT, USER, VOLUMES};
+pub(super) use command::list_command_keys;
+use command::{COMMAND, with_command};
 use process::PROCESS;
 use squall_scenario::scenario::MAX_NODES;
 
@@ -38,7 +39,7 @@ pub(super) struct Key {
     pub form: Form,
     /// A valid value in TOML, which the remedy for a wrong or missing one shows.
     pub example: &'static str,
-    /// What an editor says of it.
+    /// What an editor and the manual say of it.
     pub about: &'static str,
     pub is_required: bool,
     /// Another key of its section, with which it is not required.
@@ -86,7 +87,7 @@ pub(super) const TOP: &[Key] = &[
         "schema",
         Form::Word(&[SCHEMA]),
         r#""squall-system/1""#,
-        "the format of this file",
+        r#"the format of this file, "squall-system/1""#,
     ),
     required("name", Form::Name, r#""etcd""#, "the system's name"),
     optional(
@@ -99,7 +100,7 @@ pub(super) const TOP: &[Key] = &[
         "confine_reads",
         Form::Flag,
         "false",
-        "whether commands can read only {here}, their installations and the system's folders; true by default",
+        "whether commands can read only {here}, their installations and the system directories; default true",
     ),
     optional(
         "process",
@@ -151,7 +152,9 @@ const CLUSTER: &[Key] = &[optional(
     "the number of nodes, whose host names are n0, n1 and so on; those of `replicas` are added",
 )];
 
-const TEST: &[Key] = &[
+const TEST: &[Key] = &with_command::<14>(TEST_FIRST, COMMAND, TEST_LAST);
+
+const TEST_FIRST: &[Key] = &[
     required(
         "name",
         Form::Name,
@@ -162,29 +165,24 @@ const TEST: &[Key] = &[
         "phase",
         Form::Word(&["setup", "faults", "end"]),
         r#""faults""#,
-        "when the test runs: once the servers are ready, under the faults, or after them",
+        "`setup`: once, in the boot; `faults`: from the start of the run; `end`: once, after the faults and the other \
+         tests, in the order of the file",
     ),
-    COMMAND,
-    IMAGE,
-    DIRECTORY,
-    ENV,
-    FILES,
-    VOLUMES,
-    HOSTNAME,
-    USER,
-    INIT,
+];
+
+const TEST_LAST: &[Key] = &[
     AFTER,
     optional(
         "copies",
         Form::Count(64),
         "3",
-        "in the phase `faults`, how many copies run at once",
+        "in the phase `faults`, how many copies run at once; default 1",
     ),
     optional(
         "repeat",
         Form::Flag,
         "true",
-        "in the phase `faults`, whether the test is started again after each exit",
+        "in the phase `faults`, whether the test is started again after each exit, until the faults end",
     ),
 ];
 
