@@ -10,7 +10,7 @@ mod links;
 mod references;
 mod releases;
 
-use regex::Regex;
+use regex_lite::Regex;
 use snapbox::{Assert, Data, IntoData};
 use squall_test_support::environment;
 use std::fs;
@@ -88,7 +88,7 @@ fn lasting(printed: &str) -> String {
     const VARYING: [(&str, &str); 4] = [
         (r"sweep [0-9a-f]{12}\b", "sweep …"),
         (
-            r"(simulated|operations?|probes\)|attempts|states) in [\d.,]+ \w+",
+            r"(simulated|operations?|probes\)|attempts|states) in [\d.,]+ [\wµ]+",
             "$1 in …",
         ),
         (

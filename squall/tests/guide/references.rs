@@ -4,7 +4,7 @@
 //! Properties and environment variables are described by hand, so these tests only check that none is missing.
 
 use super::{environment, links, root};
-use regex::Regex;
+use regex_lite::Regex;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,7 +1,7 @@
 //! A release has a number, and the hash of its commit is an alias. The changelog's headings pair the two.
 
 use super::root;
-use regex::Regex;
+use regex_lite::Regex;
 use std::fs;
 
 /// Returns the number and the hash of each release, latest first.
