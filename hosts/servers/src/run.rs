@@ -199,7 +199,8 @@ impl HostedCluster for Run {
             self.setup.head_start.set(1);
             self.setup.lend_volumes(&self.volumes, &self.setup.shared_disk);
             if !self.setup.file.tests.is_empty() {
-                self.start_client(ClientId(0), 0, Time::ZERO);
+                // Its random bytes must differ from the node's, and between seeds.
+                self.start_client(ClientId(0), !start.seed, Time::ZERO);
             }
         }
         let start = Start {

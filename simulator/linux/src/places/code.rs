@@ -8,7 +8,7 @@ use crate::loops::MappedSpin;
 use crate::thread::ThreadId;
 use squall_base::plain;
 use squall_places::{Executable, is_runtime_library};
-use squall_tracer::{BREAKPOINT, Memory, Tracee};
+use squall_tracer::{BREAKPOINT, Memory, Patch, Tracee};
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -47,6 +47,8 @@ pub(crate) struct MappedCode {
     segments: Vec<Segment>,
     /// The known spin loops that it has, or `None` if they must be looked for again.
     pub spins: Option<Rc<[MappedSpin]>>,
+    /// Those of its fast paths.
+    pub patches: Vec<Patch>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -141,6 +143,10 @@ impl Kernel {
         }
         let space = Rc::clone(&process.space);
         space.code.borrow_mut().is_complete = true;
+        // Only code that is as its file has it gets breakpoints, and from now on no call is answered in the process.
+        for patch in &space.code.borrow().patches {
+            patch.undo(self.threads[id].tracee.memory());
+        }
         for mapping in list_mappings(&self.threads[id].tracee)
             .into_iter()
             .filter(Mapping::is_code_of_file)
@@ -242,7 +248,10 @@ impl Kernel {
         let mut names = Vec::new();
         for process in self.processes.list().filter(|it| it.program.content.is_some()) {
             let mappings = list_mappings(&self.threads[process.leader].tracee);
-            if mappings.iter().any(is_generated) {
+            let patches = &process.space.code.borrow().patches;
+            let generated = mappings.into_iter().filter(is_generated);
+            let mut pages = generated.flat_map(|it| it.addresses.step_by(PAGE_BYTES as usize));
+            if pages.any(|page| patches.iter().all(|patch| patch.stub != page)) {
                 names.push(process.name());
             }
         }

@@ -100,7 +100,11 @@ impl Kernel {
         if counts {
             path.stops = path.stops.wrapping_add(1);
             if path.stops.is_multiple_of(CALLS_PER_TRY) {
-                path.exists |= thread.tracee.add_fast_path(call.number).map_err(lose_control)?;
+                let patches = &mut self.processes[thread.pid].space.code.borrow_mut().patches;
+                path.exists |= thread
+                    .tracee
+                    .add_fast_path(call.number, patches)
+                    .map_err(lose_control)?;
             }
         }
         Ok(std::mem::take(&mut path.must_switch))
@@ -167,7 +171,7 @@ impl Kernel {
         let thread = &self.threads[id];
         let open = self.processes[thread.pid].descriptors.find(fd)?;
         let mut poller = Poller::new(&mut self.network.sockets, &self.processes, thread);
-        (fits(&open) && poller.find_events(&open, IN) == 0).then_some(fd.0.cast_unsigned())
+        (fits(open) && poller.find_events(open, IN) == 0).then_some(fd.0.cast_unsigned())
     }
 
     /// Returns the addresses of some private futexes of a thread's process on which others wait, and zeros after them.

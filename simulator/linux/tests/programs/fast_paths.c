@@ -153,6 +153,26 @@ static void process_ids(void) {
     reap("child", child);
 }
 
-static const struct test_case cases[] = {CASE(polls), CASE(reads), CASE(busy_poll), CASE(wakes), CASE(process_ids)};
+/* Returns whether the arithmetic flags of a comparison outlast a call. */
+static __attribute__((noinline)) int keeps_flags(long left, long right) {
+    long before, after;
+    __asm__ volatile("sub $128, %%rsp; cmp %3, %2; pushfq; nop; movl $39, %%eax; syscall; pushfq;"
+                     "pop %1; pop %0; add $128, %%rsp"
+                     : "=r"(before), "=r"(after)
+                     : "r"(left), "r"(right)
+                     : "rax", "rcx", "r11", "cc", "memory");
+    return ((before ^ after) & 0x8d5) == 0;
+}
+
+static void flags(void) {
+    const long values[] = {0, 1, -1, LONG_MIN, LONG_MAX};
+    int kept = 0;
+    for (int i = 0; i < OFTEN; i++) kept += keeps_flags(values[i % 5], values[i / 5 % 5]);
+    SHOW(kept);
+}
+
+static const struct test_case cases[] = {
+    CASE(polls), CASE(reads), CASE(busy_poll), CASE(wakes), CASE(process_ids), CASE(flags),
+};
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

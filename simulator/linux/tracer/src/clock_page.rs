@@ -8,15 +8,16 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, the
-/// [`Answers`], and the futex that has been woken.
-type Words = [AtomicU64; 10 + WAITERS_MAX];
+/// [`Answers`], the futex that has been woken, and room for a fast path's own use.
+type Words = [AtomicU64; 11 + WAITERS_MAX];
 const READINGS: usize = 4;
 pub(crate) const EMPTY_EPOLL: usize = 5;
 pub(crate) const EMPTY_SOCKET: usize = 6;
 pub(crate) const PROCESS_ID: usize = 7;
 pub(crate) const WOKEN: usize = 8;
+pub(crate) const SAVED_FLAGS: usize = 9;
 /// The addresses end with a zero.
-pub(crate) const FUTEXES: usize = 9;
+pub(crate) const FUTEXES: usize = 10;
 
 /// The most futexes among [`Answers`].
 pub const WAITERS_MAX: usize = 8;

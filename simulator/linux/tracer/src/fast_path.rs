@@ -8,7 +8,8 @@
 //!
 //! The stub clears an answer as it uses it. A loop of such calls therefore stops at every second one.
 
-use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET, FUTEXES, PROCESS_ID, WOKEN};
+use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET, FUTEXES, PROCESS_ID, SAVED_FLAGS, WOKEN};
+use crate::memory::Memory;
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
 use std::io;
@@ -26,15 +27,21 @@ const DISTANCE: u64 = 1 << 30;
 const TRIES: u64 = 8;
 
 /// The jump behind the `syscall` follows the stub, and then the jump to it.
-const STUB_BYTES: usize = 256;
+const STUB_BYTES: usize = 320;
 
-// Like a `syscall`, it changes only rax, rcx, r11 and the flags.
+// Like a `syscall`, it changes only rax, rcx and r11. It uses no stack, since that of a goroutine may have no room.
 std::arch::global_asm!(
     ".pushsection .rodata.squall_fast_path, \"a\"",
     ".globl squall_fast_path",
     ".hidden squall_fast_path",
     "squall_fast_path:",
     "movabs rcx, {page}",
+    // A compiler may rely on the flags after the call.
+    "mov r11, rax",
+    "lahf",
+    "seto al",
+    "mov [rcx + {flags}], rax",
+    "mov rax, r11",
     "cmp rax, {getpid}",
     "je 6f",
     "cmp rax, {futex}",
@@ -88,11 +95,20 @@ std::arch::global_asm!(
     "mov [rcx + {woken}], rdi",
     "mov qword ptr [rcx + {futexes}], 0",
     "mov eax, 1",
-    "jmp 4f",
+    // The call is answered, or else it is not. Adding 127 overflows exactly if the flag for that was set.
+    "4: lea r11, [rip + 20f]",
+    "jmp 9f",
+    "5: lea r11, [rip + 21f]",
+    "9: mov rcx, [rcx + {flags}]",
+    "xchg rax, rcx",
+    "add al, 127",
+    "sahf",
+    "mov rax, rcx",
+    "jmp r11",
     ".org squall_fast_path + {bytes}",
-    "4:",
+    "20:",
     ".org squall_fast_path + {bytes} + {jump_bytes}",
-    "5:",
+    "21:",
     ".popsection",
     page = const CLOCK_PAGE,
     read = const libc::SYS_read,
@@ -102,6 +118,7 @@ std::arch::global_asm!(
     futex = const libc::SYS_futex,
     wake = const libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG,
     process_id = const 8 * PROCESS_ID,
+    flags = const 8 * SAVED_FLAGS,
     woken = const 8 * WOKEN,
     futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
@@ -115,15 +132,36 @@ unsafe extern "C" {
     safe static squall_fast_path: [u8; STUB_BYTES];
 }
 
+/// The change by which one place of a process has got its fast path.
+#[derive(Clone, Copy, Debug)]
+pub struct Patch {
+    /// The address of the page with its stub.
+    pub stub: u64,
+    address: u64,
+    original: [u8; 8],
+    patched: [u8; 8],
+}
+
+impl Patch {
+    /// Restores the program's own code, unless that has been unmapped or replaced. The stub stays, and is not used.
+    pub fn undo(&self, memory: Memory<'_>) {
+        let mut word = [0; 8];
+        if memory.read(self.address, &mut word).is_ok() && word == self.patched {
+            // This fails only if the process is gone.
+            _ = memory.poke(self.address, self.original);
+        }
+    }
+}
+
 impl Tracee {
     /// Gives the place of the call at which the thread has stopped a fast path, if its code is of a known form. Returns
-    /// whether it has one now. The call must then be [answered](Self::answer).
+    /// whether it has one now, and adds a new one to `patches`. The call must then be [answered](Self::answer).
     ///
     /// No thread of the process may stand within the two instructions before that `syscall`.
     ///
     /// # Errors
     /// Fails if the thread is gone.
-    pub fn add_fast_path(&mut self, number: i64) -> io::Result<bool> {
+    pub fn add_fast_path(&mut self, number: i64, patches: &mut Vec<Patch>) -> io::Result<bool> {
         let site = self.syscall_at;
         let mut before = [0; OF_GO.len()];
         if self.memory().read(site - before.len() as u64, &mut before).is_err() {
@@ -148,11 +186,19 @@ impl Tracee {
         for (address, word) in (stub..).step_by(8).zip(code.as_chunks().0) {
             self.memory().poke(address, *word)?;
         }
-        let mut word = *before.last_chunk::<8>().expect("it has more than a word");
-        word[8 - displaced.len()..].fill(NOP);
-        word[8 - JUMP_BYTES..].copy_from_slice(&make_jump(site - JUMP_BYTES as u64, stub));
+        let original = *before.last_chunk::<8>().expect("it has more than a word");
+        let mut patched = original;
+        patched[8 - displaced.len()..].fill(NOP);
+        patched[8 - JUMP_BYTES..].copy_from_slice(&make_jump(site - JUMP_BYTES as u64, stub));
+        let address = site - 8;
+        patches.push(Patch {
+            stub,
+            address,
+            original,
+            patched,
+        });
         // Code in a shared mapping cannot be changed.
-        Ok(self.memory().poke(site - 8, word).is_ok())
+        Ok(self.memory().poke(address, patched).is_ok())
     }
 
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {

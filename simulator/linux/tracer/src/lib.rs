@@ -53,6 +53,7 @@ pub use breakpoint::BREAKPOINT;
 pub use clock_page::{Answers, ClockPage, WAITERS_MAX};
 pub use copy::copy_process;
 pub use dirty::{TrackedFile, TrackedMapping};
+pub use fast_path::Patch;
 pub use filter::{Filter, Untraced};
 pub use fixed_processor::{PROCESSOR_VECTOR, describe_processor};
 pub use guest::{MESSAGE, exchange};

@@ -219,3 +219,15 @@ fn a_sweep_counts_the_mixed_faults_that_have_had_an_effect() {
     let swept = describe_cluster().squall_unsaved("sweep pauses --seeds 16..32");
     swept.assert_ends(0, &["busy-server 4", "chain ", "long-stall "]);
 }
+
+#[test]
+fn the_tests_of_a_first_boot_get_other_random_bytes_with_each_seed() {
+    let test = "[[test]]\nname = 'draw'\nphase = 'end'\ncommand = 'od -An -N8 -tx8 /dev/urandom'\n";
+    let lab = Lab::new(&format!("{}{test}", script("sleep 999")));
+    let draw = |seed: u64| {
+        let called = lab.call_printing(&format!("run first-boot --seed {seed} --system system.toml"));
+        let line = called.err.lines().find_map(|line| line.split_once(" draw: "));
+        line.unwrap_or_else(|| panic!("{called:?}")).1.to_owned()
+    };
+    assert_ne!(draw(1), draw(2));
+}

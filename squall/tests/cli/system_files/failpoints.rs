@@ -191,3 +191,25 @@ fn the_scenario_situations_finds_the_race_and_shrinks_it_to_one_hold() {
     let story = lab.read(&format!("{folder}/explained.txt"));
     assert!(story.contains("held") && story.contains("credit"), "{story}");
 }
+
+#[test]
+fn a_fast_path_from_the_boot_hides_no_entry_and_is_no_generated_code() {
+    let lab = Lab::new("");
+    describe(&lab, "", "situations.asks = { function = 'getpid' }");
+    let program = r#"
+        #include <unistd.h>
+        int main(void) {
+            for (int i = 0; i < 100; i++) getpid();
+            write(1, "up\n", 3);
+            for (int i = 0; i < 5; i++) usleep(100000), getpid();
+            pause();
+        }"#;
+    lab.write("bank.c", program);
+    let mut compiler = Command::new("cc");
+    compiler.current_dir(&lab.0).args(["-o", "bank", "bank.c"]);
+    assert!(compiler.status().unwrap().success());
+    let called = run(&lab, "system.holds = true");
+    called.assert_ends(0, &["PASS"]);
+    assert_eq!(count_entries(&lab), 5);
+    assert!(!format!("{called:?}").contains("JIT"), "{called:?}");
+}
