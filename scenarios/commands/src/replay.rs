@@ -218,6 +218,7 @@ fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Glo
     let suite = Suite {
         name: program::named("squall replay"),
         verdict: format!("{word} {file}  {}: the capsule says {was}", comparison.outcome),
+        account: String::new(),
         of: "capsule",
         code: Code::here(Some(&capsule.scenario)),
         cases: vec![expected::case(capsule, file, &now, missed.as_ref(), &result.replay)],

@@ -55,6 +55,8 @@ pub struct Suite {
     pub name: Cow<'static, str>,
     /// The verdict and the amount of work done, in one line. Known failures and warnings follow in further lines.
     pub verdict: String,
+    /// Lines that say what the verdict rests on, for the summary in Markdown. May be empty.
+    pub account: String,
     /// The noun for a passing case, such as `capsule`.
     pub of: &'static str,
     /// The code that made the runs.
@@ -199,11 +201,17 @@ impl Suite {
             }
             text += &details;
         }
-        let out_of_time = self.list_out_of_time();
-        // The verdict has their number, so the list may give way to the failures.
-        if !out_of_time.is_empty() && text.len() + DESCRIPTION_MIN <= limit {
-            let list = crate::markdown::block("text", &cut(&out_of_time.join("\n"), (limit - text.len()) / 4));
-            let paragraph = format!("\n{OUT_OF_TIME} for:\n\n{list}\n");
+        // These give way to the failures. The verdict has the number of cases that were out of time.
+        let blocks = [
+            (format!("{OUT_OF_TIME} for"), &self.list_out_of_time().join("\n")),
+            ("The verdict rests on this".to_owned(), &self.account),
+        ];
+        for (heading, lines) in blocks {
+            if lines.is_empty() || text.len() + DESCRIPTION_MIN > limit {
+                continue;
+            }
+            let list = crate::markdown::block("text", &cut(lines, (limit - text.len()) / 4));
+            let paragraph = format!("\n{heading}:\n\n{list}\n");
             if text.len() + paragraph.len() <= limit {
                 text += &paragraph;
             }

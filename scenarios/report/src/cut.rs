@@ -78,6 +78,7 @@ impl CutRunResult {
         Suite {
             name,
             verdict: format!("{word} {}  {}  {}", self.seed, self.scenario, self.failure),
+            account: String::new(),
             of: "scenario",
             code: Code::here(None),
             cases: vec![Case {

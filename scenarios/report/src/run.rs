@@ -5,6 +5,7 @@ use crate::ci::{Case, CaseFailure, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::headline::{headline, headline_of};
 use crate::incidents::{Incidents, render_warnings};
+use crate::misfits::list_misfits;
 use crate::outage::RunOutage;
 use crate::scope::Scope;
 use crate::unchecked::Unchecked;
@@ -18,6 +19,7 @@ use squall_base::{TOOL, plain};
 use squall_engine::internal::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
 use squall_engine::internal::expectation;
 use squall_engine::internal::judge::Judgement;
+use squall_engine::internal::tally::Tally;
 use squall_run::run::activity::Counter;
 use squall_run::run::{Deviation, RunReport, find_own_workload, registry};
 use squall_run::setup::Parameters;
@@ -187,7 +189,11 @@ impl RunResult {
         let expected_situations: Vec<String> = expected_situations.collect();
         // A run that ends early has tested less for that reason.
         let doubts = match report.failure {
-            None => list_doubts(&report.activity, Extent::Run),
+            None => [
+                list_doubts(&report.activity, Extent::Run),
+                list_misfits(&subject.scenario, &Tally::of(report)),
+            ]
+            .concat(),
             Some(_) => Vec::new(),
         };
         Self {
@@ -313,6 +319,7 @@ impl RunResult {
         let word = self.judge().headline();
         Suite {
             name,
+            account: String::new(),
             of: "scenario",
             code: Code::here(Some(&subject.scenario)),
             verdict: format!(

@@ -1,6 +1,6 @@
 //! `corpus verify --time` with searches that cannot end in time. Real servers are in `system_files/budget.rs`.
 
-use crate::{assert_contains, folder, read_json, squall};
+use crate::{CallExt, assert_contains, folder, read_json, squall};
 use quick_junit::{Report, TestCaseStatus};
 use serde_json::{Value, json};
 use std::fs;
@@ -50,7 +50,8 @@ impl Corpus {
     }
 
     fn verify(&self, more: &[&str]) -> crate::Called {
-        squall(&[&["corpus", "verify", &self.at("corpus"), "--time", "1s"], more].concat())
+        // The time must cover the replays, even on busy cores.
+        squall(&[&["corpus", "verify", &self.at("corpus"), "--time", "8s"], more].concat())
     }
 }
 
@@ -63,7 +64,7 @@ fn a_search_for_a_fixed_bug_that_is_cut_short_passes_and_every_report_names_it()
     let verified = corpus.verify(&["--format", "github", "--junit", &junit, "--markdown", &markdown]);
     let parts = [
         "::warning title=squall corpus verify::--time was up for:%0A",
-        "::PASS 2 capsules; --time was up before the end of the search near 1%0A",
+        "::PASS 2 capsules; --time was up while other runs were searched for the bug of 1 capsule%0A",
     ];
     verified.assert_out(0, &parts);
 
@@ -79,7 +80,12 @@ fn a_search_for_a_fixed_bug_that_is_cut_short_passes_and_every_report_names_it()
         &skipped[0].name,
         &["<b>```.json: the rest of the search, after the capsule"],
     );
-    let parts = ["--time was up for:\n\n````text\n", "<b>```.json", "2 capsules passed."];
+    let parts = [
+        "--time was up for:\n\n````text\n",
+        "<b>```.json",
+        "z.json still fails as expected: read-freshness/stale-read",
+        "2 capsules passed.",
+    ];
     assert_contains(&fs::read_to_string(markdown).unwrap(), &parts);
 }
 
@@ -88,9 +94,11 @@ fn an_expected_failure_that_is_not_found_in_time_is_neither_there_nor_gone() {
     let corpus = Corpus::new("budget-expected");
     corpus.add_endless("a.json", "fail");
     let parts = [
-        "before the search had found read-freshness/stale-read",
+        "the capsule passes now, but expects read-freshness/stale-read",
+        "If the bug is mended, run `squall corpus add --expect-pass ",
         "a.json: tried the capsule; no time for the rest of the search",
-        "INCONCLUSIVE 1 capsule; --time was up before the end of the search near 1, which leaves 1 undecided",
+        "INCONCLUSIVE 1 capsule; 1 expects a failure, but passes now; --time was up",
+        "which leaves 1 undecided",
     ];
     corpus.verify(&[]).assert_ends(98, &parts);
 }
@@ -111,4 +119,31 @@ fn a_bug_that_is_back_in_the_last_capsule_is_found_and_told_before_the_first_sea
         &fs::read_to_string(markdown).unwrap(),
         &["The story:", "How it happened"],
     );
+}
+
+#[test]
+fn a_bug_that_a_search_finds_is_shrunk_within_the_time_or_said_not_to_be() {
+    let corpus = Corpus::new("budget-shrunk");
+    // Without its faults the capsule passes, but its seed still fails.
+    let mut capsule = corpus.failing.clone();
+    capsule["course"]["faults"] = json!([]);
+    corpus.add("a.json", "pass", capsule);
+    let verify = |more: &[&str]| {
+        let called = crate::command()
+            .args(["corpus", "verify", &corpus.at("corpus"), "--format", "markdown"])
+            .args(more)
+            .env("SQUALL_OUT", corpus.at("out"))
+            .call();
+        assert_eq!(called.code, Some(100), "{called:?}");
+        let saved = read_json(corpus.at("out/failures/read-freshness--stale-read/capsule.json"));
+        (called.out, saved["outcome"]["events"].as_u64().unwrap())
+    };
+    let (summary, events_whole) = verify(&[]);
+    assert_contains(
+        &summary,
+        &["This run is not shrunk", "Shrink it: squall shrink ", "How it happened"],
+    );
+    let (summary, events_shrunk) = verify(&["--time", "1h"]);
+    assert!(events_shrunk < events_whole, "{events_shrunk} of {events_whole}");
+    assert_contains(&summary, &["How it happened"]);
 }

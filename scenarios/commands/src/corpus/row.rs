@@ -46,6 +46,9 @@ pub(super) struct CorpusRow {
     /// What `--time` was too short for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<Unfinished>,
+    /// Whether it expects a failure, which a run has had.
+    #[serde(skip)]
+    fails_as_expected: bool,
 }
 
 impl CorpusRow {
@@ -64,6 +67,7 @@ impl CorpusRow {
             tried: None,
             found_in: None,
             unfinished: None,
+            fails_as_expected: false,
         }
     }
 
@@ -90,8 +94,14 @@ impl CorpusRow {
             tried: (retry.tried.tally.runs > 1 || unfinished.is_some()).then(|| retry.tried.to_string()),
             found_in: found.map(|hit| hit.attempt.describe()),
             unfinished,
+            fails_as_expected: is_expected,
             ..Self::new(entry)
         }
+    }
+
+    /// Returns the signature of a failure that is expected, and still there.
+    pub(super) fn find_open_failure(&self) -> Option<&str> {
+        self.signature.as_deref().filter(|_| self.fails_as_expected)
     }
 
     /// Says how the capsule has ended.

@@ -17,12 +17,14 @@ use squall_base::clock::WallWatch;
 use squall_base::file_error::FileError;
 use squall_base::notices::attempt;
 use squall_base::seed::parse_seed;
+use squall_base::shell::quote;
 use squall_base::text::counted;
 use squall_base::{deadlines, plain, program};
-use squall_engine::internal::capsule::{Expectation, compare};
+use squall_engine::internal::capsule::{Capsule, Expectation, compare};
 use squall_engine::internal::judge::{Evidence, Policy, judge};
 use squall_engine::internal::real_files::FilesRead;
 use squall_engine::internal::retry::{Hit, Outcome, Retry};
+use squall_engine::internal::shrink::{self, shrink};
 use squall_report::artifacts::tell_capsule;
 use squall_report::ci::{Case, OUT_OF_TIME, Remark, Suite};
 use squall_report::cut::may_be_stuck;
@@ -43,6 +45,9 @@ use std::time::Duration;
 /// How long after `--time` a failure may still get its capsule and its story, which take some more runs.
 const OVERTIME_FOR_FAILURES: Duration = Duration::from_secs(10);
 
+/// The longest that one failure is shrunk, however much of `--time` is left.
+const SHRINK_TIME_MAX: Duration = Duration::from_secs(60);
+
 /// The options of `squall corpus verify`.
 #[derive(Args, Debug)]
 pub(super) struct VerifyArgs {
@@ -52,7 +57,8 @@ pub(super) struct VerifyArgs {
     /// Stop after this long (60s, 5m): replay every capsule first, then share the rest among the searches near them
     ///
     /// The result names what there was no time for. It is inconclusive if a capsule was not replayed, or if an expected
-    /// failure was not found yet. The run under way and the story of a failure get up to ten more seconds.
+    /// failure was not found yet. The run under way and the story of a failure get up to ten more seconds. A
+    /// failure that a search finds is shrunk in up to half of the time that is left.
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     #[command(flatten)]
@@ -81,6 +87,7 @@ pub(super) fn verify(dir: &Path, args: &VerifyArgs, global: &Global) -> Done {
         global,
         dir,
         same: args.same,
+        time: args.time,
         wants_stories: drafts.quote_stories(global),
         patience: Patience {
             time: args.time.map(|time| time.saturating_add(overtime)),
@@ -103,7 +110,12 @@ pub(super) fn verify(dir: &Path, args: &VerifyArgs, global: &Global) -> Done {
     let summary = summarize(&results);
     let mut rows = Vec::new();
     let mut cases = Vec::new();
+    let mut account = String::new();
     for result in results {
+        if let Some(signature) = result.row.find_open_failure() {
+            let name = plain::line(&result.row.capsule);
+            let _ = writeln!(account, "{name} still fails as expected: {}", plain::line(signature));
+        }
         rows.push(result.row);
         cases.extend(result.cases);
     }
@@ -113,6 +125,7 @@ pub(super) fn verify(dir: &Path, args: &VerifyArgs, global: &Global) -> Done {
     let suite = Suite {
         name: program::named("squall corpus verify"),
         verdict: format!("{} {summary}", judgement.headline()),
+        account,
         of: "capsule",
         code: Code::here(None),
         cases,
@@ -142,7 +155,26 @@ struct CapsuleResult {
     has_missed: bool,
     /// Whether the time was up before it could meet or miss its expectation.
     is_undecided: bool,
+    /// Whether it expects a failure, and neither its replay nor an unfinished search has had one.
+    may_be_fixed: bool,
     cases: Vec<Case>,
+}
+
+/// The capsule of a run that has failed.
+struct FailingCapsule {
+    path: PathBuf,
+    /// Whether a search has found the run, and shrinking has not been tried or has not ended.
+    needs_shrinking: bool,
+}
+
+impl FailingCapsule {
+    /// Warns that the story may blame the wrong fault, unless the run is shrunk.
+    fn advise_shrinking(&self) -> Option<String> {
+        let command = format_command("shrink", &self.path.display().to_string());
+        self.needs_shrinking.then(|| {
+            format!("This run is not shrunk to the end, so its story may blame a harmless fault. Shrink it: {command}")
+        })
+    }
 }
 
 /// Turns retries into results.
@@ -150,6 +182,8 @@ struct Reporter<'a> {
     global: &'a Global,
     dir: &'a Path,
     same: bool,
+    /// The value of `--time`.
+    time: Option<Duration>,
     wants_stories: bool,
     /// The limit of the runs that explain a failure, counted on `watch`.
     patience: Patience<'a>,
@@ -176,7 +210,7 @@ impl Reporter<'_> {
             let capsule = hit.and_then(|hit| self.find_capsule(entry, hit));
             if hit.is_some_and(|hit| hit.attempt.capsule().is_none()) {
                 replay = match &capsule {
-                    Some(path) => format_command("replay", &path.display().to_string()),
+                    Some(capsule) => format_command("replay", &capsule.path.display().to_string()),
                     // The stored capsule passes, but the search is the same each time.
                     None => format_command("corpus verify", &self.dir.display().to_string()),
                 };
@@ -190,10 +224,14 @@ impl Reporter<'_> {
                 miss.failure(),
                 &replay,
             );
-            story = hit.zip(capsule).and_then(|(hit, capsule)| self.tell(hit, capsule));
-        } else if let Some(why) = explain_indecision(verification) {
+            let advice = capsule.as_ref().and_then(FailingCapsule::advise_shrinking);
+            story = hit.zip(capsule).and_then(|(hit, capsule)| self.tell(hit, capsule.path));
+            if let Some(advice) = advice {
+                output::notice(self.global, &advice);
+                story = story.map(|story| format!("{advice}\n\n{story}"));
+            }
+        } else if let Some(message) = self.explain_indecision(verification) {
             evidence.is_part_missing = true;
-            let message = format!("{OUT_OF_TIME} {why}");
             output::notice(self.global, &format_args!("{}: {message}", plain::line(&file)));
             let failure = Failure::new(FailureKind::Inconclusive, "capsule", "out-of-time", message);
             undecided = Some(Miss::Failed(failure));
@@ -213,7 +251,9 @@ impl Reporter<'_> {
                 ..Case::default()
             });
         }
+        let expects_failure = entry.capsule.outcome.verdict == Expectation::Fail;
         CapsuleResult {
+            may_be_fixed: expects_failure && undecided.is_some() && row.unfinished == Some(Unfinished::Search),
             row,
             has_missed: missed.is_some(),
             is_undecided: undecided.is_some(),
@@ -232,7 +272,13 @@ impl Reporter<'_> {
             (Expectation::Fail, Outcome::Fails(_)) => None,
             // A later run of the search might have found it.
             (Expectation::Fail, _) if progress != Progress::Settled => None,
-            (Expectation::Fail, _) => Some(Miss::lost(entry.capsule.signature(), failure)),
+            (Expectation::Fail, _) => {
+                let mut miss = Miss::lost(entry.capsule.signature(), failure);
+                if let (Miss::Lost(lost), None) = (&mut miss, failure) {
+                    lost.message = format!("{}. {}", lost.message, self.advise_marking_fixed(entry));
+                }
+                Some(miss)
+            }
         };
         if missed.is_some() || !self.same || retry.tried.is_capsule_unchanged != Some(false) {
             return missed;
@@ -245,10 +291,13 @@ impl Reporter<'_> {
         }
     }
 
-    /// Returns the capsule of a failing run. One that the search has found is saved first.
-    fn find_capsule(&self, entry: &CorpusEntry, hit: &Hit) -> Option<PathBuf> {
+    /// Returns the capsule of a failing run. One that the search has found is shrunk and saved first.
+    fn find_capsule(&self, entry: &CorpusEntry, hit: &Hit) -> Option<FailingCapsule> {
         if hit.attempt.capsule().is_some() {
-            return Some(entry.path.clone());
+            return Some(FailingCapsule {
+                path: entry.path.clone(),
+                needs_shrinking: false,
+            });
         }
         // A run that does not end cannot be recorded.
         if hit.failure.property == PROCESS {
@@ -259,8 +308,55 @@ impl Reporter<'_> {
             output::notice(self.global, &"there was no time to save the run that has failed");
             return None;
         };
-        let (_, path) = write_captured(&find_usual_out(), hit, captured, self.global)?;
-        Some(path)
+        let shrunk = captured.as_ref().and_then(|capsule| self.shrink(capsule));
+        let needs_shrinking = shrunk.as_ref().is_none_or(|shrunk| !shrunk.finished);
+        let smallest = shrunk.map(|shrunk| shrunk.capsule).or(captured);
+        let (_, path) = write_captured(&find_usual_out(), hit, smallest, self.global)?;
+        Some(FailingCapsule { path, needs_shrinking })
+    }
+
+    /// Shrinks a capsule within `--time`. Without that option, no result may depend on the clock, so nothing is shrunk.
+    fn shrink(&self, capsule: &Capsule) -> Option<shrink::Shrunk> {
+        // The other half is for the story, and for the searches of other capsules.
+        let time = self.time?.checked_sub(self.watch.elapsed())? / 2;
+        let options = shrink::Options {
+            jobs: 1,
+            time: Some(time.min(SHRINK_TIME_MAX)),
+            attempts: u64::MAX,
+        };
+        attempt(self.global, || {
+            shrink(capsule, &options, self.patience.interrupted, &mut ())
+        })
+    }
+
+    /// Gives the command that turns a capsule which expects its failure into one that must pass.
+    fn advise_marking_fixed(&self, entry: &CorpusEntry) -> String {
+        let command = format_command("corpus add --expect-pass", &entry.path.display().to_string());
+        let dir = self.dir.display().to_string();
+        format!("If the bug is mended, run `{command} --dir {}`", quote(&dir))
+    }
+
+    /// Says why a capsule that has missed nothing so far is no pass.
+    fn explain_indecision(&self, verification: &Verification<'_>) -> Option<String> {
+        let capsule = &verification.entry.capsule;
+        match verification.progress {
+            Progress::Settled => None,
+            Progress::NotReplayed => Some(format!("{OUT_OF_TIME} before its replay had ended")),
+            Progress::Searching { .. } if capsule.outcome.verdict == Expectation::Fail => {
+                let signature = plain::line(capsule.signature().unwrap_or("its failure"));
+                let advice = self.advise_marking_fixed(verification.entry);
+                Some(format!(
+                    "the capsule passes now, but expects {signature}. {advice}. Otherwise raise --time, which was up \
+                     before the search had found the bug in another run"
+                ))
+            }
+            Progress::Searching { .. } => {
+                let position = verification.cut_at.filter(may_be_stuck)?;
+                Some(format!(
+                    "{OUT_OF_TIME} for a run of the search that may be stuck, {position}"
+                ))
+            }
+        }
     }
 
     /// Returns the story of a failing run, if a report is going to quote it.
@@ -278,25 +374,6 @@ impl Reporter<'_> {
     /// Makes runs that no retry has asked for. Returns `None` if they were cut off.
     fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         self.patience.after(self.watch.elapsed()).watch(work).ok()
-    }
-}
-
-/// Says why a capsule that has missed nothing so far is no pass, in words that follow [`OUT_OF_TIME`].
-fn explain_indecision(verification: &Verification<'_>) -> Option<String> {
-    let capsule = &verification.entry.capsule;
-    match verification.progress {
-        Progress::Settled => None,
-        Progress::NotReplayed => Some("before its replay had ended".to_owned()),
-        Progress::Searching { .. } if capsule.outcome.verdict == Expectation::Fail => {
-            let signature = plain::line(capsule.signature().unwrap_or("its failure"));
-            Some(format!(
-                "before the search had found {signature}, which the capsule no longer has"
-            ))
-        }
-        Progress::Searching { .. } => {
-            let position = verification.cut_at.filter(may_be_stuck)?;
-            Some(format!("for a run of the search that may be stuck, {position}"))
-        }
     }
 }
 
@@ -324,6 +401,11 @@ fn summarize(results: &[CapsuleResult]) -> String {
     if missed > 0 {
         let _ = write!(text, ", of which {missed} did not end as expected");
     }
+    match count(|it| it.may_be_fixed) {
+        0 => {}
+        1 => text += "; 1 expects a failure, but passes now",
+        passing => text += &format!("; {passing} expect a failure, but pass now"),
+    }
     let mut left_out = Vec::new();
     let replays = count(|it| it.row.unfinished == Some(Unfinished::Replay));
     if replays > 0 {
@@ -331,7 +413,8 @@ fn summarize(results: &[CapsuleResult]) -> String {
     }
     let searches = count(|it| it.row.unfinished == Some(Unfinished::Search));
     if searches > 0 {
-        left_out.push(format!("before the end of the search near {searches}"));
+        let capsules = counted(searches, "capsule");
+        left_out.push(format!("while other runs were searched for the bug of {capsules}"));
     }
     if !left_out.is_empty() {
         let _ = write!(text, "; {OUT_OF_TIME} {}", left_out.join(" and "));

@@ -114,6 +114,7 @@ pub(crate) fn replay_without(
     let suite = Suite {
         name: program::named("squall replay"),
         verdict: format!("{} {file}  {now}", judgement.headline()),
+        account: String::new(),
         of: "capsule",
         code: Code::here(Some(&whole.scenario)),
         cases: vec![expected::case(&whole, file, &now, missed.as_ref(), &result.replay)],

@@ -29,6 +29,7 @@ fn suite() -> Suite {
     Suite {
         name: "squall sweep".into(),
         verdict: "FAIL 1 of 10 runs failed".to_owned(),
+        account: String::new(),
         of: "scenario",
         code: squall_search::code::Code::here(None),
         cases: vec![case("calm", None), case("storm", Some(failed))],

@@ -3,6 +3,7 @@
 use crate::ci::{Case, CaseFailure, Remark, Suite};
 use crate::sweep::document::SweepResult;
 use squall_base::program;
+use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::{counted, grouped};
 use squall_engine::internal::judge::Judgement;
@@ -27,6 +28,18 @@ impl SweepResult {
     fn has_failed_case(&self, scenario: &str) -> bool {
         let is_cut_off = self.is_inconclusive() && self.unfinished.iter().any(|row| row.scenario == scenario);
         is_cut_off || self.failures.iter().any(|group| group.scenario == scenario)
+    }
+
+    /// Renders the lines of the terminal's summary that say what was tested, left out and excused.
+    fn render_account(&self) -> String {
+        let mut text = String::new();
+        if let Some(calls) = self.calls.as_ref().filter(|_| self.total.failed == 0) {
+            text += &calls.text(false, "see report.html", Layout::PLAIN);
+        }
+        for (label, items) in self.describe_account() {
+            text += &Layout::PLAIN.label(label, &items);
+        }
+        strip_str(&text).to_string()
     }
 
     /// Builds the CI suite: one case per failure signature, and one for each scenario that has none of those.
@@ -82,6 +95,7 @@ impl SweepResult {
         cases.extend(self.unfinished.iter().map(|row| row.case(self.is_inconclusive())));
         cases.extend(self.describe_rest());
         Suite {
+            account: self.render_account(),
             of: "scenario",
             code: self.code.clone().into_lazy(),
             name: program::named("squall sweep"),

@@ -116,3 +116,14 @@ fn a_capsule_that_was_not_replayed_in_time_is_no_pass() {
     lab.squall("corpus verify --time 1h")
         .assert_ends(0, &["PASS 2 capsules"]);
 }
+
+#[test]
+fn the_summary_of_a_passing_sweep_says_what_was_not_tested() {
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
+    lab.squall("sweep calm --seeds 0..1 -j1 --verify-determinism off --markdown summary.md")
+        .assert_ends(0, &[]);
+    assert_contains(
+        &lab.read("summary.md"),
+        &["\ncalls       tried 0 of ", "\nnot tested  ", "\nsucceeded   add "],
+    );
+}

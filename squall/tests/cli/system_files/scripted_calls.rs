@@ -304,3 +304,24 @@ fn a_power_cut_is_told_once_and_a_kill_at_a_disk_operation_names_it() {
         "{story}"
     );
 }
+
+#[test]
+fn a_key_for_requests_beside_a_call_on_a_file_is_named_with_its_remedy() {
+    let lab = new_lab("files io");
+    let faults = [
+        "to = 'api', match = 'write io', do = 'kill'",
+        "match = 'write io', do = 503",
+        "from = 'api', match = 'write io', do = 'hold'",
+    ];
+    script(&lab, "2s", &faults);
+    let warnings = [
+        ("`fault.0.to` selects requests, but `api: write io", 1),
+        ("Write from = \"api\" instead", 1),
+        ("`fault.1.do` is 503, which is for requests", 1),
+        ("Write one of kill, ", 1),
+        ("`fault.2.", 0),
+    ];
+    assert_counts(&lab.squall("run script.toml --seed 0"), &warnings);
+    let sweep = lab.squall_unsaved("sweep script.toml --seeds 0..1 -j1 --verify-determinism off");
+    assert_counts(&sweep, &warnings);
+}
