@@ -127,7 +127,7 @@ mod tests {
             width in prop::sample::select(&[0, 1_000, 1 << 63, u64::MAX - 5][..]),
         ) {
             let [loss, tail, reorder, duplicate] = ppms.map(Ratio::from_ppm);
-            let config = NetworkConfig { loss, reorder, duplicate, ..NetworkConfig::default() };
+            let config = NetworkConfig { loss, duplicate, reorder, ..NetworkConfig::default() };
             let latency = Latency::uniform(Duration(5), Duration(5 + width)).with_tail(tail, Duration(u64::MAX));
             let mut generator = Generator::new(key);
             for _ in 0..40 {

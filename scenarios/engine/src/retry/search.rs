@@ -40,7 +40,7 @@ enum Role {
 enum State {
     Due(Role, Attempt),
     /// A run has settled the outcome.
-    Settled(Outcome),
+    Settled(Box<Outcome>),
     /// All runs have been made, and none had the finding's failure.
     Exhausted,
 }
@@ -115,7 +115,7 @@ impl Search {
     /// failure.
     pub fn conclude(&self) -> Retry {
         let outcome = match &self.state {
-            State::Settled(outcome) => outcome.clone(),
+            State::Settled(outcome) => Outcome::clone(outcome),
             State::Due(..) | State::Exhausted => self.another.clone().map_or(Outcome::Passes, Outcome::FoundAnother),
         };
         let mut tried = self.tried.clone();
@@ -153,7 +153,7 @@ impl Search {
         let is_of_own_run = matches!(role, Role::Capsule | Role::OwnSeed | Role::Repeat);
         let is_known = !is_of_own_run && self.open.contains(&failure.signature);
         if !is_known && self.finding.is_own(failure) {
-            return State::Settled(Outcome::Fails(hit));
+            return State::Settled(Box::new(Outcome::Fails(hit)));
         }
         // A panic may have been shrunk to no operation at all. Once it is mended, its capsule checks nothing.
         if role == Role::Capsule
@@ -163,7 +163,7 @@ impl Search {
             return State::Due(Role::OwnSeed, seed);
         }
         if is_of_own_run {
-            return State::Settled(Outcome::FailsOtherwise(hit));
+            return State::Settled(Box::new(Outcome::FailsOtherwise(hit)));
         }
         if is_known || !is_bug(&hit.attempt, failure) {
             self.tried.void += 1;
@@ -175,7 +175,7 @@ impl Search {
         }
         // Each such run takes the whole of its time limit, and may leave a thread spinning. So the search ends here.
         if failure.is_endless() || failure.property == squall_run::watchdog::PROCESS {
-            return State::Settled(Outcome::FailsOtherwise(hit));
+            return State::Settled(Box::new(Outcome::FailsOtherwise(hit)));
         }
         self.follow(role, hit.attempt)
     }
