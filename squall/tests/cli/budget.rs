@@ -41,17 +41,22 @@ impl Corpus {
         fs::write(self.folder.join("corpus").join(name), capsule.to_string()).unwrap();
     }
 
-    /// Adds a capsule whose bug is fixed. Its replay takes milliseconds, and each of its seeds millions of events.
+    /// Adds a capsule whose bug is fixed. Its replay takes milliseconds, and its search tens of millions of
+    /// events.
     fn add_endless(&self, name: &str, expect: &str) {
         let mut capsule = self.failing.clone();
         capsule["bug"] = Value::Null;
-        capsule["source"]["set"] = json!([["time.chaos", "1h"]]);
+        capsule["source"]["set"] = json!([
+            ["time.chaos", "1h"],
+            ["workload.operations", "100000"],
+            ["workload.clients", "60"]
+        ]);
         self.add(name, expect, capsule);
     }
 
     fn verify(&self, more: &[&str]) -> crate::Called {
         // The time must cover the replays, even on busy cores.
-        squall(&[&["corpus", "verify", &self.at("corpus"), "--time", "8s"], more].concat())
+        squall(&[&["corpus", "verify", &self.at("corpus"), "--time", "5s"], more].concat())
     }
 }
 

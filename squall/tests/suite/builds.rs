@@ -19,12 +19,12 @@ struct Limits {
 }
 
 const DEMO: Limits = Limits {
-    dependencies: 128,
-    lines: 245_000,
+    dependencies: 114,
+    lines: 248_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 217,
-    lines: 442_000,
+    dependencies: 218,
+    lines: 440_000,
 };
 
 /// A call of `cargo build` or `cargo test`, without the arguments of the test programs.

@@ -25,8 +25,8 @@ from typing import IO, Any
 CLIENTS = 3
 KEYS = 3
 CHEAPEST = ["--set", "system.cores=1", "--set", "system.timer_slack=2ms"]
-# Each seed below 8 has a boot of its own. Those from 128 on share one in groups of 32.
-FROM_NOTHING = range(8)
+# A lone seed has its boot to itself. Those from 128 on share one in groups of 32.
+FROM_NOTHING = range(1)
 FROM_COPIES = range(128, 144)
 
 

@@ -219,7 +219,7 @@ impl RealBacking {
             lock(&self.known).extract_if(range, |_, _| true).for_each(drop);
         }
         self.file().set_len(len)?;
-        // A page that was read in a hole stays, since the next run will probably read it too. But they must not pile up.
+        // A page that was read in a hole stays, since the next run will probably read it too. Not too many may.
         let held = 512 * self.file().metadata()?.blocks();
         if held > PAGE_BYTES * lock(&self.known).len() as u64 + ZERO_BYTES_MAX {
             self.clear(0..len);

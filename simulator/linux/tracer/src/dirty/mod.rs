@@ -1,11 +1,11 @@
-//! Finds the dirty pages of a file that processes map shared and writable, at no cost for the pages that they only read.
+//! Finds the dirty pages of a file that processes map shared and writable. Pages that they only read cost nothing.
 //!
 //! Clean pages are write-protected with `mprotect`. The first store to one faults, and the tracer marks the page dirty,
 //! makes it writable and runs the instruction again. Nobody else sees that fault. Soft-dirty bits and `userfaultfd`
 //! would be simpler, but many kernels and containers lack them.
 //!
 //! The invariant is: **a page that any process can really write is dirty.** The program must never notice the
-//! protection, so `calls` lifts it for the system calls that would, and [`Tracee::list_tracked`] has the program's view.
+//! protection, so `calls` lifts it for the system calls that would, and [`Tracee::list_tracked`] has its view.
 
 mod calls;
 
@@ -261,7 +261,7 @@ impl Tracking {
         self.files.iter().any(|known| known.inode == file.inode)
     }
 
-    /// Reads a line such as `7f00-7f80 rw-s 00001000 00:01 42 /memfd:name`, if it is a shared mapping of a tracked file.
+    /// Reads a line such as `7f00-7f80 rw-s 00001000 00:01 42 /memfd:name`, if it maps a tracked file shared.
     fn parse(&self, line: &str) -> Option<Part> {
         // A file of another file system may have the same inode.
         if !line.contains(" /memfd:") {
