@@ -2,7 +2,7 @@
 
 use crate::crash::{Death, ProcessInfo};
 use crate::fs::observation::Observation;
-use crate::intercept::{Access, Interference, Traffic};
+use crate::intercept::{Access, Interference, StreamEnd, Traffic};
 use crate::job::{Channel, JobId};
 use crate::loops::Loop;
 use serde_json::{Value, json};
@@ -80,6 +80,12 @@ pub trait Host {
     /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
     fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
         None
+    }
+
+    /// Returns whether a job's next read of a connection would meet interference, or end the event. Otherwise the host
+    /// may learn of that read only when the thread next stops.
+    fn awaits_receive(&mut self, _job: JobId, _end: StreamEnd) -> bool {
+        false
     }
 
     /// Learns what a job has read or written as a server. Returns whether the event is to end after this call.

@@ -5,6 +5,7 @@
 //! host.
 
 use simulator::Endpoint;
+use squall_net::connection::Connection;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -69,6 +70,18 @@ pub struct StreamEnd {
     pub has_accepted: bool,
     /// Whether this end has sent nothing yet.
     pub is_unused: bool,
+}
+
+impl StreamEnd {
+    pub(crate) fn of(connection: &Connection) -> Self {
+        Self {
+            id: connection.link.id,
+            peer: connection.peer,
+            port: connection.link.addresses[1].port(),
+            has_accepted: connection.end == 1,
+            is_unused: connection.measure_written() == 0,
+        }
+    }
 }
 
 /// The bytes that a process has just moved on a connection which it has accepted.

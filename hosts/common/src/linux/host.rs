@@ -9,7 +9,7 @@ use squall_engine::internal::real_files;
 use squall_fs::{Controller, Device};
 use squall_linux::{
     Access, Channel, Contact, Death, Destination, End, Host, HypercallReply, Injection, Interference, JobId,
-    Observation, ProcessInfo, Reached, Traffic,
+    Observation, ProcessInfo, Reached, StreamEnd, Traffic,
 };
 use squall_net::packet::{Link, Packet};
 use std::sync::Arc;
@@ -83,6 +83,11 @@ pub trait Owner {
     /// Learns that a process of a job is about to touch a file or a connection, and may interfere with that.
     fn intercept(&mut self, _job: JobId, _access: Access<'_>) -> Option<Interference> {
         None
+    }
+
+    /// Returns whether a job's next read of a connection would meet interference, or end the event.
+    fn awaits_receive(&mut self, _job: JobId, _end: StreamEnd) -> bool {
+        false
     }
 
     /// Learns what a job has read or written as a server. Returns whether the event is to end after this call.
@@ -198,6 +203,10 @@ impl Host for EventHost<'_> {
 
     fn intercept(&mut self, job: JobId, access: Access<'_>) -> Option<Interference> {
         self.owner.intercept(job, access)
+    }
+
+    fn awaits_receive(&mut self, job: JobId, end: StreamEnd) -> bool {
+        self.owner.awaits_receive(job, end)
     }
 
     fn note_traffic(&mut self, job: JobId, link: &Arc<Link>, traffic: Traffic<'_>) -> bool {

@@ -42,6 +42,19 @@ impl Conversation {
     fn take_waiting(&mut self, effects: &[CallEffect]) -> Option<Waiting> {
         self.waiting.take_if(|it| effects.contains(&it.choice.effect))
     }
+
+    /// Returns the effects that land when this end next reads.
+    fn list_effects_of_receive(&self, end: StreamEnd) -> &'static [CallEffect] {
+        use CallEffect::{KillAfterReply, KillCallee, TooManyRequests, Unavailable};
+        if end.has_accepted {
+            &[KillCallee, TooManyRequests, Unavailable]
+        } else if self.unanswered.is_none() {
+            &[KillAfterReply]
+        } else {
+            // What comes before the reply is an interim one.
+            &[]
+        }
+    }
 }
 
 /// Returns the answer that a proxy gives for an effect.
@@ -236,22 +249,27 @@ impl Calls {
         self.kill_server(waiting.choice, format!("sent {}", waiting.request), occasion)
     }
 
+    /// Returns whether a strike lands when this end next reads.
+    pub(crate) fn awaits_receive(&self, end: StreamEnd) -> bool {
+        self.conversations.get(&end.id).is_some_and(|conversation| {
+            let effects = conversation.list_effects_of_receive(end);
+            conversation
+                .waiting
+                .as_ref()
+                .is_some_and(|it| effects.contains(&it.choice.effect))
+        })
+    }
+
     pub(super) fn intercept_receive(&mut self, end: StreamEnd, occasion: &mut Occasion<'_>) -> Option<Interference> {
-        use CallEffect::{KillAfterReply, KillCallee, TooManyRequests, Unavailable};
         if occasion.party.process.is_none() {
             self.served_at = occasion.now;
         }
         let conversation = self.conversations.get_mut(&end.id)?;
-        if !end.has_accepted {
-            // What comes before the reply is an interim one.
-            if conversation.unanswered.is_some() {
-                return None;
-            }
-            let Waiting { choice, request } = conversation.take_waiting(&[KillAfterReply])?;
+        let Waiting { choice, request } = conversation.take_waiting(conversation.list_effects_of_receive(end))?;
+        if choice.effect == CallEffect::KillAfterReply {
             return self.kill_server(choice, format!("read the reply to {request}"), occasion);
         }
-        let Waiting { choice, request } = conversation.take_waiting(&[KillCallee, TooManyRequests, Unavailable])?;
-        if choice.effect == KillCallee {
+        if choice.effect == CallEffect::KillCallee {
             return self.kill_server(choice, format!("read {request}"), occasion);
         }
         self.table[choice.row].count_answer(Some(choice.effect.name()));

@@ -21,7 +21,9 @@ use squall_fs::{Controller, Device};
 use squall_hosting::endings::{JobEnd, is_missing_program};
 use squall_hosting::hosted::MachineContext;
 use squall_hosting::linux::Owner;
-use squall_linux::{Access, Channel, Contact, End, Injection, Interference, JobId, Observation, Reached, Traffic};
+use squall_linux::{
+    Access, Channel, Contact, End, Injection, Interference, JobId, Observation, Reached, StreamEnd, Traffic,
+};
 use squall_net::packet::{Body, Link, Packet};
 use squall_run::binding;
 use squall_run::verdict::{Failure, FailureKind};
@@ -339,6 +341,10 @@ impl Owner for EventOwner<'_> {
             self.requests.forget(end.id);
         }
         Some(interference)
+    }
+
+    fn awaits_receive(&mut self, id: JobId, end: StreamEnd) -> bool {
+        self.job(id).awaits_request && end.has_accepted || self.setup.calls().awaits_receive(end)
     }
 
     fn note_traffic(&mut self, id: JobId, link: &Arc<Link>, traffic: Traffic<'_>) -> bool {

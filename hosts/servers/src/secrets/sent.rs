@@ -11,6 +11,7 @@ use super::known::KnownSecrets;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use regex_lite::Regex;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
@@ -55,7 +56,7 @@ impl SentCredentials {
         }
         let tail = self.tails.remove(&connection).unwrap_or_default();
         let joined = [&tail, start].concat();
-        let begun = list_credentials(&tail);
+        let begun = LazyCell::new(|| list_credentials(&tail));
         for credential in list_credentials(&joined) {
             // The packet shows the rest of a credential without its beginning.
             for rest in begun.iter().filter_map(|begun| credential.strip_prefix(begun)) {
@@ -110,11 +111,12 @@ fn list_credentials(bytes: &[u8]) -> Vec<String> {
         return Vec::new();
     }
     let mut text = String::from_utf8_lossy(bytes);
-    if RESP_LENGTH.is_match(&text) {
-        text = text.replace(' ', SPACE_IN_ARGUMENT).into();
+    // The search for a few bytes is far cheaper than the pattern.
+    if text.contains("\r\n$") && RESP_LENGTH.is_match(&text) {
+        let arguments = text.replace(' ', SPACE_IN_ARGUMENT);
+        let commands = RESP_LENGTH.replace_all(&arguments, " ");
+        text = RESP_COUNT.replace_all(&commands, "").into_owned().into();
     }
-    let text = RESP_LENGTH.replace_all(&text, " ");
-    let text = RESP_COUNT.replace_all(&text, "");
     let found = credentials::find(&text, Origin::Packet).into_iter();
     found.map(|range| text[range].to_owned()).collect()
 }

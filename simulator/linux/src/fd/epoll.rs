@@ -242,8 +242,8 @@ impl Epoll {
         interests.any(|it| it.find_ready(poller).is_some())
     }
 
-    /// Returns up to `most` events, which count as reported from now on.
-    pub(crate) fn report(&self, most: usize, poller: &mut Poller<'_>) -> Vec<EpollEvent> {
+    /// Returns up to `most` events, which count as reported from now on, and the first descriptor that has input.
+    pub(crate) fn report(&self, most: usize, poller: &mut Poller<'_>) -> (Vec<EpollEvent>, Option<Fd>) {
         let now = make_stamp();
         let mut list = Vec::new();
         lock(&self.awake).retain(|key| {
@@ -254,7 +254,7 @@ impl Epoll {
                 // What changes without a stamp, such as a signalfd or another epoll, comes last.
                 let place = interest.find_place().unwrap_or(now);
                 interest.place.set(Place::Listed(place));
-                list.push((place, interest, ready));
+                list.push((place, key.0, interest, ready));
                 return true;
             }
             interest.unlist(now);
@@ -265,9 +265,9 @@ impl Epoll {
             false
         });
         list.sort_by_key(|(place, ..)| *place);
-        list.iter()
-            .take(most)
-            .map(|(_, interest, ready)| interest.report(ready))
-            .collect()
+        list.truncate(most);
+        let events = list.iter().map(|(.., interest, ready)| interest.report(ready));
+        let readable = list.iter().find(|(.., ready)| ready.events & IN != 0);
+        (events.collect(), readable.map(|(_, fd, ..)| *fd))
     }
 }

@@ -4,7 +4,8 @@
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
 //!
-//! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one.
+//! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one,
+//! `throttle` slows a busy one, and `fast_path` spares it stops.
 //!
 //! At a call, the seed may delay a thread. A delay lasts at most 16 ms, and at most an eighth of the shortest
 //! `cluster.election`. Delays go on after the faults.

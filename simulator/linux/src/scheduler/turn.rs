@@ -70,6 +70,7 @@ impl Kernel {
                 Resumption::Retry => self.handle_call(id, host)?,
             };
         }
+        let mut offered_at = None;
         while next == Next::GoesOn && !host.has_lost_power() {
             // The last call may have closed a file. Its peer must be able to see that before any more code runs.
             self.release_files();
@@ -81,9 +82,11 @@ impl Kernel {
             if self.take_signals(id, Signals::All, Resumption::Plain, host)? == Next::GivesWay {
                 break;
             }
-            self.offer_answers(id, host);
+            // Private calls are not counted, and so they renew no offer.
+            let is_renewed = offered_at.replace(self.threads.calls) != Some(self.threads.calls);
+            let read = self.offer_answers(id, is_renewed, host);
             let stop = self.run_stretch(id, host);
-            self.withdraw_answers(id);
+            self.withdraw_answers(id, read, host);
             let Some(stop) = stop? else {
                 break;
             };
@@ -171,7 +174,7 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
-        let must_switch = self.note_for_fast_path(id, call, &outcome)?;
+        let must_switch = effect != Effect::Private && self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.
             self.processes[pid].space.code.borrow_mut().spins = None;
@@ -253,6 +256,16 @@ impl Kernel {
             return Ok(Next::GivesWay);
         }
         Ok(self.answer(id, result))
+    }
+
+    /// Counts a `read` that a thread has answered itself.
+    pub(super) fn note_caught_up(&mut self, id: ThreadId, read: Call) {
+        let has_received = self.is_receiving(self.threads[id].pid, read);
+        self.threads.get(id).looping.note_call(has_received);
+        if has_moved_data(read, read.arguments[2] as i64) {
+            self.gaps.note_work(id);
+            self.threads.get(id).schedule.idle_calls = 0;
+        }
     }
 
     /// Returns whether a call of a process reads from a socket.

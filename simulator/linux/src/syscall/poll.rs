@@ -125,7 +125,7 @@ fn wait_for_epoll(
     timeout: Option<Duration>,
 ) -> Outcome {
     let open = caller.file(fd)?;
-    let events = match &mut *open.file.borrow_mut() {
+    let (events, readable) = match &mut *open.file.borrow_mut() {
         File::Epoll(epoll) if most > 0 => {
             epoll.prune();
             epoll.report(most as usize, &mut caller.poller())
@@ -133,6 +133,9 @@ fn wait_for_epoll(
         _ => return fail(Errno::INVAL),
     };
     caller.store_bytes(buffer.cast(), bytemuck::cast_slice(&events))?;
+    if let Some(fd) = readable {
+        caller.expect_read(fd);
+    }
     caller.thread().progress.file = Some((fd, Rc::clone(&open)));
     conclude(caller, events.len(), vec![(open, IN)], timeout)
 }

@@ -84,6 +84,25 @@ fn a_trace_of_all_calls_changes_no_run() {
 }
 
 #[test]
+fn private_calls_between_those_with_a_fast_path_change_no_order() {
+    let find_order = |seed: u64, arguments: &[&str], traces_calls: bool| {
+        let run = Run {
+            seed,
+            has_delays: true,
+            traces_calls,
+            ..Run::new(&PROGRAM, arguments)
+        };
+        run.run().output
+    };
+    let orders = [0, 1, 2].map(|seed| find_order(seed, &["turns"], false));
+    assert_ne!(orders[0], orders[1]);
+    for (seed, order) in (0..).zip(orders) {
+        assert_eq!(find_order(seed, &["turns"], true), order);
+        assert_eq!(find_order(seed, &["turns", "with more calls"], false), order);
+    }
+}
+
+#[test]
 fn a_loop_that_counts_in_memory_is_not_taken_to_spin() {
     assert_eq!(case("counting").run().output, "finished: 1\n");
 }
@@ -309,9 +328,14 @@ fn a_process_answers_about_half_of_its_commonest_calls_itself() {
     let folder = tempfile::tempdir().unwrap();
     let program = compile("fast_paths", folder.path(), &[]);
     // The cases make 1,200 such polls, 1,000 such reads, 400 wakes with 200 waits, and 400 calls of `getpid`.
+    // `inputs` reads 200 times each with bytes and in vain. A read that the kernel only catches up with is traced with
+    // the length of its bytes.
     for (case, name, stops) in [
         ("polls", " epoll_wait(", 600..650),
         ("reads", " read(", 500..550),
+        ("inputs", " = Resource temporarily unavailable", 0..50),
+        ("inputs", ", *, 4096)", 0..100),
+        ("piped_inputs", ", *, 8)", 0..100),
         ("wakes", " futex(", 400..450),
         ("process_ids", " getpid(", 200..250),
     ] {

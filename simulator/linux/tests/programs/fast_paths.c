@@ -94,6 +94,84 @@ static void reads(void) {
     SHOW(raw_read(pair.server, &byte, 1));
 }
 
+static void await_input(int epoll) { MUST(epoll_wait(epoll, &(struct epoll_event){0}, 1, -1)); }
+
+static void deliver(struct pair pair, int epoll, const char *text) {
+    put(pair.client, text);
+    await_input(epoll);
+}
+
+/* Returns whether a read leaves the registers of its arguments as they are. */
+static __attribute__((noinline)) int keeps_arguments(long fd, char *bytes) {
+    long first = fd, length = 8;
+    char *second = bytes;
+    __asm__ volatile("nop; movl $0, %%eax; syscall"
+                     : "+D"(first), "+S"(second), "+d"(length)
+                     :
+                     : "rax", "rcx", "r11", "cc", "memory");
+    return first == fd && second == bytes && length == 8;
+}
+
+static void inputs(void) {
+    struct pair pair = tcp_pair();
+    int epoll = watch_input(pair.server), right = 0, kept = 0;
+    static char bytes[3 * PAGE], large[PAGE + 1];
+    MUST(fcntl(pair.server, F_SETFL, O_NONBLOCK));
+    set_option(pair.client, IPPROTO_TCP, TCP_NODELAY, 1);
+    for (int i = 0; i < OFTEN; i++) {
+        char text[32];
+        int length = sprintf(text, "%.*s%d", i % 20, "....................", i);
+        deliver(pair, epoll, text);
+        memset(bytes, '#', sizeof text);
+        right += raw_read(pair.server, bytes, PAGE) == length && !memcmp(bytes, text, length) && bytes[length] == '#';
+        right += raw_read(pair.server, bytes, PAGE) == -EAGAIN;
+        deliver(pair, epoll, "x");
+        kept += keeps_arguments(pair.server, bytes);
+    }
+    SHOW(right);
+    SHOW(kept);
+    deliver(pair, epoll, "three");
+    SHOW(raw_read(pair.server, bytes, 2));
+    SHOW(raw_read(pair.server, bytes, PAGE));
+    deliver(pair, epoll, memset(large, 'x', PAGE));
+    SHOW(raw_read(pair.server, bytes, sizeof bytes));
+    /* A store to a mapped file faults, if the page is clean. */
+    int file = make_file("mapped", "........");
+    char *mapped = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    deliver(pair, epoll, "stored");
+    SHOW(raw_read(pair.server, mapped, PAGE));
+    show_file("mapped");
+    put(pair.client, "last");
+    MUST(shutdown(pair.client, SHUT_WR));
+    await_events(pair.server, POLLRDHUP);
+    SHOW(raw_read(pair.server, bytes, PAGE));
+    SHOW(raw_read(pair.server, bytes, PAGE));
+    pair = tcp_pair();
+    MUST(fcntl(pair.server, F_SETFL, O_NONBLOCK));
+    char *forbidden = mmap(NULL, PAGE, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    deliver(pair, watch_input(pair.server), "lost");
+    SHOW(raw_read(pair.server, forbidden, PAGE));
+}
+
+static void piped_inputs(void) {
+    struct pipe pipe = make_pipe(O_NONBLOCK);
+    int epoll = watch_input(pipe.reader), right = 0;
+    char bytes[8];
+    for (int i = 0; i < OFTEN; i++) {
+        MUST(write(pipe.writer, &i, sizeof i));
+        await_input(epoll);
+        right += raw_read(pipe.reader, bytes, sizeof bytes) == sizeof i && !memcmp(bytes, &i, sizeof i);
+        right += raw_read(pipe.reader, bytes, sizeof bytes) == -EAGAIN;
+    }
+    SHOW(right);
+    put(pipe.writer, "last");
+    SHOW(raw_read(pipe.writer, bytes, sizeof bytes));
+    close(pipe.writer);
+    await_input(epoll);
+    SHOW(raw_read(pipe.reader, bytes, sizeof bytes));
+    SHOW(raw_read(pipe.reader, bytes, sizeof bytes));
+}
+
 static void *write_later(void *counter) {
     usleep(20000);
     eventfd_write(*(int *)counter, 1);
@@ -172,7 +250,8 @@ static void flags(void) {
 }
 
 static const struct test_case cases[] = {
-    CASE(polls), CASE(reads), CASE(busy_poll), CASE(wakes), CASE(process_ids), CASE(flags),
+    CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
+    CASE(process_ids), CASE(flags),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

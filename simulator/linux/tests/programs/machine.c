@@ -3,6 +3,7 @@
 
 #include <cpuid.h>
 #include <dirent.h>
+#include <linux/futex.h>
 #include <sys/auxv.h>
 #include <x86intrin.h>
 
@@ -202,10 +203,56 @@ static void times_out(void) {
     show_timeout();
 }
 
+static unsigned long order;
+
+/* `getpid` gets a fast path. `brk` stops only in a trace of calls, and `sigprocmask` concerns no other thread. */
+static void *take_turns(void *number) {
+    for (int i = 0; i < 400; i++) {
+        getpid();
+        order = order * 31 + (unsigned long)number;
+        syscall(SYS_brk, 0);
+        if (*folder) is_blocked(SIGUSR1);
+    }
+    return NULL;
+}
+
+static int gates[2];
+
+static void *pass_gate(void *gate) {
+    for (;;) {
+        syscall(SYS_futex, gate, FUTEX_WAIT_PRIVATE, 0, NULL);
+        order = order * 31 + 3 + ((int *)gate - gates);
+    }
+    return NULL;
+}
+
+/* The number is loaded right before the call, which leaves room for a fast path. */
+static __attribute__((noinline)) void open_gate(int *gate) {
+    __asm__ volatile("nop; movl $202, %%eax; syscall"
+                     :
+                     : "D"(gate), "S"(FUTEX_WAKE_PRIVATE), "d"(1)
+                     : "rax", "rcx", "r11", "cc", "memory");
+}
+
+static void turns(void) {
+    pthread_t other = start_thread(take_turns, (void *)1);
+    take_turns((void *)2);
+    pthread_join(other, NULL);
+    start_thread(pass_gate, &gates[0]);
+    start_thread(pass_gate, &gates[1]);
+    for (int i = 0; i < 400; i++) {
+        usleep(2000);
+        open_gate(&gates[1]);
+        syscall(SYS_brk, 0);
+        open_gate(&gates[0]);
+    }
+    printf("%lu\n", order);
+}
+
 static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
-    CASE(replies_first),   CASE(times_out),
+    CASE(replies_first),   CASE(times_out), CASE(turns),
 };
 
 int main(int argc, char **argv) {

@@ -6,7 +6,7 @@
 //!
 //! Shared mappings stay shared between the original and the copy. That is for the caller to deal with.
 
-use crate::tracee::{Call, SKIP, SYSCALL_BYTES, Stop, Tracee};
+use crate::tracee::{Call, SKIP, Stop, Tracee};
 use crate::{affinity, check, vdso};
 use libc::c_int;
 use std::io;
@@ -154,8 +154,7 @@ impl Tracee {
         self.registers = state.registers;
         if state.is_at_open_call {
             // The thread makes its call once more, and the filter stops it there again.
-            self.answer(state.registers.orig_rax as i64);
-            self.registers.rip -= SYSCALL_BYTES;
+            self.restart(state.registers.orig_rax as i64);
             let stop = self.resume()?;
             if !matches!(stop, Stop::Call(_)) {
                 return Err(io::Error::other(format!(

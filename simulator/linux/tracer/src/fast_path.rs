@@ -1,5 +1,5 @@
-//! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of an empty socket, a
-//! `futex` that wakes one thread, and `getpid`.
+//! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of a connection or a pipe, a `futex`
+//! that wakes one thread, and `getpid`.
 //!
 //! A stop costs a hundred times as much as such an answer. The instruction before a `syscall` is replaced by a jump to
 //! a stub. The stub compares the call with the [answers](crate::Answers) that the tracer has offered, and either skips
@@ -8,7 +8,9 @@
 //!
 //! The stub clears an answer as it uses it. A loop of such calls therefore stops at every second one.
 
-use crate::clock_page::{EMPTY_EPOLL, EMPTY_SOCKET, FUTEXES, PROCESS_ID, SAVED_FLAGS, WOKEN};
+use crate::clock_page::{
+    EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, PROCESS_ID, READY_STREAM, SAVED, WAKES,
+};
 use crate::memory::Memory;
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
@@ -27,13 +29,13 @@ const DISTANCE: u64 = 1 << 30;
 const TRIES: u64 = 8;
 
 /// The jump behind the `syscall` follows the stub, and then the jump to it.
-const STUB_BYTES: usize = 320;
+const STUB_BYTES: usize = 400;
 
 // Like a `syscall`, it changes only rax, rcx and r11. It uses no stack, since that of a goroutine may have no room.
 std::arch::global_asm!(
     ".pushsection .rodata.squall_fast_path, \"a\"",
-    ".globl squall_fast_path",
-    ".hidden squall_fast_path",
+    ".globl squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy",
+    ".hidden squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy",
     "squall_fast_path:",
     "movabs rcx, {page}",
     // A compiler may rely on the flags after the call.
@@ -71,10 +73,32 @@ std::arch::global_asm!(
     // A read of no bytes returns 0.
     "3: test rdx, rdx",
     "jle 5f",
-    "cmp r11, [rcx + {socket}]",
+    "cmp r11, [rcx + {ready_stream}]",
+    "je 22f",
+    "cmp r11, [rcx + {empty_stream}]",
     "jne 5f",
-    "mov qword ptr [rcx + {socket}], 0",
+    "mov qword ptr [rcx + {empty_stream}], 0",
     "mov rax, {again}",
+    "jmp 4f",
+    "22: cmp rdx, [rcx + {input_bytes}]",
+    "jb 5f",
+    "mov r11, rcx",
+    "mov [r11 + {flags} + 8], rsi",
+    "mov [r11 + {flags} + 16], rdi",
+    "mov rdi, rsi",
+    "lea rsi, [r11 + {input}]",
+    "mov rcx, [r11 + {input_bytes}]",
+    "squall_fast_path_copy:",
+    "rep movsb",
+    "mov qword ptr [r11 + {ready_stream}], 0",
+    "mov rax, [r11 + {input_bytes}]",
+    // After a copy that has faulted, rax still has the number of `read`, which is 0.
+    "squall_fast_path_after_copy:",
+    "mov rcx, r11",
+    "mov rsi, [rcx + {flags} + 8]",
+    "mov rdi, [rcx + {flags} + 16]",
+    "test rax, rax",
+    "jz 5f",
     "jmp 4f",
     "6: mov r11, [rcx + {process_id}]",
     "test r11, r11",
@@ -86,14 +110,20 @@ std::arch::global_asm!(
     "jne 5f",
     "cmp edx, 1",
     "jne 5f",
+    "cmp qword ptr [rcx + {wakes}], 0",
+    "je 5f",
+    // Such an address is an error, and must not be taken for that of a woken waiter.
+    "test dil, {mark}",
+    "jnz 5f",
     "lea r11, [rcx + {futexes} - 8]",
     "8: add r11, 8",
     "cmp qword ptr [r11], 0",
     "je 5f",
     "cmp [r11], rdi",
     "jne 8b",
-    "mov [rcx + {woken}], rdi",
-    "mov qword ptr [rcx + {futexes}], 0",
+    "mov rax, [rcx + {wakes}]",
+    "or [r11], rax",
+    "dec qword ptr [rcx + {wakes}]",
     "mov eax, 1",
     // The call is answered, or else it is not. Adding 127 overflows exactly if the flag for that was set.
     "4: lea r11, [rip + 20f]",
@@ -118,11 +148,15 @@ std::arch::global_asm!(
     futex = const libc::SYS_futex,
     wake = const libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG,
     process_id = const 8 * PROCESS_ID,
-    flags = const 8 * SAVED_FLAGS,
-    woken = const 8 * WOKEN,
+    flags = const 8 * SAVED,
+    ready_stream = const 8 * READY_STREAM,
+    input_bytes = const 8 * INPUT_BYTES,
+    input = const 8 * INPUT,
+    mark = const MARK,
+    wakes = const 8 * WAKES,
     futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
-    socket = const 8 * EMPTY_SOCKET,
+    empty_stream = const 8 * EMPTY_STREAM,
     again = const -libc::EAGAIN,
     bytes = const STUB_BYTES,
     jump_bytes = const JUMP_BYTES,
@@ -130,6 +164,8 @@ std::arch::global_asm!(
 
 unsafe extern "C" {
     safe static squall_fast_path: [u8; STUB_BYTES];
+    safe static squall_fast_path_copy: u8;
+    safe static squall_fast_path_after_copy: u8;
 }
 
 /// The change by which one place of a process has got its fast path.
@@ -199,6 +235,23 @@ impl Tracee {
         });
         // Code in a shared mapping cannot be changed.
         Ok(self.memory().poke(address, patched).is_ok())
+    }
+
+    /// If the thread has faulted as a stub has copied input to its buffer, has it make the `read` after all, which then
+    /// fails with `EFAULT`. Returns whether that is so.
+    pub(crate) fn abandon_copy(&mut self) -> bool {
+        let find_offset = |label: &u8| (std::ptr::from_ref(label).addr() - squall_fast_path.as_ptr().addr()) as u64;
+        let stub = self.registers.rip.wrapping_sub(find_offset(&squall_fast_path_copy));
+        let mut code = [0; STUB_BYTES];
+        // A stub begins its page, behind the displaced instructions. Most faults are ruled out without a system call.
+        let is_in_stub = stub % PAGE_BYTES < OF_GO.len() as u64
+            && self.memory().read(stub, &mut code).is_ok()
+            && code == squall_fast_path;
+        if is_in_stub {
+            self.registers.rip = stub + find_offset(&squall_fast_path_after_copy);
+            self.has_changed_registers = true;
+        }
+        is_in_stub
     }
 
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {

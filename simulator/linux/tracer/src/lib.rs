@@ -50,7 +50,7 @@ mod traps;
 mod vdso;
 
 pub use breakpoint::BREAKPOINT;
-pub use clock_page::{Answers, ClockPage, WAITERS_MAX};
+pub use clock_page::{Answers, ClockPage, INPUT_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
 pub use copy::copy_process;
 pub use dirty::{TrackedFile, TrackedMapping};
 pub use fast_path::Patch;

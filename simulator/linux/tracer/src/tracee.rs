@@ -68,6 +68,8 @@ pub struct Tracee {
     /// The registers with which the thread goes on.
     pub(crate) registers: user_regs_struct,
     pub(crate) has_changed_registers: bool,
+    /// Whether its call has been answered. That changes only registers before `rip`, which cost less to set.
+    is_answered: bool,
     /// Whether Linux has begun a call of it, and would still carry out another in its place.
     pub(crate) is_at_call: bool,
     /// The address of an instruction `syscall` that it has used.
@@ -96,6 +98,7 @@ impl Tracee {
             // SAFETY: They are only numbers.
             registers: unsafe { std::mem::zeroed() },
             has_changed_registers: false,
+            is_answered: false,
             is_at_call: false,
             syscall_at: 0,
             ticks: 0,
@@ -141,13 +144,14 @@ impl Tracee {
     pub fn answer(&mut self, result: i64) {
         self.registers.orig_rax = SKIP;
         self.registers.rax = result as u64;
-        self.has_changed_registers = true;
+        self.is_answered = true;
     }
 
     /// Has the thread make its call, which has this number, once more when it goes on.
     pub fn restart(&mut self, number: i64) {
         self.answer(number);
         self.registers.rip -= SYSCALL_BYTES;
+        self.has_changed_registers = true;
     }
 
     pub(crate) fn set_arguments(&mut self, arguments: [u64; 6]) {
@@ -219,6 +223,9 @@ impl Tracee {
             }
             0 if FAULTS.contains(&signal) => {
                 self.load_registers()?;
+                if signal != libc::SIGTRAP && self.abandon_copy() {
+                    return Ok(None);
+                }
                 // The instructions that would show the real processor are made to fault.
                 Ok(match processor::decode(self).filter(|_| signal == libc::SIGSEGV) {
                     Some(processor::Instruction::Counter { .. }) => Some(Stop::Counter),
@@ -253,6 +260,7 @@ impl Tracee {
         // The thread skips its own call, if it has stopped at one, and then calls `exit`.
         self.answer(libc::SYS_exit);
         self.registers.rip = self.syscall_at;
+        self.has_changed_registers = true;
         while !matches!(self.resume()?, Stop::Ended(_)) {}
         Ok(())
     }
@@ -285,10 +293,18 @@ impl Tracee {
         self.is_at_call = false;
         traps::set();
         // The requests fail only if somebody has killed the thread, which `wait` then reports.
-        // SAFETY: The first request reads a set of registers, and the second takes only numbers.
+        // SAFETY: The first two requests read no more than a set of registers, and the third takes only numbers.
         unsafe {
+            let is_answered = std::mem::take(&mut self.is_answered);
             if std::mem::take(&mut self.has_changed_registers) {
                 libc::ptrace(libc::PTRACE_SETREGS, self.id, 0_usize, &raw const self.registers);
+            } else if is_answered {
+                let first = libc::iovec {
+                    iov_base: (&raw mut self.registers).cast(),
+                    iov_len: std::mem::offset_of!(user_regs_struct, rip),
+                };
+                let general = libc::NT_PRSTATUS as usize;
+                libc::ptrace(libc::PTRACE_SETREGSET, self.id, general, &raw const first);
             }
             libc::ptrace(request, self.id, 0_usize, signal as usize);
         }

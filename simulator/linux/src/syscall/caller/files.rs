@@ -59,6 +59,11 @@ impl Caller<'_> {
         Poller::new(&mut kernel.network.sockets, &kernel.processes, &kernel.threads[self.id])
     }
 
+    /// Notes that the thread has been told of input, and so is likely to read it next.
+    pub(crate) fn expect_read(&mut self, fd: Fd) {
+        self.kernel.expect_read(self.id, fd);
+    }
+
     /// Opens a file, without giving it a descriptor yet.
     pub(crate) fn open(&mut self, file: File, flags: i32) -> Rc<OpenFile> {
         self.kernel.open_files.open(file, flags)

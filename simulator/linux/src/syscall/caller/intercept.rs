@@ -9,7 +9,6 @@ use crate::intercept::{Access, CallError, FileOperation, Interference, StreamEnd
 use crate::outcome::{Outcome, SyscallError, fail};
 use crate::thread::Wait;
 use rustix::io::Errno;
-use squall_net::connection::Connection;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -103,7 +102,7 @@ impl Caller<'_> {
         if !is_open || connection.measure_room() == 0 || bytes.is_empty() {
             return Ok(false);
         }
-        let end = describe_end(connection);
+        let end = StreamEnd::of(connection);
         let interference = self.intercept(Access::Send(end, bytes))?;
         let now = self.clock().now();
         let sockets = &mut self.network().sockets;
@@ -125,7 +124,7 @@ impl Caller<'_> {
             return;
         };
         let connection = self.network().sockets.get(key);
-        if describe_end(connection).has_accepted && !tcp.is_bypassed() {
+        if StreamEnd::of(connection).has_accepted && !tcp.is_bypassed() {
             let link = Arc::clone(&connection.link);
             if self.host.note_traffic(job, &link, traffic) {
                 self.kernel.events.cut_short();
@@ -142,20 +141,10 @@ impl Caller<'_> {
         if connection.measure_readable() == 0 {
             return Ok(());
         }
-        let end = describe_end(connection);
+        let end = StreamEnd::of(connection);
         if let Some(Interference::Answer(answer)) = self.intercept(Access::Receive(end))? {
             tcp.bypass(answer, &mut self.network().sockets);
         }
         Ok(())
-    }
-}
-
-fn describe_end(connection: &Connection) -> StreamEnd {
-    StreamEnd {
-        id: connection.link.id,
-        peer: connection.peer,
-        port: connection.link.addresses[1].port(),
-        has_accepted: connection.end == 1,
-        is_unused: connection.measure_written() == 0,
     }
 }
