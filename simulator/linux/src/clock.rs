@@ -243,6 +243,11 @@ impl Clock {
         self.allow_readings(page, self.nudges.map_or(SPIN_READINGS, |_| FREE_READINGS));
     }
 
+    /// Returns the readings that follow a call which a process answers itself.
+    pub(crate) fn count_free_readings(&self) -> u32 {
+        FREE_READINGS.min(self.readings_left) as u32
+    }
+
     /// Lets the page answer at most this many further readings.
     pub(crate) fn allow_readings(&mut self, page: &ClockPage, most: u64) {
         self.stretch_readings = self.count_stretch_readings(page);

@@ -236,10 +236,12 @@ impl Epoll {
         files.any(|open| open.id == other.id || matches!(&*open.file.borrow(), File::Epoll(it) if it.leads_to(other)))
     }
 
-    pub(super) fn has_events(&self, poller: &mut Poller<'_>) -> bool {
-        let awake = lock(&self.awake);
-        let mut interests = awake.iter().filter_map(|key| self.interests.get(key));
-        interests.any(|it| it.find_ready(poller).is_some())
+    /// Returns whether it has anything to report but the input of the file with the ID `drained`.
+    pub(crate) fn has_events(&self, drained: Option<u64>, poller: &mut Poller<'_>) -> bool {
+        lock(&self.awake).iter().any(|key @ (_, file)| {
+            let ready = self.interests.get(key).and_then(|it| it.find_ready(poller));
+            ready.is_some_and(|it| it.events != IN || drained != Some(*file))
+        })
     }
 
     /// Returns up to `most` events, which count as reported from now on, and the first descriptor that has input.

@@ -256,7 +256,7 @@ impl<'a> Poller<'a> {
                 let pending = self.thread.pending.to_set() | self.processes[self.thread.pid].pending.to_set();
                 flag(!(pending & *signals).is_empty(), IN & PLAIN)
             }
-            File::Epoll(epoll) => flag(epoll.has_events(self), IN),
+            File::Epoll(epoll) => flag(epoll.has_events(None, self), IN),
             File::Inotify(inotify) => flag(inotify.has_events(), IN),
             File::Blank => 0,
         };

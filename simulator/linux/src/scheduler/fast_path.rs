@@ -29,23 +29,24 @@ use std::rc::Rc;
 const CALLS_PER_TRY: u32 = 16;
 /// With more threads, looking for the waiters before each stretch would cost more than it saves.
 const SEARCHED_THREADS_MAX: usize = 64;
-/// The wakes that a thread may make between two stops. Each that is offered takes a decision.
+/// The wakes and the empty polls that a thread may make between two stops. Each that is offered may take a decision.
 const WAKES_MAX: u32 = 2;
+const POLLS_MAX: u32 = 3;
 
 #[derive(Clone, Copy)]
 enum Kind {
-    Poll,
     /// A `read` that gets all bytes of a connection or a pipe.
     Receive,
     /// A `read` that finds none.
     Read,
+    Poll,
     Wake,
     ProcessId,
 }
 
 impl Kind {
-    /// A `Read` may rely on a `Receive` before it.
-    const ALL: [Self; 5] = [Self::Poll, Self::Receive, Self::Read, Self::Wake, Self::ProcessId];
+    /// The answers of each may rely on those before it.
+    const ALL: [Self; 5] = [Self::Receive, Self::Read, Self::Poll, Self::Wake, Self::ProcessId];
 
     fn of(call: Call, outcome: &Outcome) -> Option<Self> {
         const WAKE: i32 = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
@@ -70,7 +71,7 @@ impl Kind {
     /// Returns how many such calls are answered.
     fn count_in(self, answers: &Answers) -> u32 {
         match self {
-            Self::Poll => answers.empty_epoll.is_some().into(),
+            Self::Poll => answers.polls,
             Self::Receive => answers.ready_stream.is_some().into(),
             Self::Read => answers.empty_stream.is_some().into(),
             Self::Wake => answers.wakes,
@@ -198,6 +199,8 @@ impl Kernel {
             }
             paths.of_kinds[kind as usize].offer = offer;
         }
+        answers.readings = self.clock.count_free_readings();
+        answers.polls = answers.polls.min(paths.of_kinds[Kind::Poll as usize].offer.answers);
         answers.wakes = answers.wakes.min(paths.of_kinds[Kind::Wake as usize].offer.answers);
         self.threads.get(id).schedule.fast_paths = paths;
         let mut read = None;
@@ -207,6 +210,7 @@ impl Kernel {
             if read.is_none() {
                 answers.ready_stream = None;
                 answers.empty_stream = None;
+                answers.polls = 0;
             }
         }
         self.clock_page.offer(&answers);
@@ -247,9 +251,11 @@ impl Kernel {
         let stream = paths.stream.cast_unsigned();
         match kind {
             Kind::Poll => {
-                let is_epoll = |open: &OpenFile| matches!(*open.file.borrow(), File::Epoll(_));
-                let is_empty = self.poll_file(id, paths.epoll, is_epoll) == Some(0);
-                answers.empty_epoll = is_empty.then_some(paths.epoll.cast_unsigned());
+                let drained = answers.ready_stream.and(answers.empty_stream).map(|_| Fd(paths.stream));
+                if self.is_empty_epoll(id, paths.epoll, drained) {
+                    answers.empty_epoll = paths.epoll.cast_unsigned();
+                    answers.polls = POLLS_MAX;
+                }
             }
             Kind::Receive => {
                 let len = self.measure_input(id, paths.stream).unwrap_or(0);
@@ -258,7 +264,7 @@ impl Kernel {
             Kind::Read => {
                 // After its input, a stream is empty unless it has an end or an error to report.
                 let taken = if answers.ready_stream.is_some() { IN } else { 0 };
-                let is_empty = self.poll_file(id, paths.stream, is_polled_stream) == Some(taken);
+                let is_empty = self.poll_stream(id, paths.stream) == Some(taken);
                 answers.empty_stream = is_empty.then_some(stream);
             }
             Kind::Wake => {
@@ -301,12 +307,26 @@ impl Kernel {
         Some(Call::new(libc::SYS_read, &arguments))
     }
 
-    /// Returns the events of a descriptor's input, if its file `fits`.
-    fn poll_file(&mut self, id: ThreadId, descriptor: i32, fits: fn(&OpenFile) -> bool) -> Option<u32> {
+    /// Returns the events of a stream's input.
+    fn poll_stream(&mut self, id: ThreadId, descriptor: i32) -> Option<u32> {
         let thread = &self.threads[id];
         let open = self.processes[thread.pid].descriptors.find(Fd(descriptor))?;
         let mut poller = Poller::new(&mut self.network.sockets, &self.processes, thread);
-        fits(open).then(|| poller.find_events(open, IN | INPUT_ENDED))
+        is_polled_stream(open).then(|| poller.find_events(open, IN | INPUT_ENDED))
+    }
+
+    /// Returns whether an `epoll` has nothing to report, once all input of `drained` has been read.
+    fn is_empty_epoll(&mut self, id: ThreadId, descriptor: i32, drained: Option<Fd>) -> bool {
+        let thread = &self.threads[id];
+        let descriptors = &self.processes[thread.pid].descriptors;
+        let drained = drained.and_then(|fd| descriptors.find(fd)).map(|open| open.id);
+        let mut poller = Poller::new(&mut self.network.sockets, &self.processes, thread);
+        descriptors
+            .find(Fd(descriptor))
+            .is_some_and(|open| match &*open.file.borrow() {
+                File::Epoll(epoll) => !epoll.has_events(drained, &mut poller),
+                _ => false,
+            })
     }
 
     fn find_open(&self, id: ThreadId, descriptor: i32) -> Option<&Rc<OpenFile>> {

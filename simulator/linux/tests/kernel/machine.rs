@@ -324,14 +324,14 @@ fn a_reply_leaves_before_the_next_change_of_the_disk() {
 }
 
 #[test]
-fn a_process_answers_about_half_of_its_commonest_calls_itself() {
+fn a_process_answers_half_or_more_of_its_commonest_calls_itself() {
     let folder = tempfile::tempdir().unwrap();
     let program = compile("fast_paths", folder.path(), &[]);
     // The cases make 1,200 such polls, 1,000 such reads, 400 wakes with 200 waits, and 400 calls of `getpid`.
     // `inputs` reads 200 times each with bytes and in vain. A read that the kernel only catches up with is traced with
     // the length of its bytes.
     for (case, name, stops) in [
-        ("polls", " epoll_wait(", 600..650),
+        ("polls", " epoll_wait(", 300..375),
         ("reads", " read(", 500..550),
         ("inputs", " = Resource temporarily unavailable", 0..50),
         ("inputs", ", *, 4096)", 0..100),

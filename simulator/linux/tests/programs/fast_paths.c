@@ -160,7 +160,9 @@ static void piped_inputs(void) {
     for (int i = 0; i < OFTEN; i++) {
         MUST(write(pipe.writer, &i, sizeof i));
         await_input(epoll);
+        if (i % 4 == 0) right += poll_once(epoll);
         right += raw_read(pipe.reader, bytes, sizeof bytes) == sizeof i && !memcmp(bytes, &i, sizeof i);
+        right += poll_once(epoll) == 0;
         right += raw_read(pipe.reader, bytes, sizeof bytes) == -EAGAIN;
     }
     SHOW(right);
@@ -169,6 +171,7 @@ static void piped_inputs(void) {
     close(pipe.writer);
     await_input(epoll);
     SHOW(raw_read(pipe.reader, bytes, sizeof bytes));
+    SHOW(poll_once(epoll));
     SHOW(raw_read(pipe.reader, bytes, sizeof bytes));
 }
 

@@ -11,17 +11,19 @@ use std::time::Duration;
 /// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, the
 /// [`Answers`], and room for a fast path's own use.
 type Words = [AtomicU64; INPUT + INPUT_BYTES_MAX / 8];
-const READINGS: usize = 4;
+pub(crate) const READINGS: usize = 4;
 /// The flags, `rsi` and `rdi`.
 pub(crate) const SAVED: usize = 5;
 pub(crate) const EMPTY_EPOLL: usize = 8;
-pub(crate) const EMPTY_STREAM: usize = 9;
-pub(crate) const READY_STREAM: usize = 10;
-pub(crate) const PROCESS_ID: usize = 11;
-pub(crate) const WAKES: usize = 12;
+pub(crate) const POLLS: usize = 9;
+pub(crate) const EMPTY_STREAM: usize = 10;
+pub(crate) const READY_STREAM: usize = 11;
+pub(crate) const PROCESS_ID: usize = 12;
+pub(crate) const RENEWED_READINGS: usize = 13;
+pub(crate) const WAKES: usize = 14;
 /// The addresses end with a zero. When a waiter is woken, the number of wakes that were left goes into the
 /// [`MARK`] of its address, which then matches no call.
-pub(crate) const FUTEXES: usize = 13;
+pub(crate) const FUTEXES: usize = 15;
 pub(crate) const INPUT_BYTES: usize = FUTEXES + WAITERS_MAX + 1;
 pub(crate) const INPUT: usize = INPUT_BYTES + 1;
 
@@ -35,11 +37,13 @@ pub const INPUT_ADDRESS: u64 = CLOCK_PAGE + 8 * INPUT as u64;
 /// The most futexes among [`Answers`].
 pub const WAITERS_MAX: usize = 8;
 
-/// What [fast paths](crate::Tracee::add_fast_path) may answer. Each answer is good for one call.
+/// What [fast paths](crate::Tracee::add_fast_path) may answer. Each answer is good for one call, unless it has a count.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Answers {
-    /// A wait of this `epoll` without a timeout returns 0.
-    pub empty_epoll: Option<u32>,
+    /// A wait of this `epoll` without a timeout returns 0, once `ready_stream` has no input.
+    pub empty_epoll: u32,
+    /// For how many waits that holds.
+    pub polls: u32,
     /// A `read` of this descriptor returns [the input](ClockPage::offer_input), if it has room for all of that.
     pub ready_stream: Option<u32>,
     /// A `read` of this descriptor fails with `EAGAIN`, once it has no input.
@@ -50,6 +54,8 @@ pub struct Answers {
     pub futexes: [u64; WAITERS_MAX],
     /// How many of those may be woken, which is at most 3.
     pub wakes: u32,
+    /// After each answer, at least this many [readings](ClockPage::allow_readings) are allowed.
+    pub readings: u32,
 }
 
 impl Answers {
@@ -121,13 +127,15 @@ impl ClockPage {
     pub fn offer(&self, answers: &Answers) {
         let words = self.words();
         for (word, descriptor) in [
-            (EMPTY_EPOLL, answers.empty_epoll),
+            (EMPTY_EPOLL, Some(answers.empty_epoll)),
             (READY_STREAM, answers.ready_stream),
             (EMPTY_STREAM, answers.empty_stream),
         ] {
             words[word].store(descriptor.map_or(0, |it| u64::from(it) + 1), Relaxed);
         }
         words[PROCESS_ID].store(answers.process_id.into(), Relaxed);
+        words[POLLS].store(answers.polls.into(), Relaxed);
+        words[RENEWED_READINGS].store(answers.readings.into(), Relaxed);
         words[WAKES].store(answers.wakes.into(), Relaxed);
         for (word, address) in words[FUTEXES..].iter().zip(answers.futexes) {
             word.store(address, Relaxed);
@@ -159,12 +167,13 @@ impl ClockPage {
         };
         let take_descriptor = |word: usize| (take(word) as u32).checked_sub(1);
         Answers {
-            empty_epoll: take_descriptor(EMPTY_EPOLL),
+            polls: take(POLLS) as u32,
             ready_stream: take_descriptor(READY_STREAM),
             empty_stream: take_descriptor(EMPTY_STREAM),
             process_id: take(PROCESS_ID) as u32,
             futexes: std::array::from_fn(|index| take(FUTEXES + index)),
             wakes: take(WAKES) as u32,
+            ..Answers::default()
         }
     }
 

@@ -6,10 +6,11 @@
 //! the `syscall` or goes back to it. So a thread still stops only in the program's own code, where stack traces and
 //! signal handlers expect it.
 //!
-//! The stub clears an answer as it uses it. A loop of such calls therefore stops at every second one.
+//! The stub clears an answer as it uses it. A loop of such calls therefore keeps stopping.
 
 use crate::clock_page::{
-    EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, PROCESS_ID, READY_STREAM, SAVED, WAKES,
+    EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, POLLS, PROCESS_ID, READINGS, READY_STREAM,
+    RENEWED_READINGS, SAVED, WAKES,
 };
 use crate::memory::Memory;
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
@@ -29,7 +30,7 @@ const DISTANCE: u64 = 1 << 30;
 const TRIES: u64 = 8;
 
 /// The jump behind the `syscall` follows the stub, and then the jump to it.
-const STUB_BYTES: usize = 400;
+const STUB_BYTES: usize = 480;
 
 // Like a `syscall`, it changes only rax, rcx and r11. It uses no stack, since that of a goroutine may have no room.
 std::arch::global_asm!(
@@ -67,8 +68,12 @@ std::arch::global_asm!(
     "jle 5f",
     "cmp r11, [rcx + {epoll}]",
     "jne 5f",
+    "cmp qword ptr [rcx + {ready_stream}], 0",
+    "jne 5f",
+    "cmp qword ptr [rcx + {polls}], 0",
+    "je 5f",
+    "dec qword ptr [rcx + {polls}]",
     "xor eax, eax",
-    "mov [rcx + {epoll}], rax",
     "jmp 4f",
     // A read of no bytes returns 0.
     "3: test rdx, rdx",
@@ -126,7 +131,11 @@ std::arch::global_asm!(
     "dec qword ptr [rcx + {wakes}]",
     "mov eax, 1",
     // The call is answered, or else it is not. Adding 127 overflows exactly if the flag for that was set.
-    "4: lea r11, [rip + 20f]",
+    "4: mov r11, [rcx + {renewed_readings}]",
+    "cmp r11, [rcx + {readings}]",
+    "cmovl r11, [rcx + {readings}]",
+    "mov [rcx + {readings}], r11",
+    "lea r11, [rip + 20f]",
     "jmp 9f",
     "5: lea r11, [rip + 21f]",
     "9: mov rcx, [rcx + {flags}]",
@@ -152,6 +161,9 @@ std::arch::global_asm!(
     ready_stream = const 8 * READY_STREAM,
     input_bytes = const 8 * INPUT_BYTES,
     input = const 8 * INPUT,
+    polls = const 8 * POLLS,
+    readings = const 8 * READINGS,
+    renewed_readings = const 8 * RENEWED_READINGS,
     mark = const MARK,
     wakes = const 8 * WAKES,
     futexes = const 8 * FUTEXES,
