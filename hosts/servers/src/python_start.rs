@@ -15,6 +15,7 @@ static OF_CPYTHON: EarlyDraws = EarlyDraws {
     shared: &[8, 24],
     seed_len: 4 * WORDS,
     derive_state: seed_twister,
+    derive_exports: list_integers,
 };
 
 /// Returns the early draws of a command's program, if that is Python.
@@ -49,4 +50,14 @@ fn seed_twister(seed: &[u8]) -> Vec<u8> {
     }
     state[0] = Wrapping(1 << 31);
     state.iter().flat_map(|word| word.0.to_le_bytes()).collect()
+}
+
+/// Returns the digits of a few of the integers that `random.getstate()` makes of a state's words.
+fn list_integers(state: &[u8]) -> Vec<Vec<u8>> {
+    // A digit has 30 bits, in four bytes. Only an integer of two digits is too long to occur by chance.
+    const BASE: u32 = 1 << 30;
+    // The first word is the same for all seeds.
+    let words = state.as_chunks().0.iter().skip(1).map(|word| u32::from_le_bytes(*word));
+    let chosen = words.filter(|word| *word >= BASE).step_by(WORDS / 4);
+    Vec::from_iter(chosen.map(|word| [word % BASE, word / BASE].map(u32::to_le_bytes).concat()))
 }

@@ -252,6 +252,9 @@ fn head(explanation: &Explanation, chronicle: &Chronicle, files: Option<&str>, l
     }
     if let Some(shrunk) = describe_shrinking(&chronicle.header) {
         text += &labelled("shrunk", &shrunk);
+    } else if chronicle.has_struck_servers() {
+        // The story tells the faults nearest to the failure, and only shrinking shows which of them it needs.
+        text += &labelled("faults", "may be harmless, since this run is not shrunk");
     }
     if let Some(files) = files {
         text += &labelled("files", files);

@@ -24,7 +24,6 @@ mod html;
 mod incidents;
 mod junit;
 mod markdown;
-mod misfits;
 pub mod operations;
 mod outage;
 pub mod pairs;

@@ -5,7 +5,6 @@ use crate::ci::{Case, CaseFailure, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::headline::{headline, headline_of};
 use crate::incidents::{Incidents, render_warnings};
-use crate::misfits::list_misfits;
 use crate::outage::RunOutage;
 use crate::scope::Scope;
 use crate::unchecked::Unchecked;
@@ -19,7 +18,6 @@ use squall_base::{TOOL, plain};
 use squall_engine::internal::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
 use squall_engine::internal::expectation;
 use squall_engine::internal::judge::Judgement;
-use squall_engine::internal::tally::Tally;
 use squall_run::run::activity::Counter;
 use squall_run::run::{Deviation, RunReport, find_own_workload, registry};
 use squall_run::setup::Parameters;
@@ -189,11 +187,7 @@ impl RunResult {
         let expected_situations: Vec<String> = expected_situations.collect();
         // A run that ends early has tested less for that reason.
         let doubts = match report.failure {
-            None => [
-                list_doubts(&report.activity, Extent::Run),
-                list_misfits(&subject.scenario, &Tally::of(report)),
-            ]
-            .concat(),
+            None => list_doubts(&report.activity, Extent::Run),
             Some(_) => Vec::new(),
         };
         Self {

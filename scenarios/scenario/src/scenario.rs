@@ -4,6 +4,7 @@ pub use crate::assumptions::breach::Breach;
 pub use crate::assumptions::shape::SystemShape;
 pub use crate::assumptions::{Assumptions, DataLoss, register_assumptions};
 pub use crate::ineffective::{Ineffective, idle, idle_after_runs};
+pub use crate::keys::fault::call::suggest_file_effects;
 pub use crate::keys::form::{Form, SchemaKey};
 pub use crate::keys::retired::find_successor;
 pub use crate::source::{ScenarioSource, to_source};

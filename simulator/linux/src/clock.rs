@@ -148,6 +148,11 @@ impl Clock {
         self.now
     }
 
+    /// Returns the time that the programs have seen, which is never before [`now`](Self::now).
+    pub(crate) fn seen(&self) -> KernelTime {
+        self.seen
+    }
+
     pub(crate) fn local(&self) -> LocalTime {
         self.reading.local
     }

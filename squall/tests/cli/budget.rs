@@ -54,9 +54,17 @@ impl Corpus {
         self.add(name, expect, capsule);
     }
 
+    /// Doubles `--time` until it covers the replays, so that only searches are cut short, however slow the machine is.
     fn verify(&self, more: &[&str]) -> crate::Called {
-        // The time must cover the replays, even on busy cores.
-        squall(&[&["corpus", "verify", &self.at("corpus"), "--time", "5s"], more].concat())
+        let mut milliseconds = 1;
+        loop {
+            let time = format!("{milliseconds}ms");
+            let called = squall(&[&["corpus", "verify", &self.at("corpus"), "-j1", "--time", &time], more].concat());
+            if !called.err.contains("before its replay had ended") {
+                return called;
+            }
+            milliseconds *= 2;
+        }
     }
 }
 

@@ -159,8 +159,8 @@ pub(crate) struct AutoShrinkArgs {
     /// Which failures to shrink to a capsule.json in their directory (default: first)
     #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
     shrink: Option<Shrink>,
-    /// Time limit for shrinking each signature (500ms, 60s); a system file has 60s by default
-    #[arg(long, value_name = "TIME", value_parser = ShrinkTimeParser, default_value = "20s")]
+    #[arg(help = "Time limit for shrinking each signature [default: 20s] [default for a system file: 60s]")]
+    #[arg(long, value_name = "TIME", value_parser = ShrinkTimeParser, default_value = "20s", hide_default_value = true)]
     shrink_time: ShrinkTime,
 }
 

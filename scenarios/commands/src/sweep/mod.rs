@@ -285,10 +285,9 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
     }
     if let Some(runs) = header.count_seeds() {
         let scenarios = counted(subjects.len() as u64, "scenario");
-        let more = if header.runs() > Some(runs) {
-            ", and follow-ups for rare calls"
-        } else {
-            ""
+        let more = match header.runs().map_or(0, |most| most - runs) {
+            0 => String::new(),
+            slots => format!(", and up to {} for rare calls", counted(slots, "follow-up run")),
         };
         output::notice(global, &format_args!("{} of {scenarios}{more}", counted(runs, "run")));
     }

@@ -349,7 +349,6 @@ impl SweepResult {
             doubts.extend(incidents.list_unmet(&swept));
             for (subject, tally) in subjects.iter().zip(&report.scenarios) {
                 doubts.extend(expectation::list_unmatched_calls(&subject.scenario, tally));
-                doubts.extend(crate::misfits::list_misfits(&subject.scenario, tally));
             }
         } else {
             doubts.extend(account::describe_timed_runs(&total.activity));

@@ -2,8 +2,9 @@
 
 use crate::activity::{Activity, Counter};
 use checker::internal::sort;
+use simulator::internal::call::CallEffect;
 use squall_base::plain;
-use squall_scenario::scenario::{Fault, FaultKind, When};
+use squall_scenario::scenario::{Fault, FaultKind, When, suggest_file_effects};
 use std::cmp::Reverse;
 
 const NEAREST_MAX: usize = 3;
@@ -35,6 +36,9 @@ pub fn explain_unmatched(fault: &Fault, has_waited: bool, counts: &Activity) -> 
     if names.is_empty() {
         return Some("no program used a file or a connection during the faults".to_owned());
     }
+    if let Some(why) = text.and_then(|text| explain_key_for_requests(text, to, effect, &names)) {
+        return Some(why);
+    }
     let mut keys = Vec::new();
     let mut parts = Vec::new();
     for (key, part) in [("from", from), ("to", to), ("path", path), ("match", text)] {
@@ -63,6 +67,35 @@ pub fn explain_unmatched(fault: &Fault, has_waited: bool, counts: &Activity) -> 
         "while it waited, no call{with}{} was made that can get {effect}. The nearest calls: {}",
         keys.join(", "),
         nearest.join(", ")
+    ))
+}
+
+/// Names the key at fault, with its remedy, if `text` matches only calls on files but another key is for requests.
+///
+/// The scenario's reader cannot refuse that: `match = "create"` may just as well be a part of a URL. Only the calls
+/// that were made show which one is meant.
+fn explain_key_for_requests(
+    text: &str,
+    to: Option<&str>,
+    effect: Option<CallEffect>,
+    names: &[&str],
+) -> Option<String> {
+    let mut matching = names.iter().filter(|name| name.contains(text));
+    // A request is named after both parties, and a call on a file only after its caller.
+    if matching.clone().any(|name| name.contains(" → ")) {
+        return None;
+    }
+    let call = plain::line(matching.next()?);
+    if let Some(to) = to {
+        return Some(format!(
+            "`to` selects requests, but `{call}` is a call on a file. Write from = {to:?} instead"
+        ));
+    }
+    let effect = effect?;
+    Some(format!(
+        "`do` is {}, which is for requests, but `{call}` is a call on a file. Write one of {}",
+        effect.name(),
+        suggest_file_effects(effect)?
     ))
 }
 

@@ -228,6 +228,17 @@ impl Chronicle {
         self.lane(event.fields.text(basics::name_peer_field(&event.kind)?)?.parse().ok()?)
     }
 
+    /// Returns whether a fault has crashed a machine of real servers, or has struck one of their processes.
+    pub fn has_struck_servers(&self) -> bool {
+        let is_blow = |event: &Event| {
+            matches!(
+                &*event.kind,
+                "crash" | "process-killed" | squall_base::names::CALL_STRUCK
+            )
+        };
+        !self.programs.is_empty() && self.events.iter().any(is_blow)
+    }
+
     /// Returns the number of node lanes, which come first.
     pub fn nodes(&self) -> usize {
         self.lanes.partition_point(|lane| lane.node().is_some())

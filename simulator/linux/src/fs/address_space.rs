@@ -159,6 +159,8 @@ pub(crate) struct AddressSpace {
     pub has_protected_file: Cell<bool>,
     /// The IDs of the segments of System V that it has attached, by their addresses.
     pub segments: RefCell<BTreeMap<u64, i32>>,
+    /// The path by which it has last mapped each simulated file, by the inode of that file's [`Backing`].
+    paths: RefCell<BTreeMap<u64, String>>,
     pub code: RefCell<MappedCode>,
 }
 
@@ -169,8 +171,18 @@ impl AddressSpace {
             shared: RefCell::new(Some(Vec::new())),
             has_protected_file: Cell::new(false),
             segments: RefCell::default(),
+            paths: RefCell::default(),
             code: RefCell::default(),
         }
+    }
+
+    pub(crate) fn note_path(&self, backing: &Backing, path: String) {
+        self.paths.borrow_mut().insert(backing.inode(), path);
+    }
+
+    /// Returns the path of the simulated file that one of its mappings shows, as it was at the `mmap`.
+    pub(super) fn find_path(&self, mapping: &Mapping) -> Option<String> {
+        self.paths.borrow().get(&mapping.find_backing()?).cloned()
     }
 
     pub(crate) fn note_shared_mapping(&self) {

@@ -14,6 +14,7 @@ use crate::fs::regular::Content;
 use crate::kernel::Kernel;
 use crate::pid::Pid;
 use crate::syscall::table;
+use memchr::memmem;
 use squall_tracer::{Call, MESSAGE};
 
 /// A larger mapping is not searched for the generator's state.
@@ -41,6 +42,8 @@ pub struct EarlyDraws {
     pub seed_len: usize,
     /// Returns the bytes of the generator's state for a seed. They must change with its first use.
     pub derive_state: fn(&[u8]) -> Vec<u8>,
+    /// Returns pieces of a state in the form in which the runtime hands it to a program that asks for it.
+    pub derive_exports: fn(&[u8]) -> Vec<Vec<u8>>,
 }
 
 #[derive(Clone)]
@@ -96,7 +99,7 @@ impl Kernel {
     }
 
     /// Lets a preloaded job go on in the next event. Returns `false` if it would not be like a job that starts now: it
-    /// has ended, is still loading, or has used its generator. The host must then kill it, and start it anew.
+    /// has ended, is still loading, or has used or copied its generator. The host must then kill and restart it.
     pub fn release_job(&mut self, id: JobId) -> bool {
         let Some(preload) = self.find_preload(id) else {
             return false;
@@ -174,14 +177,17 @@ impl Kernel {
     fn begin_waiting(&mut self, id: JobId, pid: Pid) {
         let preload = self.find_preload(id).expect("the job is loading");
         let state = preload.seed.as_deref().map(preload.allowed.derive_state);
-        let state_at = state.and_then(|state| self.search_memory(pid, &state));
+        let derive_exports = preload.allowed.derive_exports;
+        let state_at = state.and_then(|state| self.find_only_state(pid, &state, &derive_exports(&state)));
         let preload = self.find_preload(id).expect("the job is loading");
         preload.stage = Stage::Waiting;
         preload.state_at = state_at;
     }
 
-    /// Returns the first address at which the memory that a process has allocated holds these bytes.
-    fn search_memory(&self, pid: Pid, wanted: &[u8]) -> Option<u64> {
+    /// Returns the address of a generator's state in the memory that a process has allocated. Returns `None` if the
+    /// process also has a copy or an export of it, which would stay the same in all runs.
+    fn find_only_state(&self, pid: Pid, state: &[u8], exports: &[Vec<u8>]) -> Option<u64> {
+        let mut addresses = Vec::new();
         let tracee = &self.threads[self.processes[pid].leader].tracee;
         for mapping in list_mappings(tracee) {
             let len = mapping.addresses.end - mapping.addresses.start;
@@ -189,13 +195,15 @@ impl Kernel {
                 continue;
             }
             let mut bytes = vec![0; len as usize];
-            if tracee.memory().read(mapping.addresses.start, &mut bytes).is_ok()
-                && let Some(offset) = memchr::memmem::find(&bytes, wanted)
-            {
-                return Some(mapping.addresses.start + offset as u64);
+            if tracee.memory().read(mapping.addresses.start, &mut bytes).is_err() {
+                continue;
             }
+            if exports.iter().any(|piece| memmem::find(&bytes, piece).is_some()) {
+                return None;
+            }
+            addresses.extend(memmem::find_iter(&bytes, state).map(|offset| mapping.addresses.start + offset as u64));
         }
-        None
+        addresses.pop().filter(|_| addresses.is_empty())
     }
 
     /// Makes the early draws again, and seeds the generator with the last. So the generator, and each later draw on

@@ -103,6 +103,7 @@ pub(super) fn mmap(
         backing.note_private_pages();
     }
     let start = mapping.map_backing(caller, &backing, open.is_writable())?;
+    caller.process().space.note_path(&backing, Found::of(&open).path);
     if is_writable && matches!(content, Content::Disk(_)) {
         caller.vfs().track_stores(&backing)?;
     }

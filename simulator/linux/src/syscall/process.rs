@@ -240,8 +240,16 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
     }
 }
 
-pub(super) fn arch_prctl(_: &mut Caller<'_>, option: i32) -> Outcome {
+pub(super) fn arch_prctl(caller: &mut Caller<'_>, option: i32, result: Ptr<u64>) -> Outcome {
     // The bases of two segments, and which large registers the process may use. Others would undo the tracer's work.
-    require(matches!(option, 0x1001..=0x1004 | 0x1021..=0x1023), Errno::INVAL)?;
-    Err(SyscallError::Native)
+    match option {
+        0x1001 | 0x1002 | 0x1023 => Err(SyscallError::Native),
+        // These store a word, which Linux cannot do in a clean page of a mapped file: that is write-protected.
+        0x1003 | 0x1004 | 0x1021 | 0x1022 => {
+            let scratch = caller.put_in_scratch(&[])?;
+            caller.inject(libc::SYS_arch_prctl, &[option as u64, scratch])?;
+            caller.store(result, caller.load(Ptr::new(scratch))?)
+        }
+        _ => fail(Errno::INVAL),
+    }
 }

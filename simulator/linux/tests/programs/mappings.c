@@ -1,5 +1,6 @@
 /* Mapped files and shared memory. */
 #include "check.h"
+#include <asm/prctl.h>
 #include <setjmp.h>
 #include <sys/shm.h>
 
@@ -273,6 +274,12 @@ static void calls_store_to_a_mapping(void) {
     SHOW(mincore(bytes + 1, PAGE, (unsigned char *)text));
     SHOW(madvise(bytes + 10 * PAGE, PAGE, MADV_POPULATE_WRITE) == 0 || errno == EINVAL);
     bytes[10 * PAGE] = 'p';
+    uint64_t base = 0, stored = 0;
+    MUST(syscall(SYS_arch_prctl, ARCH_GET_FS, &base));
+    SHOW(syscall(SYS_arch_prctl, ARCH_GET_FS, bytes + 13 * PAGE));
+    SHOW(pread(fd, &stored, sizeof stored, 13 * PAGE) > 0 && stored == base);
+    memset(bytes + 13 * PAGE, 0, sizeof base);
+    SHOW(syscall(SYS_arch_prctl, ARCH_GET_FS, NULL));
     show_pages("stored", fd);
     rest(bytes, fd);
     SHOW(madvise(bytes + 2 * PAGE, PAGE, MADV_REMOVE));
@@ -430,12 +437,33 @@ static void mostly_read(void) {
     SHOW(byte_at(fd, 99 * 17 * PAGE));
 }
 
+static void show_name_of(const char *bytes) {
+    FILE *maps = fopen("/proc/self/maps", "r");
+    for (char line[4096]; fgets(line, sizeof line, maps);) {
+        if (strtoul(line, NULL, 16) == (uintptr_t)bytes) printf("%s", strrchr(line, '/'));
+    }
+    fclose(maps);
+}
+
+static void names_in_proc(void) {
+    char *shared = map(make_file("shared", "a"), READ_WRITE, MAP_SHARED);
+    show_name_of(shared);
+    show_name_of(map(make_file("private", "a"), PROT_READ, MAP_PRIVATE));
+    fflush(stdout);
+    pid_t child = must_fork();
+    if (child == 0) {
+        show_name_of(shared);
+        exit(0);
+    }
+    reap("child", child);
+}
+
 static const struct test_case cases[] = {
     CASE(beyond_the_end_on_disk), CASE(beyond_the_end_in_memory), CASE(truncated_by_another),
     CASE(coherence), CASE(mprotect_then_read), CASE(mprotect_read_only), CASE(across_fork), CASE(memfd),
     CASE(posix_shared_memory), CASE(system_v_attachments), CASE(system_v_keys),
     CASE(stores_after_a_rest), CASE(calls_store_to_a_mapping), CASE(own_protection), CASE(moved_and_grown),
-    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read), CASE(own_handler),
+    CASE(stacks_in_a_mapping), CASE(many_stores), CASE(mostly_read), CASE(own_handler), CASE(names_in_proc),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -204,9 +204,7 @@ impl Tracee {
             return Ok(false);
         }
         // Another thread, or the parent of a fork, has been here.
-        if let [.., JUMP, a, b, c, d] = before
-            && list_stubs(site).any(|stub| make_jump(site - JUMP_BYTES as u64, stub) == [JUMP, a, b, c, d])
-        {
+        if is_jump_to_stub(&before[before.len() - JUMP_BYTES..], site) {
             return Ok(true);
         }
         let Some(displaced) = find_displaced(&before, number) else {
@@ -254,6 +252,15 @@ impl Tracee {
         is_in_stub
     }
 
+    /// Returns whether an address lies in the operand of the jump to a stub. The program's file may have an instruction
+    /// there, but a breakpoint would change where the jump leads.
+    pub(crate) fn is_within_jump(&self, address: u64) -> bool {
+        let mut code = [0; 2 * (JUMP_BYTES - 1)];
+        let start = address.wrapping_sub(JUMP_BYTES as u64 - 1);
+        self.memory().read(start, &mut code).is_ok()
+            && (code.windows(JUMP_BYTES).zip(address + 1..)).any(|(bytes, site)| is_jump_to_stub(bytes, site))
+    }
+
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {
         let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
         let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE) as u64;
@@ -284,6 +291,11 @@ fn find_displaced(code: &[u8; OF_GO.len()], number: i64) -> Option<&[u8]> {
 fn list_stubs(site: u64) -> impl Iterator<Item = u64> {
     let first = site.saturating_sub(DISTANCE).max(site / 2) & !(PAGE_BYTES - 1);
     (0..TRIES).map(move |index| first + index * PAGE_BYTES)
+}
+
+/// Returns whether `code`, which ends at the `syscall` at `site`, is the jump to that call's stub.
+fn is_jump_to_stub(code: &[u8], site: u64) -> bool {
+    code[0] == JUMP && list_stubs(site).any(|stub| make_jump(site - JUMP_BYTES as u64, stub) == code)
 }
 
 fn make_jump(from: u64, to: u64) -> [u8; JUMP_BYTES] {

@@ -3,7 +3,8 @@
 //! A *point* is a thread that stands before an instruction, and is about to run it. At the points that an [`Observer`]
 //! asks for, it is called from within [`Tracee::resume`] or [`Tracee::single_step`]. Those return the same stops as
 //! without it. Its breakpoints are in memory only while the thread runs, so no other code sees them, and no child
-//! inherits them. A thread that stands before somebody else's breakpoint is not at a point until that is gone.
+//! inherits them. A thread that stands before somebody else's breakpoint is not at a point until that is gone. An
+//! instruction that a fast path has moved to its stub is no point at its old address.
 
 use crate::breakpoint::BREAKPOINT;
 use crate::check;
@@ -169,8 +170,11 @@ impl Tracee {
         if IS_FIRST.get() && !self.is_at_breakpoint() {
             IS_FIRST.set(false);
         }
+        // All are checked before any is planted, since a breakpoint on the first byte of a jump would hide that jump.
+        let mut addresses = Vec::from_iter(&traps.breakpoints);
+        addresses.retain(|address| !self.is_within_jump(**address));
         let plant = |address: &u64| Some((*address, self.memory().patch_byte(*address, BREAKPOINT).ok()?));
-        let planted: Vec<(u64, u8)> = traps.breakpoints.iter().filter_map(plant).collect();
+        let planted: Vec<(u64, u8)> = addresses.into_iter().filter_map(plant).collect();
         let status = self.run(libc::PTRACE_CONT, 0)?;
         if !libc::WIFSTOPPED(status) {
             return Ok(Some(status));

@@ -7,8 +7,10 @@
 )]
 
 use squall_tracer::{Call, Filter, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
+use squall_tracer::{Observer, Point, Traps, observe};
 use std::io::{ErrorKind, Write};
 use std::os::fd::AsRawFd;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, SystemTime};
 
@@ -157,4 +159,43 @@ fn an_inherited_descriptor_allows_nothing() {
     let write = Call::new(libc::SYS_write, &[writer.as_raw_fd() as u64, SCRATCH, 1]);
     assert_eq!(guest.tracee.inject(write).unwrap(), -i64::from(libc::EBADF));
     writer.write_all(b"ours still works").unwrap();
+}
+
+#[test]
+fn a_debuggers_breakpoints_leave_the_jump_of_a_fast_path_whole() {
+    struct Breakpoints(Rc<Traps>);
+
+    impl Observer for Breakpoints {
+        fn traps(&self) -> Rc<Traps> {
+            Rc::clone(&self.0)
+        }
+
+        fn pause(&self, _: &Tracee, _: Point) {}
+    }
+
+    let mut guest = Guest::start(|| {
+        loop {
+            // SAFETY: The call has no arguments, and all registers that change are named.
+            unsafe {
+                // These are the last instructions of Go's `Syscall6`.
+                std::arch::asm!(
+                    "mov r10, rsi", "mov rdx, rdi", "mov rsi, rcx", "mov rdi, rbx", "syscall",
+                    inout("rax") TRAPPED => _,
+                    clobber_abi("C"),
+                );
+            }
+        }
+    });
+    let tracee = &mut guest.tracee;
+    run_to_call(tracee, TRAPPED);
+    let site = tracee.instruction_pointer() - 2;
+    assert!(tracee.add_fast_path(TRAPPED, &mut Vec::new()).unwrap());
+    for breakpoints in [vec![site - 3], vec![site - 6, site - 3]] {
+        tracee.answer(0);
+        let traps = Traps {
+            breakpoints: breakpoints.into_iter().collect(),
+            ..Traps::default()
+        };
+        observe(Rc::new(Breakpoints(Rc::new(traps))), || run_to_call(tracee, TRAPPED));
+    }
 }

@@ -62,6 +62,22 @@ fn what_a_test_draws_as_it_loads_differs_between_runs() {
 
 #[test]
 #[ignore = "needs python3"]
+fn a_copy_of_the_generator_that_a_test_makes_as_it_loads_differs_between_runs() {
+    for (copy, draw) in [
+        ("state = random.getstate()", "random.setstate(state) or random.random()"),
+        (
+            "own = random.Random(0); own.setstate(random.getstate())",
+            "own.random()",
+        ),
+    ] {
+        let program = format!("import random\n{copy}\nprint('loaded')\nprint('got', {draw})");
+        let results = list_results(&describe_python(&program));
+        assert_eq!(count_distinct(&results), 3, "{copy}: {results:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
 fn a_test_that_seeds_its_generator_keeps_that_seed() {
     let program = "import random\nrandom.seed(1)\nprint('seeded')\nprint('got', random.random())";
     assert_eq!(list_results(&describe_python(program)), ["0.13436424411240122"; 3]);

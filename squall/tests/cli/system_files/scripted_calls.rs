@@ -303,6 +303,10 @@ fn a_power_cut_is_told_once_and_a_kill_at_a_disk_operation_names_it() {
         story.contains("is killed after it has truncated state") && !story.contains("keeps its power"),
         "{story}"
     );
+    assert!(
+        story.contains("faults may be harmless, since this run is not shrunk"),
+        "{story}"
+    );
 }
 
 #[test]
@@ -315,11 +319,12 @@ fn a_key_for_requests_beside_a_call_on_a_file_is_named_with_its_remedy() {
     ];
     script(&lab, "2s", &faults);
     let warnings = [
-        ("`fault.0.to` selects requests, but `api: write io", 1),
+        ("`to` selects requests, but `api: write io", 1),
         ("Write from = \"api\" instead", 1),
-        ("`fault.1.do` is 503, which is for requests", 1),
+        ("`do` is 503, which is for requests", 1),
         ("Write one of kill, ", 1),
-        ("`fault.2.", 0),
+        ("does not suit that call", 0),
+        ("The nearest calls", 0),
     ];
     assert_counts(&lab.squall("run script.toml --seed 0"), &warnings);
     let sweep = lab.squall_unsaved("sweep script.toml --seeds 0..1 -j1 --verify-determinism off");

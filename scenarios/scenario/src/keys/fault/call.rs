@@ -80,6 +80,11 @@ fn list_effects(is_listed: impl Fn(CallEffect) -> bool) -> String {
     Vec::from_iter(listed.map(CallEffect::name)).join(", ")
 }
 
+/// Names the effects that a call on a file can have, unless `effect` is one of them.
+pub fn suggest_file_effects(effect: CallEffect) -> Option<String> {
+    (find_subject(effect) == Subject::Requests).then(|| list_effects(|it| find_subject(it) != Subject::Requests))
+}
+
 /// Refuses keys that together select no call.
 pub(super) fn check_call(section: &Section<'_>, kind: FaultKind, known: &KnownNames) -> Result<()> {
     let FaultKind::Call {

@@ -3,7 +3,7 @@
 //! Those that belong to a kind are listed in `spec/fault/kinds.rs`, and `fields` has their syntaxes. Those that any
 //! kind may have are fields of `Fault`, and are declared here or in `schedule`. Add such a key to `UNLISTED` too.
 
-mod call;
+pub(crate) mod call;
 mod fields;
 mod hold_thread;
 mod impair;

@@ -8,7 +8,7 @@ use crate::fd::File;
 use crate::fd::table::Fd;
 use crate::fs::address_space::list_mappings;
 use crate::fs::device::Device;
-use crate::fs::real::{RealFile, RealFiles};
+use crate::fs::real::RealFile;
 use crate::fs::regular::Content;
 use crate::fs::{Folder, Found, Node};
 use crate::job::Channel;
@@ -83,11 +83,7 @@ pub(super) fn find(
             } else {
                 shown
             };
-            make_text(format_mappings(
-                &kernel.threads[running],
-                &kernel.files.real,
-                *name == "smaps",
-            ))
+            make_text(format_mappings(kernel, &kernel.threads[running], *name == "smaps"))
         }
         [name] if let Some(text) = describe(kernel, &kernel.threads[shown], name) => make_text(text),
         _ => {
@@ -247,12 +243,13 @@ fn format_limits(process: &Process) -> String {
 }
 
 /// Returns `maps`, or `smaps` if it `has_usage`. Neither shows the real devices and inodes.
-fn format_mappings(thread: &Thread, files: &RealFiles, has_usage: bool) -> String {
+fn format_mappings(kernel: &Kernel, thread: &Thread, has_usage: bool) -> String {
     let mut text = String::new();
     // The first accessible mappings get all that the process seems to use.
     let mut left = RESIDENT_KIBIBYTES;
     for mut mapping in list_mappings(&thread.tracee) {
-        mapping.path = files.show_path(&mapping.path);
+        let simulated = kernel.processes[thread.pid].space.find_path(&mapping);
+        mapping.path = simulated.unwrap_or_else(|| kernel.files.real.show_path(&mapping.path));
         text += &mapping.show();
         if has_usage {
             let size = (mapping.addresses.end - mapping.addresses.start) >> 10;

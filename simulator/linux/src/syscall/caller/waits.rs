@@ -131,6 +131,7 @@ impl Caller<'_> {
             // The page would have answered, had we not wanted to let time pass.
             self.effect.raise_to(Effect::Private);
             self.kernel.clock.note_reading();
+            self.expire_timers();
         } else {
             self.spin_on_clock();
         }
@@ -151,6 +152,7 @@ impl Caller<'_> {
     fn spin_on_clock(&mut self) {
         let step = self.kernel.clock.spin();
         self.kernel.charge(self.id, step);
+        self.expire_timers();
     }
 
     /// Lets the thread's CPU time move, so that a loop which waits for that ends.
