@@ -288,7 +288,7 @@ fn insert(mut entry: CorpusEntry, dir: &Path, existing: &mut Vec<CorpusEntry>) -
     let stem = failures::folder_name(&name_of(&entry.capsule));
     // It takes the place of a larger or stale copy. A failing one under a name that the user chose is left to `prune`.
     let is_replaced =
-        |kept: &CorpusEntry| kept.duplicates(&entry) && (!entry.expects_failure() || kept.name().contains(&stem));
+        |kept: &CorpusEntry| kept.duplicates(&entry) && (!entry.expects_failure() || kept.name().starts_with(&stem));
     entry.path = match existing.iter().position(is_replaced) {
         Some(index) => Draft::create(&existing.remove(index).path)?.write_capsule(&entry.capsule)?,
         None => {
@@ -336,16 +336,19 @@ fn remove(entry: &CorpusEntry) -> Result<(), FileError> {
     })
 }
 
-/// Names a capsule after its planted bug, if any, and its failure, as in `l2-read-freshness/stale-read`.
+/// Names a capsule after its planted bug and its failure, as in `l2-read-freshness/stale-read`.
 fn name_of(capsule: &Capsule) -> String {
     let bug = capsule
         .bug
-        .map_or_else(String::new, |bug| bug.id.to_ascii_lowercase() + "-");
+        .map_or_else(|| "none".to_owned(), |bug| bug.id.to_ascii_lowercase());
     let ends = match capsule.outcome.verdict {
         Expectation::Pass => "-passes",
         Expectation::Fail => "",
     };
-    format!("{bug}{}{ends}", capsule.signature().unwrap_or(&capsule.origin.scenario))
+    format!(
+        "{bug}-{}{ends}",
+        capsule.signature().unwrap_or(&capsule.origin.scenario)
+    )
 }
 
 /// A capsule that was removed from a corpus.

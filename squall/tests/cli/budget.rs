@@ -59,7 +59,7 @@ impl Corpus {
         let mut milliseconds = 1;
         loop {
             let time = format!("{milliseconds}ms");
-            let called = squall(&[&["corpus", "verify", &self.at("corpus"), "-j1", "--time", &time], more].concat());
+            let called = squall(&[&["corpus", "verify", &self.at("corpus"), "--time", &time], more].concat());
             if !called.err.contains("before its replay had ended") {
                 return called;
             }

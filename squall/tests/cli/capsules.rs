@@ -291,11 +291,3 @@ fn the_story_and_the_page_agree_on_whether_a_capsule_is_a_shrunk_one() {
         assert_eq!([is_in_story, is_in_page], [is_shrunk; 2]);
     }
 }
-
-#[test]
-fn a_capsule_without_a_planted_bug_is_named_after_its_run_alone() {
-    let folder = folder("unplanted-name");
-    let [capsule, corpus] = ["calm.json", "corpus"].map(|name| folder.join(name).display().to_string());
-    squall(&["run", "calm", "--seed", "0", "--capsule", &capsule]).assert_ends(0, &[]);
-    squall(&["corpus", "add", &capsule, "--dir", &corpus]).assert_ends(0, &["corpus/calm-passes"]);
-}

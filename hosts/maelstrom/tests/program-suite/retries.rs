@@ -107,7 +107,11 @@ fn a_folder_does_not_stand_for_the_capsule_of_other_code() {
     write_node(&lab, "reply['echo'] = 'worse'");
     lab.squall(&sweep).exits(exit::SAFETY);
     assert!(!lab.path(folder).join("capsule.json").exists());
-    assert!(lab.path(folder).join("capsule-0x0000000000000001.json").exists());
+    assert!(
+        lab.path(folder)
+            .join("capsule-unplanted-0x0000000000000001.json")
+            .exists()
+    );
 }
 
 #[test]
@@ -125,7 +129,7 @@ fn a_search_and_a_merge_keep_every_earlier_capsule() {
     lab.squall(&format!("merge part {NODE} --out out")).exits(exit::SAFETY);
     let folder = "out/failures/echo--differs";
     assert!(!lab.path(folder).join("capsule.json").exists());
-    let stem = format!("{folder}/capsule-0x0000000000000000");
+    let stem = format!("{folder}/capsule-unplanted-0x0000000000000000");
     assert_ne!(lab.read(&format!("{stem}.json")), lab.read(&format!("{stem}-2.json")));
 }
 

@@ -61,9 +61,6 @@ pub(super) struct VerifyArgs {
     /// failure that a search finds is shrunk in up to half of the time that is left.
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
-    /// Number of threads that shrink a failure (default: 1); replays and searches make one run at a time
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
-    jobs: Option<u16>,
     #[command(flatten)]
     reports: Reports,
 }
@@ -91,7 +88,6 @@ pub(super) fn verify(dir: &Path, args: &VerifyArgs, global: &Global) -> Done {
         dir,
         same: args.same,
         time: args.time,
-        jobs: args.jobs.map_or(1, usize::from),
         wants_stories: drafts.quote_stories(global),
         patience: Patience {
             time: args.time.map(|time| time.saturating_add(overtime)),
@@ -188,8 +184,6 @@ struct Reporter<'a> {
     same: bool,
     /// The value of `--time`.
     time: Option<Duration>,
-    /// The number of threads for shrinking.
-    jobs: usize,
     wants_stories: bool,
     /// The limit of the runs that explain a failure, counted on `watch`.
     patience: Patience<'a>,
@@ -326,7 +320,7 @@ impl Reporter<'_> {
         // The other half is for the story, and for the searches of other capsules.
         let time = self.time?.checked_sub(self.watch.elapsed())? / 2;
         let options = shrink::Options {
-            jobs: self.jobs,
+            jobs: 1,
             time: Some(time.min(SHRINK_TIME_MAX)),
             attempts: u64::MAX,
         };

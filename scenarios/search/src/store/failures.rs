@@ -69,8 +69,8 @@ pub fn set_aside_capsule(folder: &Path, is_current: impl FnOnce(&Capsule) -> boo
     let (stem, text) = match files::read_earlier_capsule(&path) {
         Some(earlier) if is_current(&earlier) => return Ok(()),
         Some(earlier) => {
-            let bug = earlier.bug.map_or_else(String::new, |bug| format!("{}-", bug.id));
-            let stem = folder_name(&format!("{SET_ASIDE}{bug}{}", earlier.origin.seed));
+            let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
+            let stem = folder_name(&format!("{SET_ASIDE}{bug}-{}", earlier.origin.seed));
             (stem, earlier.to_json().into_bytes())
         }
         // Another program may have written it, with a system or a planted bug that this one lacks.
