@@ -150,7 +150,7 @@ impl HostedSystem for Described {
     const NONDETERMINISM_CAUSES: &'static str = "\
 the usual causes:
   a real file that has changed between the runs, or a folder that a process lists, such as {here}
-  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`";
+  `rdrand`, in a program that does not ask `cpuid` first, or in code that is generated or lies on the simulated disk";
 
     fn description(&self) -> &Description {
         &self.description

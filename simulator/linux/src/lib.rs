@@ -23,6 +23,7 @@
 //! | `fd` | the table of descriptors, and each kind of open file |
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
+//! | `rdrand` | the random numbers of the processor |
 //! | `copy` | copying a kernel with its processes |
 //! | `host`, `crash` | what a host is told, and which signals mean a crash |
 //! | `intercept` | the calls at which a host may inject a fault |
@@ -58,6 +59,7 @@ mod outcome;
 mod pid;
 mod places;
 mod process;
+mod rdrand;
 mod report;
 mod scheduler;
 mod signal;

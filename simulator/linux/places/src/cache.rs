@@ -5,7 +5,7 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// With more entries, those that nobody uses are dropped. Each holds a file descriptor.
+/// With more entries, those that nobody uses are dropped. Each may hold a file descriptor.
 const ENTRIES_MAX: usize = 256;
 
 /// What tells one version of a file from the next.

@@ -184,6 +184,17 @@ impl Image {
         code.get(start..).unwrap_or_default()
     }
 
+    /// Returns each executable segment, with its offset.
+    #[cfg(feature = "decoder")]
+    pub(crate) fn list_code(&self) -> impl Iterator<Item = (u64, &[u8])> {
+        let offsets = self
+            .segments
+            .iter()
+            .filter(|it| it.is_code())
+            .map(|it| it.header.p_offset);
+        offsets.map(|offset| (offset, self.code_at_offset(offset)))
+    }
+
     pub(crate) fn code_at_address(&self, address: u64) -> &[u8] {
         self.to_offset(address)
             .map_or(&[], |offset| self.code_at_offset(offset))

@@ -48,6 +48,22 @@ pub use functions::Function;
 pub use instruction::{Flow, Place, PlaceKind, Step};
 pub use runtime::is_runtime_library;
 
+/// Returns the offset of the last byte of each `rdrand` and `rdseed` in a file's functions. Without the feature
+/// `decoder` there are none. Only the result is cached, and not the file's code.
+pub fn list_random_instructions(path: &str) -> Vec<u64> {
+    cfg_select! {
+        feature = "decoder" => {
+            static FOUND: cache::Cache<Vec<u64>> = cache::Cache::new();
+            let read = |path: &str| Some(decoder::list_random_instructions(&image::Image::open(path)?));
+            FOUND.get_or_read(path, read).map_or_default(|offsets| offsets.to_vec())
+        }
+        _ => {
+            let _ = path;
+            Vec::new()
+        }
+    }
+}
+
 /// Decodes the one instruction at the start of `code`, which lies at `address` of a running process. Returns `None` if
 /// the instruction is invalid or cut short, and without the feature `decoder`.
 pub fn decode_step(code: &[u8], address: u64) -> Option<Step> {

@@ -105,6 +105,7 @@ impl Kernel {
                     return Ok(());
                 }
                 Stop::Counter => self.answer_counter(id),
+                Stop::Random => self.answer_random(id),
                 Stop::Fault(signal) => self.take_fault(id, signal, host)?,
                 // Only the real machine ends a thread unasked, as it does when it runs out of memory.
                 Stop::Ended(status) => {
@@ -128,14 +129,16 @@ impl Kernel {
         // The processor runs at one gigahertz.
         let count = self.clock.read(Timeline::Monotonic).as_nanos() as u64;
         self.threads.get(id).tracee.answer_counter(count);
-        // The thread may be spinning until the counter moves, so a reading counts like a call.
-        self.threads.calls += 1;
         self.clock.note_reading();
         let of_slow_clock = self.threads.get(id).looping.time_reading();
-        let Some(until) = of_slow_clock
-            .map(|it| self.clock.after(it).at)
-            .or_else(|| self.find_throttle(id))
-        else {
+        self.count_instruction(id, of_slow_clock.map(|it| self.clock.after(it).at))
+    }
+
+    /// Counts an instruction that has stopped a thread like a call, since the thread may be in a loop of those until
+    /// time passes. It takes time only if it `lasts_until` some time, or if there have been too many.
+    pub(crate) fn count_instruction(&mut self, id: ThreadId, lasts_until: Option<KernelTime>) -> Next {
+        self.threads.calls += 1;
+        let Some(until) = lasts_until.or_else(|| self.find_throttle(id)) else {
             return Next::GoesOn;
         };
         self.threads.get(id).schedule.state = State::Late(until, Resumption::Plain);

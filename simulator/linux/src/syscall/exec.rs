@@ -13,6 +13,7 @@ use crate::loops::Looping;
 use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require};
 use crate::process::Program;
 
+use crate::rdrand;
 use crate::timer::Timers;
 use rustix::io::Errno;
 use squall_tracer::{Call, PROCESSOR_VECTOR};
@@ -288,6 +289,10 @@ fn begin_program(caller: &mut Caller<'_>, program: Program, name: &str) {
     thread.progress = crate::thread::Progress::default();
     // Linux has read the dynamic loader by itself.
     for mapping in list_mappings(&thread.tracee) {
+        if mapping.is_code_of_file() {
+            let memory = caller.thread().tracee.memory();
+            rdrand::replace_in(memory, &mapping.path, &mapping.addresses, mapping.offset);
+        }
         if mapping.path.starts_with('/') && !mapping.path.starts_with("/memfd:") {
             caller.vfs().note_real_file(&mapping.path);
         }

@@ -13,6 +13,7 @@ use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, encode_answer, fail, require, unsupported};
+use crate::rdrand;
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use rustix::io::Errno;
 use squall_tracer::Call;
@@ -82,6 +83,9 @@ pub(super) fn mmap(
             let start = mapping.map_path(caller, &real.real_path, libc::O_RDONLY)?;
             if access & libc::PROT_EXEC != 0 {
                 let addresses = start.cast_unsigned()..start.cast_unsigned() + len;
+                if !is_shared {
+                    rdrand::replace_in(caller.thread().tracee.memory(), &real.real_path, &addresses, offset);
+                }
                 caller.process().space.code.borrow_mut().note_mapping(addresses);
             }
             return Ok(start);

@@ -57,6 +57,23 @@ fn neither_real_ids_nor_the_processor_nor_the_length_of_a_path_show() {
 }
 
 #[test]
+fn the_random_numbers_of_the_processor_are_hidden_or_follow_the_seed() {
+    let run = |seed| {
+        Run {
+            seed,
+            ..case("processor_numbers")
+        }
+        .run()
+        .output
+    };
+    let first = run(0);
+    assert!(first.starts_with("90f0c70f 1 ffffffffffff 1\n"), "{first}");
+    assert_eq!(first, run(0));
+    let are_shown = is_x86_feature_detected!("rdseed") && !squall_linux::hides_processor();
+    assert_eq!(first != run(1), are_shown);
+}
+
+#[test]
 fn a_trace_of_all_calls_changes_no_run() {
     for seed in 0..5 {
         let plain = Run {

@@ -203,6 +203,23 @@ static void times_out(void) {
     show_timeout();
 }
 
+/* A program asks `cpuid` first. The constants in the code look like `rdrand`, and must stay as they are. */
+static void processor_numbers(void) {
+    unsigned a, b, c, d;
+    unsigned long whole = 0, half = -1, quarter = -1, table;
+    unsigned char carry = 1;
+    __cpuid_count(7, 0, a, b, c, d);
+    if (b >> 18 & 1) {
+        register unsigned long high __asm__("r13");
+        __asm__ volatile("rdseed %0; setc %1" : "=r"(high), "=q"(carry));
+        whole = high;
+        __asm__ volatile("rdrand %k0; rdrand %w1" : "+a"(half), "+d"(quarter));
+        half = half >> 32 ? 0 : half;
+    }
+    __asm__ volatile("jmp 2f; 1: .long 0x90f0c70f; 2: movl 1b(%%rip), %k0" : "=r"(table));
+    printf("%lx %d %lx %d\n%lx %lx %lx\n", table, carry, quarter >> 16, half != 0, whole, half, quarter);
+}
+
 static unsigned long order;
 
 /* `getpid` gets a fast path. `brk` stops only in a trace of calls, and `sigprocmask` concerns no other thread. */
@@ -252,7 +269,7 @@ static void turns(void) {
 static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
-    CASE(replies_first),   CASE(times_out), CASE(turns),
+    CASE(replies_first),   CASE(times_out), CASE(turns), CASE(processor_numbers),
 };
 
 int main(int argc, char **argv) {

@@ -1,11 +1,12 @@
 //! Hides what differs between two runs on one processor: its counter, its random numbers and the number of the core.
 //!
 //! Linux makes `rdtsc` and `cpuid` fault, and they are completed here. `rdrand` cannot be made to fault, but programs
-//! ask `cpuid` before they use it. The model and the other features stay real, unless the thread is
-//! shown the `fixed_processor`.
+//! ask `cpuid` before they use it, and it can be replaced by an invalid instruction. The model and the other features
+//! stay real, unless the thread is shown the `fixed_processor`.
 
 use crate::fixed_processor;
-use crate::tracee::{Call, Tracee};
+use crate::memory::Memory;
+use crate::tracee::{ARITHMETIC_FLAGS, Call, Tracee};
 use std::arch::x86_64::{__cpuid_count, CpuidResult};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -26,6 +27,11 @@ const HLE_AND_RTM: u32 = 1 << 4 | 1 << 11;
 const WAITPKG_AND_RDPID: u32 = 1 << 5 | 1 << 22;
 /// AMD's instruction for further counters.
 const RDPRU: u32 = 1 << 4;
+
+/// `rdrand` and `rdseed` are the opcode `0f c7`, and a byte whose lowest three bits are a register. With this in the
+/// other five bits they become `cmpxchg8b` of a register, which is invalid, and so in no program.
+const REPLACED: u8 = 0xc8;
+const REGISTER_BITS: u8 = 7;
 
 thread_local! {
     /// The C library asks a hundred times at each start, and in a virtual machine each real answer is slow.
@@ -54,6 +60,46 @@ pub(crate) fn decode(tracee: &Tracee) -> Option<Instruction> {
         [0x0f, 0x01, 0xf9] => Some(Instruction::Counter { tells_core: true }),
         [0x0f, 0xa2, _] => Some(Instruction::Identify),
         _ => None,
+    }
+}
+
+/// A `rdrand` or `rdseed` that has been replaced.
+pub(crate) struct RandomInstruction {
+    len: u64,
+    register: usize,
+    bits: u32,
+}
+
+/// Returns the thread's next instruction, if it is a replaced one.
+pub(crate) fn decode_random(tracee: &Tracee) -> Option<RandomInstruction> {
+    const OPERAND_SIZE: u8 = 0x66;
+    let read = |distance: u64| tracee.memory().read_byte(tracee.registers.rip + distance);
+    let is_short = read(0)? == OPERAND_SIZE;
+    // The prefix REX has a bit for 64-bit operands, and the fourth bit of the register.
+    let rex = Some(read(is_short.into())?).filter(|byte| byte & 0xf0 == 0x40);
+    let opcode = u64::from(is_short) + u64::from(rex.is_some());
+    let last = read(opcode + 2)?;
+    let rex = rex.unwrap_or(0);
+    ([read(opcode)?, read(opcode + 1)?, last & !REGISTER_BITS] == [0x0f, 0xc7, REPLACED]).then(|| RandomInstruction {
+        len: opcode + 3,
+        register: usize::from((rex & 1) << 3 | last & REGISTER_BITS),
+        bits: if rex & 8 != 0 {
+            64
+        } else if is_short {
+            16
+        } else {
+            32
+        },
+    })
+}
+
+impl Memory<'_> {
+    /// Makes the `rdrand` or `rdseed` whose last byte is at `address` cause a [`Stop::Random`](crate::Stop::Random).
+    pub fn replace_random_instruction(self, address: u64) {
+        if let Some(last) = self.read_byte(address) {
+            // This fails only if the process is gone.
+            _ = self.patch_byte(address, REPLACED | last & REGISTER_BITS);
+        }
     }
 }
 
@@ -93,6 +139,27 @@ impl Tracee {
             self.registers.rcx = 0;
         }
         self.registers.rip += if tells_core { 3 } else { 2 };
+        self.has_changed_registers = true;
+    }
+
+    /// Completes the instruction of a [`Stop::Random`](crate::Stop::Random).
+    pub fn answer_random(&mut self, number: u64) {
+        const CARRY: u64 = 1;
+        let Some(RandomInstruction { len, register, bits }) = decode_random(self) else {
+            return;
+        };
+        let it = &mut self.registers;
+        #[rustfmt::skip]
+        let registers = [
+            &mut it.rax, &mut it.rcx, &mut it.rdx, &mut it.rbx, &mut it.rsp, &mut it.rbp, &mut it.rsi, &mut it.rdi,
+            &mut it.r8, &mut it.r9, &mut it.r10, &mut it.r11, &mut it.r12, &mut it.r13, &mut it.r14, &mut it.r15,
+        ];
+        // A result of 32 bits clears the upper half of its register, but one of 16 bits leaves the rest.
+        let kept = if bits == 16 { *registers[register] & !0xffff } else { 0 };
+        *registers[register] = kept | number >> (64 - bits);
+        // The carry flag says that there was a number.
+        it.eflags = it.eflags & !ARITHMETIC_FLAGS | CARRY;
+        it.rip += len;
         self.has_changed_registers = true;
     }
 

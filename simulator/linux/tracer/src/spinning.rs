@@ -5,7 +5,7 @@
 //! memory that it names stays the same. The timer is real, but decides nothing: such a thread always stops at the same
 //! step of its loop, and any other just goes on.
 
-use crate::tracee::{TRAP_FLAG, Tracee};
+use crate::tracee::{ARITHMETIC_FLAGS, TRAP_FLAG, Tracee};
 use iced_x86::{Decoder, DecoderOptions, OpKind, Register};
 use libc::{c_int, user_regs_struct};
 use std::io;
@@ -23,7 +23,6 @@ const EARLY_STEPS_PER_TICK: usize = 12;
 const STEPS_MAX: usize = 1 << 15;
 
 const INSTRUCTION_BYTES_MAX: usize = 15;
-const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// The instruction that puts the flags on the stack. It may have a prefix for their size.
 const PUSHF: u8 = 0x9c;
 

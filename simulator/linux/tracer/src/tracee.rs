@@ -20,6 +20,7 @@ pub(crate) const SKIP: u64 = u64::MAX;
 
 /// The flag by which the processor stops after each instruction.
 pub(crate) const TRAP_FLAG: u16 = 0x100;
+pub(crate) const ARITHMETIC_FLAGS: u64 = 0x8d5;
 
 const FAULTS: [c_int; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGTRAP];
 /// The ticks of the timer between two reports of [`Stop::Computing`].
@@ -51,6 +52,8 @@ pub enum Stop {
     Call(Call),
     /// It wants the processor's time stamp counter: see [`Tracee::answer_counter`].
     Counter,
+    /// It wants a random number of the processor: see [`Tracee::answer_random`].
+    Random,
     /// It is in a loop that only another thread can end. The number is the same as long as nothing in that changes.
     Spinning(u64),
     /// It has run for some real milliseconds. Where it is depends on the real machine, so it must be resumed as it is.
@@ -225,6 +228,9 @@ impl Tracee {
                 self.load_registers()?;
                 if signal != libc::SIGTRAP && self.abandon_copy() {
                     return Ok(None);
+                }
+                if signal == libc::SIGILL && processor::decode_random(self).is_some() {
+                    return Ok(Some(Stop::Random));
                 }
                 // The instructions that would show the real processor are made to fault.
                 Ok(match processor::decode(self).filter(|_| signal == libc::SIGSEGV) {

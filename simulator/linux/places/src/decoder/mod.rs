@@ -1,9 +1,12 @@
 //! Decodes instructions with `iced-x86`. `boundaries` finds a function's instructions, and `classify` picks the places
-//! among them, for which `callee` judges each call.
+//! among them, for which `callee` judges each call. `random` finds `rdrand` and `rdseed`.
 
 mod boundaries;
 mod callee;
 mod classify;
+mod random;
+
+pub(crate) use random::list_random_instructions;
 
 use crate::functions::Functions;
 use crate::image::Image;
