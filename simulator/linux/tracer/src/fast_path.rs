@@ -1,5 +1,5 @@
-//! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of a connection or a pipe, a `futex`
-//! that wakes one thread, and `getpid`.
+//! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of a connection or a pipe,
+//! a `futex` that wakes one thread, and `getpid`.
 //!
 //! A stop costs a hundred times as much as such an answer. The instruction before a `syscall` is replaced by a jump to
 //! a stub. The stub compares the call with the [answers](crate::Answers) that the tracer has offered, and either skips
