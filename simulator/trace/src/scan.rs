@@ -1,6 +1,6 @@
 //! Takes JSON text apart without parsing it into values: finds the fields of an object, and abbreviates lines.
 
-use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use serde_json::{Result, Value};
 use std::fmt;
@@ -111,45 +111,91 @@ pub(super) fn is_tree_small(text: &str) -> bool {
 ///
 /// Fails if `line` is not a JSON object.
 pub fn abbreviated(line: &str) -> Result<String> {
-    let mut fields = Vec::new();
-    for (name, value) in split(line)? {
+    let mut short = String::from("{");
+    for (name, mut value) in split(line)? {
         let name = name.unwrap_or_default();
-        let value = if name == "message" {
-            abbreviate(value, 0)?
+        short.extend([if short.len() > 1 { ",\"" } else { "\"" }, name, "\":"]);
+        if name == "message" {
+            abbreviate(&mut value, 0, &mut short)?;
         } else {
-            value.to_owned()
-        };
-        fields.push(format!("\"{name}\":{value}"));
+            short.push_str(value);
+        }
     }
-    Ok(format!("{{{}}}", fields.join(",")))
+    Ok(short + "}")
 }
 
-fn abbreviate(value: &str, depth: u32) -> Result<String> {
-    let (open, close) = match value.as_bytes()[0] {
-        b'"' if value.len() > TEXT_MAX => return Ok(abbreviate_text(value)),
-        b'{' | b'[' if depth >= DEPTH_MAX => return Ok("\"…\"".to_owned()),
-        b'{' => ('{', '}'),
-        b'[' => ('[', ']'),
-        _ => return Ok(value.to_owned()),
-    };
-    let mut items = Vec::new();
-    let mut scalars = 0;
-    each_item(value, &mut |name, item| {
-        let is_scalar = name.is_none() && !item.starts_with(['{', '[']);
-        scalars += usize::from(is_scalar);
-        if !is_scalar || scalars <= LIST_MAX {
-            items.push((name, item));
+/// Moves the first value of `rest` to `short`, abbreviated. `rest` must be valid JSON. Calling [`each_item`] at each
+/// level instead would read a payload as many times as it is nested.
+fn abbreviate(rest: &mut &str, depth: u32, short: &mut String) -> Result<()> {
+    let is_list = rest.starts_with('[');
+    if !is_nested(rest) || depth >= DEPTH_MAX {
+        match take_value(rest)? {
+            value if is_nested(value) => short.push_str("\"…\""),
+            value if value.starts_with('"') && value.len() > TEXT_MAX => short.push_str(&abbreviate_text(value)),
+            value => short.push_str(value),
         }
-    })?;
-    let mut texts = Vec::new();
-    for (name, item) in items {
-        let name = name.map_or_else(String::new, |name| format!("\"{name}\":"));
-        texts.push(name + &abbreviate(item, depth + 1)?);
+        return Ok(());
+    }
+    short.push_str(take_mark(rest));
+    let start = short.len();
+    let mut scalars = 0;
+    while !rest.starts_with([']', '}']) {
+        let is_scalar = is_list && !is_nested(rest);
+        scalars += usize::from(is_scalar);
+        if is_scalar && scalars > LIST_MAX {
+            take_value(rest)?;
+            // Most of a long line is a list of bytes. Each comma among the digits that follow begins one more scalar.
+            let is_of_bytes = |byte: &u8| byte.is_ascii_digit() || *byte == b',';
+            let length = rest.bytes().take_while(is_of_bytes).count();
+            if let Some((numbers, _)) = rest[..length].rsplit_once(',') {
+                scalars += numbers.bytes().filter(|byte| *byte == b',').count();
+                *rest = &rest[numbers.len()..];
+            }
+        } else {
+            if short.len() > start {
+                short.push(',');
+            }
+            if !is_list {
+                short.extend([take_value(rest)?, take_mark(rest)]);
+            }
+            abbreviate(rest, depth + 1, short)?;
+        }
+        if rest.starts_with(',') {
+            take_mark(rest);
+        }
     }
     if scalars > LIST_MAX {
-        texts.push(format!("\"… ({} more)\"", scalars - LIST_MAX));
+        short.extend([",\"… (", &(scalars - LIST_MAX).to_string(), " more)\""]);
     }
-    Ok(format!("{open}{}{close}", texts.join(",")))
+    short.push_str(take_mark(rest));
+    Ok(())
+}
+
+fn is_nested(json: &str) -> bool {
+    matches!(json.as_bytes()[0], b'{' | b'[')
+}
+
+/// Takes a bracket, a comma or a colon from `rest`.
+fn take_mark<'a>(rest: &mut &'a str) -> &'a str {
+    take(rest, 1)
+}
+
+/// Takes a whole value from `rest`, which must be valid JSON.
+fn take_value<'a>(rest: &mut &'a str) -> Result<&'a str> {
+    if rest.starts_with('"') || is_nested(rest) {
+        let mut values = serde_json::Deserializer::from_str(rest).into_iter::<IgnoredAny>();
+        values.next().transpose()?;
+        return Ok(take(rest, values.byte_offset()));
+    }
+    let is_of_scalar = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'.');
+    Ok(take(rest, rest.bytes().take_while(is_of_scalar).count()))
+}
+
+/// Takes `length` bytes from `rest`, and drops the whitespace after them.
+fn take<'a>(rest: &mut &'a str, length: usize) -> &'a str {
+    let (taken, after) = rest.split_at(length);
+    *rest = after.trim_ascii_start();
+    taken
 }
 
 /// Reduces a quoted string to a prefix and its length in characters.
@@ -195,9 +241,10 @@ mod tests {
 
         #[test]
         fn a_short_message_is_abbreviated_to_itself(value in value()) {
-            let line = json!({ "seq": 1, "message": value, "to": "n0" }).to_string();
-            let short = abbreviated(&line).unwrap();
-            prop_assert_eq!(serde_json::from_str::<Value>(&short).unwrap(), serde_json::from_str::<Value>(&line).unwrap());
+            let event = json!({ "seq": 1, "message": value, "to": "n0" });
+            for line in [format!("{event}"), format!("{event:#}")] {
+                prop_assert_eq!(abbreviated(&line).unwrap(), event.to_string());
+            }
         }
 
         #[test]
@@ -207,6 +254,20 @@ mod tests {
             let cut = line.floor_char_boundary(cut);
             let _ = (field(&line[..cut], "b"), abbreviated(&line[..cut]));
         }
+    }
+
+    #[test]
+    fn the_rest_of_a_mixed_list_keeps_its_objects_and_counts_its_scalars() {
+        let kept = "1,".repeat(LIST_MAX);
+        let line = format!(r#"{{"message":[{kept}2,3,45.5e+3,6 , -7,8,"9,]",10,{{"a":[]}},11,null,12,13]}}"#);
+        let expected = format!(r#"{{"message":[{kept}{{"a":[]}},"… (12 more)"]}}"#);
+        assert_eq!(abbreviated(&line).unwrap(), expected);
+    }
+
+    #[test]
+    fn deep_nesting_is_left_out() {
+        let nest = |depth, inner| format!(r#"{{"message":{}{inner}{}}}"#, "[".repeat(depth), "]".repeat(depth));
+        assert_eq!(abbreviated(&nest(5_000, "1")).unwrap(), nest(100, "\"…\""));
     }
 
     #[test]

@@ -37,16 +37,18 @@ pub(super) fn mentions(event: &Event, word: &str) -> bool {
     let mut values = ["message", "operation", "reply"]
         .into_iter()
         .filter_map(|name| fields.value(name));
-    values.any(|value| holds(&value, word))
+    let literal = word.parse::<Value>().ok();
+    values.any(|value| holds(&value, word, literal.as_ref()))
         || names_file(event, word)
         || event.log_records().iter().any(|record| has_word(&record.text, word))
 }
 
-fn holds(value: &Value, word: &str) -> bool {
+/// `literal` is `word` read as JSON, which numbers, booleans and `null` are compared with.
+fn holds(value: &Value, word: &str, literal: Option<&Value>) -> bool {
     match value {
         Value::String(text) => has_word(text, word),
-        Value::Array(items) => items.iter().any(|item| holds(item, word)),
-        Value::Object(fields) => fields.values().any(|field| holds(field, word)),
-        other => word.parse::<Value>().is_ok_and(|it| it == *other),
+        Value::Array(items) => items.iter().any(|item| holds(item, word, literal)),
+        Value::Object(fields) => fields.values().any(|field| holds(field, word, literal)),
+        other => literal == Some(other),
     }
 }
