@@ -13,10 +13,6 @@ use std::borrow::Cow;
 /// The most combinations that are searched for warnings.
 const LISTED_MAX: usize = 256;
 
-/// The scenarios that have been read so far, each with the overrides that it was read with. Most lists are the system's
-/// settings, which need no reading, so many combinations share one.
-type Readings = Vec<(Vec<(String, String)>, Scenario)>;
-
 fn stops_process(kind: &FaultKind) -> bool {
     match kind {
         FaultKind::RollingRestart { rolled, .. } => *rolled != Rolled::Nodes,
@@ -30,10 +26,6 @@ impl Scenario {
     /// # Errors
     /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
     pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
-        self.draw_lists(seed, &mut Readings::new())
-    }
-
-    fn draw_lists(&self, seed: u64, readings: &mut Readings) -> Result<Cow<'_, Self>, ScenarioError> {
         // Real servers get few seeds, and the shapes of `kills` and `deploys` each take a value from several lists.
         let takes_turns = self.expect.is_generic && self.faults.iter().any(|it| stops_process(&it.kind));
         let draw = |list: &Alternatives| {
@@ -49,8 +41,7 @@ impl Scenario {
         };
         let mut chosen = Cow::Borrowed(self);
         if !self.alternatives.is_empty() {
-            let name = format!("{} as drawn by seed {seed:#018x}", self.name);
-            chosen = Cow::Owned(self.choose(&name, draw, readings)?);
+            chosen = Cow::Owned(self.choose(&format!("{} as drawn by seed {seed:#018x}", self.name), draw)?);
         }
         let has_boots = self.known.settings.contains(&Setting::BOOT);
         let seed_of_choices = if has_boots {
@@ -84,10 +75,9 @@ impl Scenario {
     pub(crate) fn list_combinations(&self) -> impl Iterator<Item = Self> {
         let sizes = || self.alternatives.iter().map(|list| list.options.len());
         let count = sizes().fold(1, usize::saturating_mul);
-        let mut readings = Readings::new();
         (0..count.min(LISTED_MAX)).filter_map(move |number| {
             if count > LISTED_MAX {
-                return self.draw_lists(number as u64, &mut readings).ok().map(Cow::into_owned);
+                return self.of_seed(number as u64).ok().map(Cow::into_owned);
             }
             let digit = |list: &Alternatives| {
                 let place = self
@@ -97,17 +87,12 @@ impl Scenario {
                     .unwrap_or(0);
                 number / sizes().take(place).product::<usize>() % list.options.len()
             };
-            self.choose(&self.name, digit, &mut readings).ok()
+            self.choose(&self.name, digit).ok()
         })
     }
 
     /// Returns the scenario with the value of each list at the index that `pick` gives.
-    fn choose(
-        &self,
-        name: &str,
-        pick: impl Fn(&Alternatives) -> usize,
-        readings: &mut Readings,
-    ) -> Result<Self, ScenarioError> {
+    fn choose(&self, name: &str, pick: impl Fn(&Alternatives) -> usize) -> Result<Self, ScenarioError> {
         let (of_system, others): (Vec<&Alternatives>, Vec<&Alternatives>) =
             self.alternatives.iter().partition(|list| list.is_system_setting());
         let mut chosen = Self {
@@ -121,12 +106,7 @@ impl Scenario {
             drawn.push(("time.allow_late".to_owned(), "true".to_owned()));
             // A swarm stores overrides to apply to the scenarios it draws, and must not pick up these ones.
             let swarm = chosen.swarm.take();
-            if let Some((_, read)) = readings.iter().find(|(overrides, _)| *overrides == drawn) {
-                chosen = read.clone();
-            } else {
-                chosen = reread(name, &chosen, &drawn)?;
-                readings.push((drawn, chosen.clone()));
-            }
+            chosen = reread(name, &chosen, &drawn)?;
             chosen.swarm = swarm;
             chosen.overrides = self.overrides.clone();
         }
