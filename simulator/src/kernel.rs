@@ -379,7 +379,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.clients.len() as u16
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn local_now(&self, node: NodeId) -> LocalTime {
         self.nodes[node.index()].clock.local(self.now)
     }

@@ -43,7 +43,7 @@ impl EnabledProperties {
     }
 
     /// Passes on a violation only if its property is enabled.
-    #[inline]
+    #[inline(always)]
     pub fn pass(self, verdict: PropertyResult) -> PropertyResult {
         match verdict {
             Err(violation) if self.holds(violation.property) => Err(violation),

@@ -24,7 +24,7 @@ impl Reporter for NodeReport<'_> {
     type Stop = Box<Violation>;
 
     /// Passes an observation to all checks. Leases of different nodes can be compared only in true time.
-    #[inline]
+    #[inline(always)]
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
         let in_true_time;
         let observation = match observation {

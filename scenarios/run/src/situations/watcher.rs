@@ -318,7 +318,7 @@ impl Watcher {
 
     /// Updates the view of `node` with a change that it reports, and counts the situations that this reaches. The end
     /// of a lease must already be converted to true time.
-    #[inline]
+    #[inline(always)]
     pub fn observe(&mut self, node: u32, observation: &Observation<'_>) {
         let node = node as usize;
         match *observation {
