@@ -114,7 +114,7 @@ impl Image {
     }
 
     /// Returns nothing if the range is not within the file, or if the file has been overwritten since it was opened.
-    fn read(&self, offset: u64, len: u64) -> Vec<u8> {
+    pub(crate) fn read(&self, offset: u64, len: u64) -> Vec<u8> {
         if offset.saturating_add(len) > self.version.len {
             return Vec::new();
         }
@@ -184,15 +184,11 @@ impl Image {
         code.get(start..).unwrap_or_default()
     }
 
-    /// Returns each executable segment, with its offset.
+    /// Returns the offsets of each executable segment.
     #[cfg(feature = "decoder")]
-    pub(crate) fn list_code(&self) -> impl Iterator<Item = (u64, &[u8])> {
-        let offsets = self
-            .segments
-            .iter()
-            .filter(|it| it.is_code())
-            .map(|it| it.header.p_offset);
-        offsets.map(|offset| (offset, self.code_at_offset(offset)))
+    pub(crate) fn list_code(&self) -> impl Iterator<Item = Range<u64>> {
+        let headers = self.segments.iter().filter(|it| it.is_code()).map(|it| it.header);
+        headers.map(|it| it.p_offset..it.p_offset.saturating_add(it.p_filesz).min(self.version.len))
     }
 
     pub(crate) fn code_at_address(&self, address: u64) -> &[u8] {
