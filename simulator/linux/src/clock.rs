@@ -148,11 +148,6 @@ impl Clock {
         self.now
     }
 
-    /// Returns the time that the programs have seen, which is never before [`now`](Self::now).
-    pub(crate) fn seen(&self) -> KernelTime {
-        self.seen
-    }
-
     pub(crate) fn local(&self) -> LocalTime {
         self.reading.local
     }
@@ -215,11 +210,13 @@ impl Clock {
     }
 
     /// Moves the clocks for code that spins on them, and returns how far.
-    pub(crate) fn spin(&mut self) -> Duration {
+    pub(crate) fn spin(&mut self, page: &ClockPage) -> Duration {
         self.spins += 1;
         // The steps grow, so that a long spin takes few of them.
         let step = SPIN_STEP * (1 << (self.spins / 2_048).min(10));
         self.advance(step);
+        // The page may still answer, as it does after a raw `clock_gettime`, and must not show an earlier time.
+        self.show(page);
         step
     }
 
@@ -250,7 +247,7 @@ impl Clock {
 
     /// Returns the readings that follow a call which a process answers itself.
     pub(crate) fn count_free_readings(&self) -> u32 {
-        FREE_READINGS.min(self.readings_left) as u32
+        if self.spins == 0 { FREE_READINGS as u32 } else { 0 }
     }
 
     /// Lets the page answer at most this many further readings.

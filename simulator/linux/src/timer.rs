@@ -46,13 +46,11 @@ impl Timer {
             *left = value;
             return;
         }
-        let mut due = if is_absolute {
+        let due = if is_absolute {
             clock.when(self.timeline, value)
         } else {
             clock.after(value)
         };
-        // How often a timer has expired at once must not depend on how far the node is ahead.
-        due.at = due.at.max(clock.seen());
         // timer_settime(2): a value of zero disarms the timer, whether or not the time is absolute.
         self.due = (!value.is_zero()).then_some(due);
     }
@@ -155,10 +153,8 @@ impl Timers {
 }
 
 impl Kernel {
-    /// Fires the timers that are due. Call it whenever the clocks move: a program that has read a time must find that
-    /// all earlier timers have expired, even if the host has not come so far.
     pub(crate) fn expire_timers(&mut self) {
-        let now = self.clock.seen();
+        let now = self.clock.now();
         self.timers.timerfds.retain(|timerfd| timerfd.strong_count() > 0);
         self.timers.visit_timerfds(|open, timerfd| {
             let expirations = timerfd.timer.take_expirations(now);

@@ -240,7 +240,7 @@ impl Epoll {
     pub(crate) fn has_events(&self, drained: Option<u64>, poller: &mut Poller<'_>) -> bool {
         lock(&self.awake).iter().any(|key @ (_, file)| {
             let ready = self.interests.get(key).and_then(|it| it.find_ready(poller));
-            ready.is_some_and(|it| it.events != IN || drained != Some(*file))
+            ready.is_some_and(|it| it.events & !IN != 0 || drained != Some(*file))
         })
     }
 

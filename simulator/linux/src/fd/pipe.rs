@@ -85,7 +85,7 @@ impl Pipe {
         self.pages_max = u32::MAX as usize;
     }
 
-    fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.pages.len() >= self.pages_max
     }
 

@@ -278,6 +278,8 @@ impl Kernel {
     fn measure_input(&mut self, id: ThreadId, descriptor: i32) -> Option<usize> {
         let open = self.processes[self.threads[id].pid].descriptors.find(Fd(descriptor));
         match &*open.filter(|open| is_polled_stream(open))?.file.borrow() {
+            // A read of a full pipe makes its other end ready, which the answer to a poll would not show.
+            File::Pipe(end) if end.pipe.borrow().is_full() => None,
             File::Pipe(end) => Some(end.pipe.borrow().measure_input()),
             file => Some(self.network.sockets.get(find_connection(file)?).measure_readable()),
         }

@@ -307,7 +307,6 @@ impl Kernel {
         if thread.schedule.busy_calls > INSTANT_CALLS_MAX {
             self.clock.advance(CALL_TIME);
             self.clock.publish(&self.clock_page);
-            self.expire_timers();
         }
     }
 

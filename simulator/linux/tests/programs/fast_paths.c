@@ -175,6 +175,35 @@ static void piped_inputs(void) {
     SHOW(raw_read(pipe.reader, bytes, sizeof bytes));
 }
 
+/* One byte fills a pipe of one page, so reading it makes the other end ready. */
+static void room_after_input(void) {
+    struct pipe pipe = make_pipe(O_NONBLOCK);
+    MUST(fcntl(pipe.writer, F_SETPIPE_SZ, PAGE));
+    int epoll = watch_input(pipe.reader), ready = 0;
+    MUST(epoll_ctl(epoll, EPOLL_CTL_ADD, pipe.writer, &(struct epoll_event){.events = EPOLLOUT}));
+    poll_often(watch_input(MUST(eventfd(0, 0))));
+    for (int i = 0; i < OFTEN; i++) {
+        put(pipe.writer, "x");
+        await_input(epoll);
+        raw_read(pipe.reader, &(char){0}, 1);
+        ready += poll_once(epoll);
+    }
+    SHOW(ready);
+}
+
+static void clock_after_answers(void) {
+    struct timespec raw;
+    int back = 0;
+    for (int i = 0; i < OFTEN; i++) getpid();
+    syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &raw);
+    int64_t start = nanoseconds(CLOCK_MONOTONIC), last = start;
+    back += start < raw.tv_sec * 1000 * MS + raw.tv_nsec;
+    while (last < start + MS) last = nanoseconds(CLOCK_MONOTONIC);
+    getpid();
+    back += nanoseconds(CLOCK_MONOTONIC) < last;
+    SHOW(back);
+}
+
 static void *write_later(void *counter) {
     usleep(20000);
     eventfd_write(*(int *)counter, 1);
@@ -254,7 +283,7 @@ static void flags(void) {
 
 static const struct test_case cases[] = {
     CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
-    CASE(process_ids), CASE(flags),
+    CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -108,30 +108,6 @@ static void clock_moves(void) {
     SHOW(nanoseconds(CLOCK_MONOTONIC) > monotonic);
 }
 
-/* Once the clock shows that its time has passed, a timer has expired, although the thread has never waited. */
-static void timers_in_a_spin(void) {
-    int fd = MUST(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK));
-    int file = make_file("file", "");
-    mask(SIG_BLOCK, SIGALRM);
-    for (int writes = 0; writes < 2; writes++) {
-        MUST(timerfd_settime(fd, 0, &(struct itimerspec){.it_value = {0, MS / 50}}, NULL));
-        MUST(setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0, 20}}, NULL));
-        int64_t start = nanoseconds(CLOCK_MONOTONIC);
-        /* On Linux the interrupt may come late, so a busy machine gets further rounds. */
-        struct pollfd wanted = {fd, POLLIN, 0};
-        int rounds = 0;
-        do {
-            while (nanoseconds(CLOCK_MONOTONIC) < start + (MS / 10 << rounds)) {
-                if (writes) put(file, "x");
-            }
-        } while (!is_pending(SIGALRM) && ++rounds < 4);
-        SHOW(is_pending(SIGALRM));
-        SHOW(poll(&wanted, 1, 0));
-        handle(SIGALRM, SIG_IGN, 0);
-        handle(SIGALRM, SIG_DFL, 0);
-    }
-}
-
 /* PHP limits each request so. The case ends long before such a timer would. */
 static void cpu_timers(void) {
     struct itimerval state;
@@ -149,7 +125,7 @@ static void cpu_timers(void) {
 
 static const struct test_case cases[] = {
     CASE(real_timer), CASE(posix_timer), CASE(timer_thread), CASE(timerfd_once), CASE(timerfd_periodic),
-    CASE(clocks_in_sleep), CASE(clock_moves), CASE(timers_in_a_spin), CASE(cpu_timers),
+    CASE(clocks_in_sleep), CASE(clock_moves), CASE(cpu_timers),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -131,7 +131,6 @@ impl Caller<'_> {
             // The page would have answered, had we not wanted to let time pass.
             self.effect.raise_to(Effect::Private);
             self.kernel.clock.note_reading();
-            self.expire_timers();
         } else {
             self.spin_on_clock();
         }
@@ -150,9 +149,8 @@ impl Caller<'_> {
 
     /// Moves the clocks for a thread that spins on them, which uses CPU time.
     fn spin_on_clock(&mut self) {
-        let step = self.kernel.clock.spin();
+        let step = self.kernel.clock.spin(&self.kernel.clock_page);
         self.kernel.charge(self.id, step);
-        self.expire_timers();
     }
 
     /// Lets the thread's CPU time move, so that a loop which waits for that ends.
