@@ -182,6 +182,7 @@ static void room_after_input(void) {
     int epoll = watch_input(pipe.reader), ready = 0;
     MUST(epoll_ctl(epoll, EPOLL_CTL_ADD, pipe.writer, &(struct epoll_event){.events = EPOLLOUT}));
     poll_often(watch_input(MUST(eventfd(0, 0))));
+    read_often(pipe.reader);
     for (int i = 0; i < OFTEN; i++) {
         put(pipe.writer, "x");
         await_input(epoll);
