@@ -113,8 +113,9 @@ fn the_client_and_the_test_in_java_pass() {
 #[test]
 #[ignore = "needs what nats.toml names"]
 fn slowly_the_default_sweep_of_nats_finds_a_lost_write() {
-    // Its late syncs also leave replicas different, which an earlier run may show.
-    let known = ["--set", "expect.known=['g-set/diverged']"];
+    // An earlier run may show that its late syncs leave replicas different, or that a server turns JetStream off for
+    // good after one `ENOSPC`.
+    let known = ["--set", "expect.known=['g-set/diverged', 'recovers/serve-not-served']"];
     sweep_example("nats", &known).assert_ends(100, &["g-set/lost"]);
 }
 
