@@ -27,9 +27,6 @@ const ADDRESS_SPACE_BYTES: u64 = 1 << 47;
 /// Filling in a large mapping would take real memory for all of it.
 const FILLING: i32 = libc::MAP_POPULATE | libc::MAP_LOCKED;
 
-/// A larger mapping may be sparse, as a sanitizer's shadow is, and huge pages would then multiply its memory.
-const HEAP_STEP_BYTES: std::ops::RangeInclusive<u64> = 2 << 20..=16 << 20;
-
 pub(super) fn mmap(
     caller: &mut Caller<'_>,
     address: Ptr<u8>,
@@ -58,9 +55,6 @@ pub(super) fn mmap(
         require(!is_shared || flags & libc::MAP_HUGETLB == 0, Errno::NOMEM)?;
         if needs_backing {
             return mapping.map_shared_zeros(caller);
-        }
-        if !is_shared && flags & libc::MAP_FIXED != 0 && access & PROT_WRITE != 0 && HEAP_STEP_BYTES.contains(&len) {
-            return extend_heap(caller, address, len);
         }
         return pass_on_allocation(caller, len);
     }
@@ -188,18 +182,6 @@ fn pass_on_allocation(caller: &mut Caller<'_>, len: u64) -> Outcome {
         return answer_as_linux(caller, outcome);
     }
     Err(SyscallError::Native)
-}
-
-/// Maps the next part of a heap that a runtime such as Go's has reserved. That is filled from its start, so with huge
-/// pages it costs a few page faults in place of thousands.
-fn extend_heap(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64) -> Outcome {
-    let Call { number, arguments } = caller.call;
-    let outcome = allocate(caller, number, &arguments, len);
-    if outcome.is_ok() {
-        // A kernel without transparent huge pages refuses this, and the run is only slower.
-        _ = caller.inject(libc::SYS_madvise, &[address.0, len, libc::MADV_HUGEPAGE as u64]);
-    }
-    answer_as_linux(caller, outcome)
 }
 
 /// Answers a call as if it had been passed on. Such a call takes no time and uses up no decision, so it changes no run.

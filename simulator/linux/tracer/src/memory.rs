@@ -1,7 +1,6 @@
 //! Reads and writes the memory of a traced process.
 
 use crate::check;
-use crate::clock_page::INPUT_ADDRESS;
 use crate::tracee::Tracee;
 use libc::{c_void, iovec};
 use std::io;
@@ -32,10 +31,6 @@ impl Memory<'_> {
     /// # Errors
     /// Fails unless the process could write all of them.
     pub fn write(self, mut address: u64, mut bytes: &[u8]) -> io::Result<()> {
-        // Only a `read` that a fast path has answered names this place, and its bytes are there already.
-        if address == INPUT_ADDRESS {
-            return Ok(());
-        }
         let end = address.saturating_add(bytes.len() as u64);
         for (protected, mapping) in self.0.list_protected(&(address..end)) {
             let (before, rest) = bytes.split_at((protected.start - address) as usize);
