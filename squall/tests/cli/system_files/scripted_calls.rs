@@ -115,6 +115,32 @@ fn a_request_is_delivered_and_answered_as_its_effect_says() {
 }
 
 #[test]
+fn a_strike_lands_at_a_read_that_a_process_would_answer_itself() {
+    let names = Vec::from_iter((0..24).map(|number| format!("plain{number}")));
+    let lab = new_lab(&format!("requests {} busy", names.join(" ")));
+    lab.compile("gateway", &[]);
+    let system = lab.read("system.toml");
+    lab.write(
+        "system.toml",
+        &system.replace(&format!("{RUN} gateway"), "{here}/gateway"),
+    );
+    script(&lab, "6s", &["match = 'POST /busy', do = 429"]);
+    let counts = [("first busy 429", 1), ("second busy 200", 1), ("delivered /busy", 1)];
+    assert_counts(&run_printing(&lab), &counts);
+
+    let mut with_calls = crate::command();
+    with_calls.env("SQUALL_CALLS", "all");
+    let traced = lab.call_with(
+        with_calls,
+        "run script.toml --seed 0 --system system.toml --trace t.jsonl",
+    );
+    traced.assert_ends(0, &[]);
+    // A read that has not stopped is traced with the length of its bytes.
+    let stops = lab.read("t.jsonl").matches(", *, 999)").count();
+    assert!((16..25).contains(&stops), "{stops} of 50 reads have stopped");
+}
+
+#[test]
 fn a_continue_is_not_the_reply_that_an_effect_replaces() {
     let lab = new_lab("requests upload-broken upload-unanswered");
     let faults = ["match = 'broken', do = 500", "match = 'unanswered', do = 'lose-reply'"];
