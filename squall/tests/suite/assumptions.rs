@@ -387,8 +387,14 @@ fn the_generated_files_cover_every_key_of_the_schema() {
     let mut missing: BTreeSet<&str> = generators.iter().flat_map(Generator::list_keys).collect();
     // It lets a user fail a correct system for being slow, so files that look for false alarms must not have it.
     assert!(missing.remove("recovery.firm"));
-    // These files are for state machines, which have no processes to stop, no threads to hold and no calls.
-    for kind in ["fault.stop.", "fault.hold-thread.", "fault.call."] {
+    // These files are for state machines, which have no processes to stop or roll, no threads to hold and no calls.
+    for kind in [
+        "fault.stop.",
+        "fault.hold-thread.",
+        "fault.call.",
+        "fault.rolling-restart.target",
+        "fault.upgrade.target",
+    ] {
         missing.retain(|key| !key.starts_with(kind));
     }
     for (number, generator) in (0..20_000).zip(generators.iter().cycle()) {
