@@ -104,6 +104,11 @@ pub use squall_engine::{
     scenario, simulator, situations, swarm, system, timers, verdict, workload,
 };
 
+/// A stored run, for the tests that `shrink --rust-test` writes.
+pub mod capsule {
+    pub use squall_engine::internal::capsule::{Capsule, CapsuleError};
+}
+
 /// Subcommands of your own, for [`main_with`].
 #[cfg(feature = "cli")]
 pub mod command {

@@ -197,6 +197,7 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
     );
     let test = fs::read_to_string(&test).unwrap();
     for part in [
+        "use squall::capsule::Capsule;\nuse squall::run::RunOptions;\n",
         "fn read_freshness_stale_read_is_gone()",
         "let _ = raft_kv::system();",
         "include_str!(\"small.capsule.json\")",
@@ -204,6 +205,11 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
     ] {
         assert!(test.contains(part), "{test}");
     }
+    // What that test does, by the same paths: a user's crate sees only `squall`.
+    let _ = raft_kv::system();
+    let capsule = squall::capsule::Capsule::parse(&small, &fs::read_to_string(&small).unwrap()).unwrap();
+    let failure = capsule.run(squall::run::RunOptions::default()).failure;
+    assert_eq!(failure.unwrap().signature, "read-freshness/stale-read");
 }
 
 #[test]

@@ -231,8 +231,8 @@ pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
     let library = to_identifier(capsule.scenario.known.system);
     format!(
         "//! Shrunk from `{}`, seed {}.\n\n\
-         use squall_engine::internal::capsule::Capsule;\n\
-         use squall_run::run::RunOptions;\n\n\
+         use squall::capsule::Capsule;\n\
+         use squall::run::RunOptions;\n\n\
          #[test]\nfn {name}_is_gone() {{\n    \
              // Registers the system. If your crate has no such function, call `squall::register(YourSystem)`.\n    \
              let _ = {library}::system();\n    \
