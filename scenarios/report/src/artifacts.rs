@@ -45,7 +45,7 @@ const SHOWN_MAX: Length = Length {
 
 /// What a story says of the files beside it. Shrinking renumbers nodes and clients, so the two runs must not be mixed.
 const FILES_OF_ORIGINAL: &str =
-    "this is the original run, as in trace.jsonl.zst and history.jsonl; capsule.json, if present, is a shrunk one";
+    "this is the original run, as in trace.jsonl.zst and history.jsonl; capsule.json may hold a shrunk one";
 const FILES_OF_SHRUNK: &str = "this is the shrunk run, as in capsule.json and shrunk-history.jsonl; trace.jsonl.zst, \
                                history.jsonl and summary.md hold the original";
 

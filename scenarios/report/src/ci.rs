@@ -174,7 +174,8 @@ impl Suite {
     ///
     /// The table of failures comes first, and their descriptions share the room that it leaves.
     pub fn markdown_within(&self, bytes: usize) -> String {
-        let mut text = format!("### {}: {}\n\n", self.name, cell(&self.verdict));
+        // A heading is one line, but known failures and warnings each have their own in the verdict.
+        let mut text = format!("### {}: {}\n\n", self.name, cell(&self.verdict.replace('\n', "; ")));
         let has_passed = |case: &&Case| case.failed.is_none() && case.remark.is_none();
         let ending = match self.cases.iter().filter(has_passed).count() {
             0 => "\n".to_owned(),

@@ -79,7 +79,8 @@ fn a_corpus_fails_for_a_failure_that_is_gone() {
     decoder.read_to_string(&mut text).unwrap();
     fs::write(corpus.join("failed.capsule.json"), text).unwrap();
     let verified = squall(&["corpus", "verify", corpus.to_str().unwrap()]);
-    verified.assert_ends(97, &["fail passes, stale"]);
+    let advice = "If the bug is mended, run `squall corpus add --expect-pass ";
+    verified.assert_ends(97, &["fail passes, stale", advice]);
 
     // The changelog's steps.
     let corpus = corpus.to_str().unwrap();

@@ -224,6 +224,11 @@ impl Reporter<'_> {
                 miss.failure(),
                 &replay,
             );
+            // The signature alone says neither what was expected nor what to do.
+            if let Miss::Lost(lost) = miss {
+                let message = format!("{file}: {}", lost.message);
+                output::notice(self.global, &plain::line(&message));
+            }
             let advice = capsule.as_ref().and_then(FailingCapsule::advise_shrinking);
             story = hit.zip(capsule).and_then(|(hit, capsule)| self.tell(hit, capsule.path));
             if let Some(advice) = advice {

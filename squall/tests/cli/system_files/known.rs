@@ -192,8 +192,10 @@ fn a_finding_that_has_become_known_stays_open_and_ci_names_it() {
     let lab = Lab::new(&text);
     lab.squall("sweep calm --shrink off").assert_ends(101, &[]);
     lab.describe(&format!("{}{text}", know("panic/src/app.rs/app")));
-    let retried = lab.squall("sweep --failed --junit report.xml");
+    let retried = lab.squall("sweep --failed --junit report.xml --markdown report.md");
     retried.assert_ends(0, &["tried: the original seed note:", "so it stays open"]);
+    let summary = lab.read("report.md");
+    assert!(summary.contains("; known: panic/src/app.rs:3/app/no-key"), "{summary}");
     assert!(lab.read("report.xml").contains("known: panic/src/app.rs:3/app/no-key"));
 }
 
