@@ -1,7 +1,7 @@
 //! Finds credentials by their place in a text, whatever their value and their length.
 
+use super::clues::Clues;
 use super::{MASK, compile, headers};
-use memchr::memmem;
 use regex_lite::Regex;
 use squall_engine::checker::internal::sort;
 use std::borrow::Cow;
@@ -41,8 +41,8 @@ enum Demand {
 
 /// Finds a credential, as the first group of its pattern that has matched.
 struct Rule {
-    /// A match has one of these. Most texts have none, and looking for them is far cheaper than the pattern.
-    clues: &'static [&'static str],
+    /// A match has one of these.
+    clues: Clues,
     pattern: Regex,
     demand: Demand,
 }
@@ -122,13 +122,8 @@ impl Demand {
 impl Rule {
     fn new(clues: &'static [&'static str], pattern: &str, demand: Demand) -> Self {
         let pattern = compile(&format!("(?im){pattern}"));
+        let clues = Clues::new(clues);
         Self { clues, pattern, demand }
-    }
-
-    fn has_clue_in(&self, lower_case: &[u8]) -> bool {
-        self.clues
-            .iter()
-            .any(|clue| memmem::find(lower_case, clue.as_bytes()).is_some())
     }
 }
 
@@ -146,7 +141,7 @@ fn has_stem(lower_case: &[u8]) -> bool {
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
     let mut rules = IN_ANY_TEXT.iter().chain(&*IN_PACKET);
-    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.has_clue_in(&lower_case))
+    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.clues.occur_in(&lower_case))
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
@@ -164,7 +159,7 @@ pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
     for rule in IN_ANY_TEXT
         .iter()
         .chain(of_packet)
-        .filter(|rule| rule.has_clue_in(&lower_case))
+        .filter(|rule| rule.clues.occur_in(&lower_case))
     {
         for groups in rule.pattern.captures_iter(text) {
             if let Some(value) = groups.iter().skip(1).flatten().next()

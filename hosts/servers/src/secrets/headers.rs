@@ -2,6 +2,7 @@
 //!
 //! Each API has its own names for credentials, so a value is hidden unless its name or its form says that it is none.
 
+use super::clues::Clues;
 use super::{MASK, compile};
 use regex_lite::Regex;
 use sha2::{Digest as _, Sha256};
@@ -75,15 +76,17 @@ pub(super) fn classify(name: &str) -> Kind {
 }
 
 fn is_listed(name: &str) -> bool {
-    let mut listed = HARMLESS.split(' ');
-    listed.any(|it| it.strip_suffix('*').map_or(name == it, |start| name.starts_with(start)))
+    static PATTERNS: LazyLock<Vec<&str>> = LazyLock::new(|| HARMLESS.split(' ').collect());
+    PATTERNS.iter().any(|pattern| match pattern.as_bytes() {
+        [start @ .., b'*'] => name.as_bytes().starts_with(start),
+        whole => name.as_bytes() == whole,
+    })
 }
 
 /// Returns whether a text may have the name of a credential.
 pub(super) fn has_stem(lower_case: &[u8]) -> bool {
-    STEMS
-        .iter()
-        .any(|stem| memchr::memmem::find(lower_case, stem.as_bytes()).is_some())
+    static CLUES: LazyLock<Clues> = LazyLock::new(|| Clues::new(&STEMS));
+    CLUES.occur_in(lower_case)
 }
 
 /// Returns a header as `Name: value`, without its value if that may be a credential.

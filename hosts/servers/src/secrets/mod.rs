@@ -10,6 +10,7 @@
 //! | `headers` | the value of a header of HTTP that is not known to be harmless |
 //! | `heads` | a header that is cut between two packets |
 
+mod clues;
 mod credentials;
 mod declared;
 mod headers;
