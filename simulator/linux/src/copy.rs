@@ -63,6 +63,19 @@ impl Copier<'_> {
         }
     }
 
+    /// Copies a map, given how a value is copied. Collecting its pairs would compile a sort for each type of map.
+    pub(crate) fn copy_map<K: Ord + Clone, V>(
+        &mut self,
+        original: &BTreeMap<K, V>,
+        copy: impl Fn(&V, &mut Self) -> V,
+    ) -> BTreeMap<K, V> {
+        let mut map = BTreeMap::new();
+        for (key, value) in original {
+            map.insert(key.clone(), copy(value, self));
+        }
+        map
+    }
+
     pub(crate) fn copy_files(&mut self, files: &[Weak<OpenFile>]) -> Vec<Weak<OpenFile>> {
         files.iter().map(|file| self.follow(file, OpenFile::copy)).collect()
     }
@@ -156,7 +169,7 @@ impl Kernel {
         Ok(())
     }
 
-    fn copy_real_processes(&mut self) -> io::Result<BTreeMap<ThreadId, Tracee>> {
+    fn copy_real_processes(&mut self) -> io::Result<Vec<(ThreadId, Tracee)>> {
         let mut copied: Vec<(Vec<ThreadId>, Vec<Tracee>)> = Vec::new();
         for process in self.processes.list() {
             // A leader is older than the other threads of its process, and so comes first.

@@ -108,7 +108,7 @@ pub(crate) struct Jobs {
 impl Jobs {
     pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
         Self {
-            running: self.running.iter().map(|(id, job)| (*id, job.copy(copier))).collect(),
+            running: copier.copy_map(&self.running, Job::copy),
             disk_errors: self.disk_errors.clone(),
             with_io_error: self.with_io_error.clone(),
         }

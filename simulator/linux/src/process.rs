@@ -278,9 +278,8 @@ pub(crate) struct Processes {
 
 impl Processes {
     pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
-        let running = self.running.iter().map(|(pid, process)| (*pid, process.copy(copier)));
         Self {
-            running: running.collect(),
+            running: copier.copy_map(&self.running, Process::copy),
             zombies: self.zombies.clone(),
             ..*self
         }

@@ -14,6 +14,7 @@ use super::judge::{DUPLICATED, STALE_READ};
 use super::refusals::{Item, list_seen, list_written, to_item};
 use super::{Durability, Service, Workload, effects, list_items, to_body, to_operation, to_reply, to_response};
 use checker::history::History;
+use checker::internal::sort;
 use serde_json::Value;
 use simulator::internal::supervisor::{Restart, Shutdown};
 use simulator::{Duration, Time};
@@ -206,7 +207,7 @@ fn has_repeated_element(read: &OperationRecord) -> bool {
     let response = read.returned.as_ref().map(|(_, reply)| to_response(reply));
     let response = response.unwrap_or_default();
     let mut lists = list_items(&response["txn"]).iter().map(|step| list_items(&step[2]));
-    lists.any(|list| BTreeSet::from_iter(list.iter().map(Value::to_string)).len() < list.len())
+    lists.any(|list| sort::distinct(list.iter().map(Value::to_string)).len() < list.len())
 }
 
 /// Returns the start and the end of each life that must be right by itself.

@@ -173,14 +173,14 @@ impl Interest {
 
 impl Epoll {
     pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
-        let mut interests = BTreeMap::new();
-        for (key, interest) in &self.interests {
-            let mut copy = interest.clone();
-            copy.file = copier.follow(&interest.file, OpenFile::copy);
-            interests.insert(*key, copy);
-        }
+        let interests = copier.copy_map(&self.interests, |interest, copier| Interest {
+            file: copier.follow(&interest.file, OpenFile::copy),
+            ..interest.clone()
+        });
+        let mut awake = BTreeSet::new();
+        awake.extend(interests.keys());
         Self {
-            awake: Arc::new(Mutex::new(interests.keys().copied().collect())),
+            awake: Arc::new(Mutex::new(awake)),
             interests,
         }
     }

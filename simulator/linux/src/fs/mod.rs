@@ -136,10 +136,8 @@ pub(crate) struct FileSystem {
 impl FileSystem {
     /// No sync may be under way.
     pub(crate) fn copy(&self, copier: &mut Copier<'_>, shared: Option<&SharedDisk>) -> Self {
-        let fifos = self.fifos.iter();
-        let fifos = fifos.map(|(inode, pipe)| (*inode, copier.follow(pipe, Pipe::copy)));
         Self {
-            fifos: fifos.collect(),
+            fifos: copier.copy_map(&self.fifos, |pipe, copier| copier.follow(pipe, Pipe::copy)),
             volume: copier.volume.volume(),
             share: self.share.as_ref().zip(shared).map(|(share, disk)| share.copy(disk)),
             controller: self.controller.clone(),

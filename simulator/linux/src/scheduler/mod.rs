@@ -202,10 +202,13 @@ impl Threads {
     }
 
     /// `tracees` has the copy of each real thread.
-    pub(crate) fn copy(&self, tracees: BTreeMap<ThreadId, Tracee>, copier: &mut Copier<'_>) -> Self {
-        let all = tracees.into_iter();
+    pub(crate) fn copy(&self, tracees: Vec<(ThreadId, Tracee)>, copier: &mut Copier<'_>) -> Self {
+        let mut all = BTreeMap::new();
+        for (id, tracee) in tracees {
+            all.insert(id, self[id].copy(tracee, copier));
+        }
         Self {
-            all: all.map(|(id, tracee)| (id, self[id].copy(tracee, copier))).collect(),
+            all,
             ready: self.ready.clone(),
             last_numbers: self.last_numbers.clone(),
             ..*self

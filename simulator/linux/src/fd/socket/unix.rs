@@ -371,9 +371,7 @@ impl Unix {
 
 impl Names {
     pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
-        let names = self.0.iter();
-        let names = names.map(|(key, state)| (key.clone(), copier.follow(state, copy_state)));
-        Self(names.collect())
+        Self(copier.copy_map(&self.0, |state, copier| copier.follow(state, copy_state)))
     }
 }
 

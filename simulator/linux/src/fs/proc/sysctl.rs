@@ -13,7 +13,6 @@ use crate::kernel::Kernel;
 use crate::scheduler::THREADS_MAX;
 use libc::{IPPROTO_IP, IPPROTO_TCP};
 use squall_net::sockets::EPHEMERAL;
-use std::collections::BTreeSet;
 
 /// Only the limit of each process holds, which is lower.
 const FILES_MAX: u64 = 1 << 20;
@@ -159,7 +158,9 @@ fn format_buffer(option: i32) -> String {
 
 fn format_open_files(kernel: &mut Kernel) -> String {
     let descriptors = kernel.processes.list().flat_map(|process| process.descriptors.list());
-    let files: BTreeSet<u64> = descriptors.map(|(_, open)| open.id).collect();
+    let mut files: Vec<u64> = descriptors.map(|(_, open)| open.id).collect();
+    files.sort_unstable();
+    files.dedup();
     format!("{}\t0\t{FILES_MAX}\n", files.len())
 }
 
