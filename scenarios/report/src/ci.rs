@@ -241,7 +241,7 @@ impl Suite {
         if !rows.is_empty() {
             rows.insert(
                 0,
-                "| failure | scenario | seed | runs |\n|---|---|---|---|\n".to_owned(),
+                "| failure | scenario | seed | tried |\n|---|---|---|---|\n".to_owned(),
             );
         }
         rows

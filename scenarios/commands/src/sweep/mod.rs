@@ -292,7 +292,10 @@ fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
         output::notice(global, &format_args!("{} of {scenarios}{more}", counted(runs, "run")));
     }
     for (why, names) in left_out::list(system, subjects) {
-        output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));
+        output::notice(
+            global,
+            &format_args!("scenarios left out, since {why}: {}", names.join(", ")),
+        );
     }
 }
 
