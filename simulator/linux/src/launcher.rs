@@ -88,7 +88,7 @@ impl Launcher {
             }
         };
         Ok(Self {
-            clock_page: Arc::new(template.map_clock_page()?),
+            clock_page: template.clock_page(),
             backings: Backings::default(),
             template: Mutex::new(template),
             traces_calls,

@@ -22,11 +22,22 @@ use crate::thread::{State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::internal::delays::Moment;
 use squall_net::sockets::Key;
-use squall_tracer::{Answers, Call, INPUT_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
+use squall_tracer::{Answers, Call, DISCARD_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
 use std::rc::Rc;
 
 /// A fast path costs about as much as this many stops.
 const CALLS_PER_TRY: u32 = 16;
+/// A fast path answers none of these calls, but makes their stops cheaper.
+const RELAYED: [i64; 6] = [
+    libc::SYS_futex,
+    libc::SYS_nanosleep,
+    libc::SYS_poll,
+    libc::SYS_recvfrom,
+    libc::SYS_sendto,
+    libc::SYS_write,
+];
+/// It is a prime, so that a thread which makes several calls in turns gets a try for each.
+const RELAYED_CALLS_PER_TRY: u32 = 37;
 /// With more threads, looking for the waiters before each stretch would cost more than it saves.
 const SEARCHED_THREADS_MAX: usize = 64;
 /// The wakes and the empty polls that a thread may make between two stops. Each that is offered may take a decision.
@@ -89,6 +100,8 @@ pub(super) struct FastPaths {
     stream: i32,
     /// The waiters that it has been offered. A new list after a private call could have others.
     futexes: [u64; WAITERS_MAX],
+    /// How many of the [`RELAYED`] calls it has made.
+    relayed_calls: u32,
 }
 
 impl FastPaths {
@@ -127,6 +140,14 @@ impl Kernel {
             if call.number == libc::SYS_write && self.threads[id].schedule.fast_paths.expects_no_input() {
                 self.expect_read(id, Fd(call.arguments[0] as i32));
             }
+            // A process can be copied only at a call that is still open, which the making of a fast path ends.
+            if RELAYED.contains(&call.number) && outcome.is_ok() {
+                let calls = &mut self.threads.get(id).schedule.fast_paths.relayed_calls;
+                *calls = calls.wrapping_add(1);
+                if calls.is_multiple_of(RELAYED_CALLS_PER_TRY) && self.may_patch(id) {
+                    self.add_fast_path(id, call)?;
+                }
+            }
             return Ok(false);
         };
         let descriptor = call.arguments[0] as i32;
@@ -139,31 +160,35 @@ impl Kernel {
             Kind::Wake => matches!(outcome, Ok(1)),
             Kind::ProcessId => outcome.is_ok(),
         };
-        // A hold or a known loop may have stopped a thread between the instructions that the jump replaces. Until its
-        // `execve`, a process is a copy of Squall.
-        let counts = could_be_answered
-            && !self.places.is_active()
-            && self.loops == KnownLoops::default()
-            && self.processes[self.threads[id].pid].program.content.is_some();
-        let thread = self.threads.get(id);
-        let paths = &mut thread.schedule.fast_paths;
+        let counts = could_be_answered && self.may_patch(id);
+        let paths = &mut self.threads.get(id).schedule.fast_paths;
         match kind {
             Kind::Poll => paths.epoll = descriptor,
             Kind::Receive | Kind::Read => paths.stream = descriptor,
             Kind::Wake | Kind::ProcessId => {}
         }
         let path = &mut paths.of_kinds[kind as usize];
-        if counts {
-            path.stops = path.stops.wrapping_add(1);
-            if path.stops.is_multiple_of(CALLS_PER_TRY) {
-                let patches = &mut self.processes[thread.pid].space.code.borrow_mut().patches;
-                path.exists |= thread
-                    .tracee
-                    .add_fast_path(call.number, patches)
-                    .map_err(lose_control)?;
-            }
+        let offer = std::mem::take(&mut path.offer);
+        path.stops = path.stops.wrapping_add(counts.into());
+        if counts && path.stops.is_multiple_of(CALLS_PER_TRY) && self.add_fast_path(id, call)? {
+            self.threads.get(id).schedule.fast_paths.of_kinds[kind as usize].exists = true;
         }
-        Ok(std::mem::take(&mut path.offer).then_switches)
+        Ok(offer.then_switches)
+    }
+
+    /// A hold or a known loop may have stopped a thread between the instructions that the jump replaces. Until its
+    /// `execve`, a process is a copy of Squall.
+    fn may_patch(&self, id: ThreadId) -> bool {
+        !self.places.is_active()
+            && self.loops == KnownLoops::default()
+            && self.processes[self.threads[id].pid].program.content.is_some()
+    }
+
+    /// Returns whether the place of the thread's call has a fast path now.
+    fn add_fast_path(&mut self, id: ThreadId, call: Call) -> Result<bool, End> {
+        let thread = self.threads.get(id);
+        let patches = &mut self.processes[thread.pid].space.code.borrow_mut().patches;
+        thread.tracee.add_fast_path(call.number, patches).map_err(lose_control)
     }
 
     /// Notes the descriptor that a thread is likely to read next.
@@ -305,7 +330,7 @@ impl Kernel {
             }
         };
         self.clock_page.offer_input(&bytes);
-        let arguments = [descriptor as u64, INPUT_ADDRESS, bytes.len() as u64];
+        let arguments = [descriptor as u64, DISCARD_ADDRESS, bytes.len() as u64];
         Some(Call::new(libc::SYS_read, &arguments))
     }
 

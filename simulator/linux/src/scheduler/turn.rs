@@ -177,6 +177,7 @@ impl Kernel {
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        self.clock_page.forget_operands();
         let must_switch = effect != Effect::Private && self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.

@@ -1,4 +1,4 @@
-/* Calls that are made so often at one place that the process answers them itself. */
+/* Calls that are made so often at one place that the process answers them itself, or relays them. */
 #include "check.h"
 
 #include <linux/futex.h>
@@ -282,9 +282,99 @@ static void flags(void) {
     SHOW(kept);
 }
 
+/* Makes any call at one place, which ends as Go's `Syscall6` does. Returns LONG_MIN if a register is wrong after it. */
+static __attribute__((noinline)) long raw_call(long number, long first, long second, long third, long fourth) {
+    register long r10 __asm__("r10");
+    long rbx = first, rcx = second, rdi = third, rsi = fourth, rdx, next;
+    __asm__ volatile(".byte 0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf; syscall;"
+                     "1: lea 1b(%%rip), %7"
+                     : "+a"(number), "+b"(rbx), "+c"(rcx), "+D"(rdi), "+S"(rsi), "=d"(rdx), "=r"(r10), "=r"(next)
+                     :
+                     : "r11", "cc", "memory");
+    return rdi == first && rsi == second && rdx == third && r10 == fourth && rcx == next ? number : LONG_MIN;
+}
+
+static void sleep_often(void) {
+    for (int i = 0; i < OFTEN; i++) MUST(raw_call(SYS_nanosleep, (long)&(struct timespec){0, 1000}, 0, 0, 0));
+}
+
+static void relayed_writes(void) {
+    struct pipe pipe = make_pipe(O_NONBLOCK);
+    static char sent[PAGE], received[PAGE];
+    int right = 0;
+    sleep_often();
+    for (int length = 1; length <= PAGE; length += length < 20 || (length > 1530 && length < 1540) ? 1 : 151) {
+        for (int i = 0; i < length; i++) sent[i] = length + 7 * i;
+        right += raw_call(SYS_write, pipe.writer, (long)sent, length, 0) == length;
+        right += raw_call(SYS_read, pipe.reader, (long)received, PAGE, 0) == length && !memcmp(sent, received, length);
+    }
+    SHOW(right);
+    char *pages = mmap(NULL, 2 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    MUST(munmap(pages + PAGE, PAGE));
+    long gone = (long)pages + PAGE;
+    SHOW(raw_call(SYS_write, pipe.writer, gone - 8, 8, 0));
+    SHOW(raw_call(SYS_write, pipe.writer, gone, 8, 0));
+    SHOW(raw_call(SYS_write, pipe.writer, gone, 0, 0));
+    SHOW(raw_call(SYS_nanosleep, gone - 8, 0, 0, 0));
+    SHOW(raw_call(SYS_futex, gone, FUTEX_WAIT_PRIVATE, 0, 0));
+    SHOW(raw_call(SYS_futex, (long)pages, FUTEX_WAIT_PRIVATE, 0, gone));
+    SHOW(raw_call(SYS_futex, (long)pages, FUTEX_WAIT_PRIVATE, 1, 0));
+    SHOW(raw_call(SYS_futex, (long)pages, FUTEX_WAIT_PRIVATE, 0, (long)&(struct timespec){0, 1000}));
+    /* Linux itself carries these out, the first without a stop. */
+    SHOW(raw_call(SYS_mprotect, (long)pages, PAGE, PROT_READ, 0));
+    SHOW(raw_call(SYS_munmap, (long)pages, PAGE, 0, 0));
+    SHOW(raw_call(SYS_write, pipe.writer, (long)pages, 8, 0));
+}
+
+static char waiting_bytes[] = "old";
+
+static void *change_and_drain(void *reader) {
+    static char bytes[PAGE];
+    usleep(20000);
+    strcpy(waiting_bytes, "new");
+    MUST(read(*(int *)reader, bytes, PAGE));
+    return NULL;
+}
+
+/* A write that has to wait takes its bytes when it goes on. */
+static void relayed_write_that_waits(void) {
+    struct pipe pipe = make_pipe(0);
+    static char bytes[PAGE];
+    MUST(fcntl(pipe.writer, F_SETPIPE_SZ, PAGE));
+    MUST(write(pipe.writer, bytes, PAGE));
+    sleep_often();
+    pthread_t other = start_thread(change_and_drain, &pipe.reader);
+    SHOW(raw_call(SYS_write, pipe.writer, (long)waiting_bytes, 3, 0));
+    MUST(read(pipe.reader, bytes, PAGE));
+    SHOW(strcmp(bytes, "new"));
+    pthread_join(other, NULL);
+}
+
+static volatile long interrupted_at;
+
+static void note_place(int signal, siginfo_t *info, void *context) {
+    (void)signal, (void)info;
+    interrupted_at = ((ucontext_t *)context)->uc_mcontext.gregs[REG_RIP];
+}
+
+/* A handler and a child both find the thread in its own code. */
+static void place_of_relayed_call(void) {
+    MUST(sigaction(SIGALRM, &(struct sigaction){.sa_sigaction = note_place, .sa_flags = SA_SIGINFO}, NULL));
+    sleep_often();
+    MUST(raw_call(SYS_kill, getpid(), SIGALRM, 0, 0));
+    SHOW(interrupted_at > (long)raw_call && interrupted_at < (long)raw_call + 256);
+    long child = raw_call(SYS_fork, 0, 0, 0, 0);
+    if (child == 0) {
+        sleep_often();
+        _exit(7);
+    }
+    reap("child", child);
+}
+
 static const struct test_case cases[] = {
     CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
-    CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers),
+    CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers), CASE(relayed_writes),
+    CASE(relayed_write_that_waits), CASE(place_of_relayed_call),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -1,16 +1,19 @@
 //! The tracer's view of the page from which all its processes read the time. `vdso` and `fast_path` have their side.
 
-use crate::vdso::CLOCK_PAGE;
+use crate::tracee::Call;
+use crate::vdso::{CLOCK_PAGE, SCRATCH};
+use libc::pid_t;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::ptr::NonNull;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// The seconds and nanoseconds of the monotonic clock, those of the wall clock, the readings that are left, the
-/// [`Answers`], and room for a fast path's own use.
-type Words = [AtomicU64; INPUT + INPUT_BYTES_MAX / 8];
+/// [`Answers`], the [`Relayed`] call, and room for a fast path's own use.
+type Words = [AtomicU64; BUFFER + BUFFER_BYTES_MAX / 8];
+const _: () = assert!(size_of::<Words>() as u64 <= SCRATCH - CLOCK_PAGE);
 pub(crate) const READINGS: usize = 4;
 /// The flags, `rsi` and `rdi`.
 pub(crate) const SAVED: usize = 5;
@@ -26,14 +29,28 @@ pub(crate) const WAKES: usize = 14;
 pub(crate) const FUTEXES: usize = 15;
 pub(crate) const INPUT_BYTES: usize = FUTEXES + WAITERS_MAX + 1;
 pub(crate) const INPUT: usize = INPUT_BYTES + 1;
+/// A bit for each number of a call, which is set if a stub may relay that call.
+pub(crate) const RELAYABLE: usize = INPUT + INPUT_BYTES_MAX / 8;
+/// The address behind the `syscall` whose call has been relayed, or 0.
+pub(crate) const NEXT: usize = RELAYABLE + NUMBERS / 64;
+/// Its number, its arguments and the stack pointer.
+pub(crate) const CALL: usize = NEXT + 1;
+pub(crate) const RESULT: usize = CALL + 8;
+/// The copies of its operands: the word of a futex, and a buffer. Each has its address and its length before it.
+pub(crate) const WORD: usize = RESULT + 3;
+pub(crate) const BUFFER: usize = WORD + 3;
+
+/// All numbers of calls are below this.
+pub(crate) const NUMBERS: usize = 512;
+pub(crate) const BUFFER_BYTES_MAX: usize = 1_536;
 
 /// The bits that are clear in the address of each futex.
 pub(crate) const MARK: u64 = 3;
 
 /// The most bytes for [`ClockPage::offer_input`].
 pub const INPUT_BYTES_MAX: usize = 2_048;
-/// Where each process has those bytes.
-pub const INPUT_ADDRESS: u64 = CLOCK_PAGE + 8 * INPUT as u64;
+/// The buffer for a `read` of those bytes that the thread has made already. What the tracer writes there is dropped.
+pub const DISCARD_ADDRESS: u64 = CLOCK_PAGE + 8 * INPUT as u64;
 /// The most futexes among [`Answers`].
 pub const WAITERS_MAX: usize = 8;
 
@@ -68,9 +85,21 @@ impl Answers {
     }
 }
 
+/// A call that a stub has [relayed](crate::relay).
+pub(crate) struct Relayed {
+    pub call: Call,
+    pub stack: u64,
+    /// The address behind the program's own `syscall`.
+    pub next: u64,
+}
+
 /// It is mapped, since a system call for each change would slow every stop.
 #[derive(Debug)]
-pub struct ClockPage(NonNull<Words>);
+pub struct ClockPage {
+    words: NonNull<Words>,
+    /// The thread for whose memory the copies of operands still hold, or 0.
+    operands_of: AtomicI32,
+}
 
 // SAFETY: It points to atomics, in a mapping that lasts as long as the value.
 unsafe impl Send for ClockPage {}
@@ -94,14 +123,17 @@ impl ClockPage {
             )
         };
         match NonNull::new(start.cast()) {
-            Some(words) if start != libc::MAP_FAILED => Ok(Self(words)),
+            Some(words) if start != libc::MAP_FAILED => Ok(Self {
+                words,
+                operands_of: AtomicI32::new(0),
+            }),
             _ => Err(io::Error::last_os_error()),
         }
     }
 
     fn words(&self) -> &Words {
         // SAFETY: The page is mapped and aligned, nothing shortens its file, and any bytes are valid atomics.
-        unsafe { self.0.as_ref() }
+        unsafe { self.words.as_ref() }
     }
 
     /// Shows these times.
@@ -181,11 +213,65 @@ impl ClockPage {
     pub fn count_readings_left(&self) -> i64 {
         self.words()[READINGS].load(Relaxed).cast_signed()
     }
+
+    pub(crate) fn allow_relaying(&self, number: usize) {
+        self.words()[RELAYABLE + number / 64].fetch_or(1 << (number % 64), Relaxed);
+    }
+
+    /// Takes the call that a stub has left for the stop of this thread.
+    pub(crate) fn take_relayed(&self, thread: pid_t) -> Option<Relayed> {
+        let words = self.words();
+        let next = words[NEXT].load(Relaxed);
+        if next == 0 {
+            return None;
+        }
+        self.drop_relayed();
+        self.operands_of.store(thread, Relaxed);
+        let [number, arguments @ .., stack]: [u64; 8] = std::array::from_fn(|index| words[CALL + index].load(Relaxed));
+        let call = Call {
+            number: number.cast_signed(),
+            arguments,
+        };
+        Some(Relayed { call, stack, next })
+    }
+
+    pub(crate) fn drop_relayed(&self) {
+        self.words()[NEXT].store(0, Relaxed);
+    }
+
+    /// Sets what a stub returns, for the thread that runs next.
+    pub(crate) fn set_result(&self, result: u64) {
+        self.words()[RESULT].store(result, Relaxed);
+    }
+
+    /// Fills `bytes` from the copy of an operand of the thread's call, if one begins at `address` and has enough.
+    pub(crate) fn read_operand(&self, thread: pid_t, address: u64, bytes: &mut [u8]) -> bool {
+        if self.operands_of.load(Relaxed) != thread || bytes.len() > BUFFER_BYTES_MAX {
+            return false;
+        }
+        let words = self.words();
+        let has_bytes = |start: &usize| {
+            words[start - 2].load(Relaxed) == address && words[start - 1].load(Relaxed) >= bytes.len() as u64
+        };
+        let Some(start) = [WORD, BUFFER].into_iter().find(has_bytes) else {
+            return false;
+        };
+        for (part, word) in bytes.chunks_mut(8).zip(&words[start..]) {
+            part.copy_from_slice(&word.load(Relaxed).to_ne_bytes()[..part.len()]);
+        }
+        true
+    }
+
+    /// Has a thread's [memory](crate::Tracee::memory) read from its process again, and no longer from the copies that a
+    /// stub has made of the operands of its call. Call this before those can change. Running any thread does it too.
+    pub fn forget_operands(&self) {
+        self.operands_of.store(0, Relaxed);
+    }
 }
 
 impl Drop for ClockPage {
     fn drop(&mut self) {
         // SAFETY: This is the mapping of `map`, and no reference to it outlives the value.
-        unsafe { libc::munmap(self.0.as_ptr().cast(), size_of::<Words>()) };
+        unsafe { libc::munmap(self.words.as_ptr().cast(), size_of::<Words>()) };
     }
 }

@@ -144,7 +144,7 @@ impl Tracee {
 
     pub(crate) fn save_state(&self) -> ThreadState {
         ThreadState {
-            registers: self.registers,
+            registers: self.complete_registers(),
             is_at_open_call: self.is_at_call && self.registers.orig_rax != SKIP,
             syscall_at: self.syscall_at,
         }
@@ -152,6 +152,7 @@ impl Tracee {
 
     pub(crate) fn restore_state(&mut self, state: ThreadState) -> io::Result<()> {
         self.registers = state.registers;
+        self.is_in_stub = false;
         if state.is_at_open_call {
             // The thread makes its call once more, and the filter stops it there again.
             self.restart(state.registers.orig_rax as i64);

@@ -3,16 +3,17 @@
 //!
 //! A stop costs a hundred times as much as such an answer. The instruction before a `syscall` is replaced by a jump to
 //! a stub. The stub compares the call with the [answers](crate::Answers) that the tracer has offered, and either skips
-//! the `syscall` or goes back to it. So a thread still stops only in the program's own code, where stack traces and
-//! signal handlers expect it.
+//! the `syscall`, [relays](crate::relay) the call, or goes back to the `syscall`. So a thread still seems to stop only in
+//! the program's own code, where stack traces and signal handlers expect it.
 //!
 //! The stub clears an answer as it uses it. A loop of such calls therefore keeps stopping.
 
 use crate::clock_page::{
-    EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, POLLS, PROCESS_ID, READINGS, READY_STREAM,
-    RENEWED_READINGS, SAVED, WAKES,
+    BUFFER, BUFFER_BYTES_MAX, CALL, EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, NEXT, NUMBERS, POLLS,
+    PROCESS_ID, READINGS, READY_STREAM, RELAYABLE, RENEWED_READINGS, RESULT, SAVED, WAKES, WORD,
 };
 use crate::memory::Memory;
+use crate::relay::HARMLESS_CALL;
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
 use std::io;
@@ -29,14 +30,16 @@ const OF_GO: [u8; 12] = [0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0
 const DISTANCE: u64 = 1 << 30;
 const TRIES: u64 = 8;
 
-/// The jump behind the `syscall` follows the stub, and then the jump to it.
-const STUB_BYTES: usize = 480;
+/// The jump behind the `syscall` follows the stub, then the jump to it, and then the address behind it.
+const STUB_BYTES: usize = 896;
 
 // Like a `syscall`, it changes only rax, rcx and r11. It uses no stack, since that of a goroutine may have no room.
 std::arch::global_asm!(
     ".pushsection .rodata.squall_fast_path, \"a\"",
     ".globl squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy",
     ".hidden squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy",
+    ".globl squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands",
+    ".hidden squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands",
     "squall_fast_path:",
     "movabs rcx, {page}",
     // A compiler may rely on the flags after the call.
@@ -130,14 +133,82 @@ std::arch::global_asm!(
     "or [r11], rax",
     "dec qword ptr [rcx + {wakes}]",
     "mov eax, 1",
-    // The call is answered, or else it is not. Adding 127 overflows exactly if the flag for that was set.
+    // The call is answered.
     "4: mov r11, [rcx + {renewed_readings}]",
     "cmp r11, [rcx + {readings}]",
     "cmovl r11, [rcx + {readings}]",
     "mov [rcx + {readings}], r11",
     "lea r11, [rip + 20f]",
     "jmp 9f",
-    "5: lea r11, [rip + 21f]",
+    // It is not. One that may not stop the thread is left to the program's own `syscall`.
+    "5: cmp rax, {numbers}",
+    "jae 29f",
+    "bt [rcx + {relayable}], rax",
+    "jnc 29f",
+    "mov r11, rcx",
+    "mov [r11 + {call}], rax",
+    "mov [r11 + {call} + 8], rdi",
+    "mov [r11 + {call} + 16], rsi",
+    "mov [r11 + {call} + 24], rdx",
+    "mov [r11 + {call} + 32], r10",
+    "mov [r11 + {call} + 40], r8",
+    "mov [r11 + {call} + 48], r9",
+    "mov [r11 + {call} + 56], rsp",
+    // The buffer that the call reads is to have its address in rsi, and its length in rcx.
+    "xor ecx, ecx",
+    "mov [r11 + {word} - 8], rcx",
+    "cmp rax, {write}",
+    "je 26f",
+    "cmp rax, {pwrite}",
+    "je 26f",
+    "cmp rax, {sendto}",
+    "je 26f",
+    "cmp rax, {nanosleep}",
+    "je 25f",
+    "cmp rax, {futex}",
+    "jne 27f",
+    "and esi, {futex_command}",
+    "cmp esi, {wait}",
+    "je 24f",
+    "cmp esi, {wait_bitset}",
+    "jne 27f",
+    "24:",
+    "squall_fast_path_word:",
+    "mov esi, [rdi]",
+    "mov [r11 + {word} - 16], rdi",
+    "mov qword ptr [r11 + {word} - 8], 4",
+    "mov [r11 + {word}], rsi",
+    "mov rdi, r10",
+    "test rdi, rdi",
+    "jz 27f",
+    "25: mov rsi, rdi",
+    "mov ecx, {timespec_bytes}",
+    "jmp 27f",
+    "26: cmp rdx, {buffer_bytes_max}",
+    "cmovbe rcx, rdx",
+    "27: mov [r11 + {buffer} - 16], rsi",
+    "mov [r11 + {buffer} - 8], rcx",
+    "lea rdi, [r11 + {buffer}]",
+    "squall_fast_path_buffer:",
+    "rep movsb",
+    "jmp 28f",
+    "squall_fast_path_without_operands:",
+    "mov qword ptr [r11 + {buffer} - 8], 0",
+    "28: mov rdi, [r11 + {call} + 8]",
+    "mov rsi, [r11 + {call} + 16]",
+    "mov rax, [rip + 23f]",
+    "mov [r11 + {next}], rax",
+    // Adding 127 overflows exactly if the flag for that was set.
+    "mov rax, [r11 + {flags}]",
+    "add al, 127",
+    "sahf",
+    "mov eax, {harmless_call}",
+    "syscall",
+    "movabs rcx, {page}",
+    "mov rax, [rcx + {result}]",
+    "mov rcx, [rip + 23f]",
+    "jmp 20f",
+    "29: lea r11, [rip + 21f]",
     "9: mov rcx, [rcx + {flags}]",
     "xchg rax, rcx",
     "add al, 127",
@@ -148,6 +219,8 @@ std::arch::global_asm!(
     "20:",
     ".org squall_fast_path + {bytes} + {jump_bytes}",
     "21:",
+    ".org squall_fast_path + {bytes} + 2 * {jump_bytes}",
+    "23:",
     ".popsection",
     page = const CLOCK_PAGE,
     read = const libc::SYS_read,
@@ -169,6 +242,23 @@ std::arch::global_asm!(
     futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
     empty_stream = const 8 * EMPTY_STREAM,
+    numbers = const NUMBERS,
+    relayable = const 8 * RELAYABLE,
+    call = const 8 * CALL,
+    next = const 8 * NEXT,
+    result = const 8 * RESULT,
+    word = const 8 * WORD,
+    buffer = const 8 * BUFFER,
+    buffer_bytes_max = const BUFFER_BYTES_MAX,
+    timespec_bytes = const size_of::<libc::timespec>(),
+    write = const libc::SYS_write,
+    pwrite = const libc::SYS_pwrite64,
+    sendto = const libc::SYS_sendto,
+    nanosleep = const libc::SYS_nanosleep,
+    futex_command = const libc::FUTEX_CMD_MASK,
+    wait = const libc::FUTEX_WAIT,
+    wait_bitset = const libc::FUTEX_WAIT_BITSET,
+    harmless_call = const HARMLESS_CALL,
     again = const -libc::EAGAIN,
     bytes = const STUB_BYTES,
     jump_bytes = const JUMP_BYTES,
@@ -178,6 +268,9 @@ unsafe extern "C" {
     safe static squall_fast_path: [u8; STUB_BYTES];
     safe static squall_fast_path_copy: u8;
     safe static squall_fast_path_after_copy: u8;
+    safe static squall_fast_path_word: u8;
+    safe static squall_fast_path_buffer: u8;
+    safe static squall_fast_path_without_operands: u8;
 }
 
 /// The change by which one place of a process has got its fast path.
@@ -228,9 +321,11 @@ impl Tracee {
         let mut code = [displaced, &squall_fast_path].concat();
         code.extend(make_jump(stub + code.len() as u64, site + SYSCALL_BYTES));
         code.extend(make_jump(stub + code.len() as u64, site));
-        code.resize(code.len().next_multiple_of(8), NOP);
-        for (address, word) in (stub..).step_by(8).zip(code.as_chunks().0) {
-            self.memory().poke(address, *word)?;
+        code.extend((site + SYSCALL_BYTES).to_ne_bytes());
+        self.memory().write(stub, &code)?;
+        let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
+        if self.inject(Call::new(libc::SYS_mprotect, &[stub, PAGE_BYTES, access]))? != 0 {
+            return Ok(false);
         }
         let original = *before.last_chunk::<8>().expect("it has more than a word");
         let mut patched = original;
@@ -247,21 +342,28 @@ impl Tracee {
         Ok(self.memory().poke(address, patched).is_ok())
     }
 
-    /// If the thread has faulted as a stub has copied input to its buffer, has it make the `read` after all, which then
-    /// fails with `EFAULT`. Returns whether that is so.
+    /// If the thread has faulted as a stub has copied from or to its memory, has the stub go on without that copy. The
+    /// call then fails with `EFAULT`, as it would without a stub. Returns whether that is so.
     pub(crate) fn abandon_copy(&mut self) -> bool {
         let find_offset = |label: &u8| (std::ptr::from_ref(label).addr() - squall_fast_path.as_ptr().addr()) as u64;
-        let stub = self.registers.rip.wrapping_sub(find_offset(&squall_fast_path_copy));
-        let mut code = [0; STUB_BYTES];
-        // A stub begins its page, behind the displaced instructions. Most faults are ruled out without a system call.
-        let is_in_stub = stub % PAGE_BYTES < OF_GO.len() as u64
-            && self.memory().read(stub, &mut code).is_ok()
-            && code == squall_fast_path;
-        if is_in_stub {
-            self.registers.rip = stub + find_offset(&squall_fast_path_after_copy);
-            self.has_changed_registers = true;
+        for (copy, after) in [
+            (&squall_fast_path_copy, &squall_fast_path_after_copy),
+            (&squall_fast_path_word, &squall_fast_path_without_operands),
+            (&squall_fast_path_buffer, &squall_fast_path_without_operands),
+        ] {
+            let stub = self.registers.rip.wrapping_sub(find_offset(copy));
+            let mut code = [0; STUB_BYTES];
+            // A stub begins its page, behind the displaced instructions. That rules most faults out at no cost.
+            if stub % PAGE_BYTES < OF_GO.len() as u64
+                && self.memory().read(stub, &mut code).is_ok()
+                && code == squall_fast_path
+            {
+                self.registers.rip = stub + find_offset(after);
+                self.has_changed_registers = true;
+                return true;
+            }
         }
-        is_in_stub
+        false
     }
 
     /// Returns whether an address lies in the operand of the jump to a stub. The program's file may have an instruction
@@ -274,7 +376,7 @@ impl Tracee {
     }
 
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {
-        let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
+        let access = (libc::PROT_READ | libc::PROT_WRITE) as u64;
         let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE) as u64;
         for stub in list_stubs(site) {
             if self.inject(Call::new(libc::SYS_mmap, &[stub, PAGE_BYTES, access, flags, u64::MAX]))? == stub as i64 {

@@ -35,6 +35,15 @@ pub struct Filter {
     pub trapped_clone_flags: u32,
 }
 
+impl Filter {
+    /// Returns whether a call with this number gets the usual stop, whatever its arguments are.
+    pub(crate) fn always_traces(&self, number: i64) -> bool {
+        number != libc::SYS_clone
+            && self.untraced.iter().all(|call| call.number != number)
+            && self.trapped.iter().all(|numbers| !numbers.contains(&(number as u32)))
+    }
+}
+
 /// Where the fields of `seccomp_data` lie.
 pub(crate) const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;

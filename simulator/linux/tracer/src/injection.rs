@@ -107,6 +107,7 @@ impl Tracee {
 
     fn make(&mut self, call: Call) -> io::Result<Done> {
         let call = self.choose_address(call)?;
+        self.leave_stub();
         let own = self.registers;
         let mut done = Done::default();
         loop {
@@ -159,7 +160,7 @@ impl Tracee {
         let mut id = 0_u64;
         // SAFETY: The request writes one number.
         check(unsafe { libc::ptrace(libc::PTRACE_GETEVENTMSG, self.id, 0_usize, &raw mut id) })?;
-        let mut child = Self::new(id as pid_t);
+        let mut child = Self::new(id as pid_t, Arc::clone(&self.page));
         // ptrace(2): a child that is traced from its start begins with a stop.
         child.wait()?;
         child.load_registers()?;

@@ -10,7 +10,7 @@
 //! | `tracee`, `memory` | one stopped thread, and the memory of its process |
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
-//! | `fast_path` | the calls that a process answers itself |
+//! | `fast_path`, `relay` | the calls that a process answers itself, and those that it passes on through a shared page |
 //! | `layout` | the addresses of a program, where ASLR cannot be turned off |
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
@@ -43,6 +43,7 @@ mod memory;
 mod needs;
 mod observer;
 mod processor;
+mod relay;
 mod spinning;
 mod template;
 mod tracee;
@@ -50,7 +51,7 @@ mod traps;
 mod vdso;
 
 pub use breakpoint::BREAKPOINT;
-pub use clock_page::{Answers, ClockPage, INPUT_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
+pub use clock_page::{Answers, ClockPage, DISCARD_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
 pub use copy::copy_process;
 pub use dirty::{TrackedFile, TrackedMapping};
 pub use fast_path::Patch;

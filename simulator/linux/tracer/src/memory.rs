@@ -1,6 +1,7 @@
 //! Reads and writes the memory of a traced process.
 
 use crate::check;
+use crate::clock_page::DISCARD_ADDRESS;
 use crate::tracee::Tracee;
 use libc::{c_void, iovec};
 use std::io;
@@ -19,6 +20,9 @@ impl Memory<'_> {
             return Ok(());
         }
         self.0.check_alive()?;
+        if self.0.page.read_operand(self.0.id, address, bytes) {
+            return Ok(());
+        }
         let ours = span(bytes.as_mut_ptr().cast(), bytes.len());
         let theirs = span(std::ptr::without_provenance_mut(address as usize), bytes.len());
         // SAFETY: It writes only to `bytes`, and Linux checks the other address.
@@ -44,7 +48,7 @@ impl Memory<'_> {
     }
 
     fn write_unprotected(self, address: u64, bytes: &[u8]) -> io::Result<()> {
-        if bytes.is_empty() {
+        if bytes.is_empty() || address == DISCARD_ADDRESS {
             return Ok(());
         }
         self.0.check_alive()?;

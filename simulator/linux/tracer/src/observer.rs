@@ -120,8 +120,10 @@ impl Tracee {
     /// Lets the thread run its code, and returns the status of its first stop that is not the observer's.
     pub(crate) fn run_code(&mut self) -> io::Result<c_int> {
         let Some(observer) = OBSERVER.with_borrow(Clone::clone) else {
+            self.return_through_stub();
             return self.run(libc::PTRACE_CONT, 0);
         };
+        self.leave_stub();
         // At a call, the registers lack its result, and a step would end before any instruction.
         if self.is_at_call && *observer.traps() != Traps::default() {
             self.finish_call()?;

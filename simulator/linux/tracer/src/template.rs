@@ -3,11 +3,12 @@
 //! It is made before a run's code has touched a static. So each boot of a node begins as a new process would.
 
 use crate::affinity::{self, Binding};
-use crate::clock_page::ClockPage;
+use crate::clock_page::{ClockPage, NUMBERS};
 use crate::confinement::{confine, list_descriptors};
 use crate::filter::Filter;
 use crate::guest::{MESSAGE, exchange, try_exchange};
 use crate::needs::{self, Need};
+use crate::relay::HARMLESS_CALL;
 use crate::tracee::{Call, Stop, Tracee};
 use crate::{check, traps, vdso};
 use libc::{c_int, pid_t};
@@ -16,6 +17,7 @@ use std::io::{self, ErrorKind, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The calls that a new copy may make before it is handed over. They concern only its own signals and memory.
@@ -31,8 +33,6 @@ const OWN_CALLS: [i64; 5] = [
 #[derive(Debug)]
 pub struct Template {
     tracee: Tracee,
-    /// Each copy has it as [`SHARED_FILE`](crate::SHARED_FILE). Its first page is that of the clock.
-    shared_file: File,
     inherited: Vec<c_int>,
     /// Keeps the calling thread on the processor of the copies.
     binding: Option<Binding>,
@@ -77,6 +77,13 @@ impl Template {
             File::from_raw_fd(descriptor)
         };
         shared_file.set_len(vdso::MAPPED_BYTES)?;
+        // Each copy has the file as `SHARED_FILE`. Its first page is that of the clock.
+        let page = Arc::new(ClockPage::map(&shared_file)?);
+        for number in 0..NUMBERS {
+            if filter.always_traces(number as i64) && filter.always_traces(HARMLESS_CALL) {
+                page.allow_relaying(number);
+            }
+        }
         let binding = Some(Binding::new());
         let task = Task {
             // SAFETY: It takes nothing. The function of the C library may be one that a simulation has replaced.
@@ -96,8 +103,7 @@ impl Template {
             serve_as_template(&task);
         }
         let mut template = Self {
-            tracee: Tracee::new(id),
-            shared_file,
+            tracee: Tracee::new(id, page),
             inherited: Vec::new(),
             binding,
         };
@@ -133,11 +139,8 @@ impl Template {
     }
 
     /// Returns the page from which all copies read the time.
-    ///
-    /// # Errors
-    /// Fails if the system refuses another mapping.
-    pub fn map_clock_page(&self) -> io::Result<ClockPage> {
-        ClockPage::map(&self.shared_file)
+    pub fn clock_page(&self) -> Arc<ClockPage> {
+        Arc::clone(&self.tracee.page)
     }
 
     /// Returns the descriptors that a copy has from this process. They allow nothing, but a value may own each.

@@ -1,5 +1,6 @@
 //! One thread of another process: running it to its next stop, and ending it.
 
+use crate::clock_page::ClockPage;
 use crate::dirty::Tracking;
 use crate::layout::Moved;
 use crate::memory::Memory;
@@ -68,11 +69,16 @@ pub enum Stop {
 #[derive(Debug)]
 pub struct Tracee {
     pub(crate) id: pid_t,
-    /// The registers with which the thread goes on.
+    pub(crate) page: Arc<ClockPage>,
+    /// The registers with which the thread goes on. In a stub they are not [complete](Self::complete_registers).
     pub(crate) registers: user_regs_struct,
     pub(crate) has_changed_registers: bool,
     /// Whether its call has been answered. That changes only registers before `rip`, which cost less to set.
-    is_answered: bool,
+    pub(crate) is_answered: bool,
+    /// Whether it has really stopped in the stub that has [relayed](crate::relay) its call.
+    pub(crate) is_in_stub: bool,
+    /// Whether it was last restarted for a single step.
+    pub(crate) has_stepped: bool,
     /// Whether Linux has begun a call of it, and would still carry out another in its place.
     pub(crate) is_at_call: bool,
     /// The address of an instruction `syscall` that it has used.
@@ -95,13 +101,16 @@ pub struct Tracee {
 }
 
 impl Tracee {
-    pub(crate) fn new(id: pid_t) -> Self {
+    pub(crate) fn new(id: pid_t, page: Arc<ClockPage>) -> Self {
         Self {
             id,
+            page,
             // SAFETY: They are only numbers.
             registers: unsafe { std::mem::zeroed() },
             has_changed_registers: false,
             is_answered: false,
+            is_in_stub: false,
+            has_stepped: false,
             is_at_call: false,
             syscall_at: 0,
             ticks: 0,
@@ -129,7 +138,7 @@ impl Tracee {
     /// Returns its general registers, in the order that a core file has.
     pub fn list_registers(&self) -> [u64; 27] {
         // SAFETY: The structure consists of this many such numbers.
-        unsafe { std::mem::transmute::<user_regs_struct, [u64; 27]>(self.registers) }
+        unsafe { std::mem::transmute::<user_regs_struct, [u64; 27]>(self.complete_registers()) }
     }
 
     /// Returns the address of the top of its stack.
@@ -210,7 +219,9 @@ impl Tracee {
         // The upper bits name the event of `ptrace`, and are 0 for a signal.
         match status >> 16 {
             libc::PTRACE_EVENT_SECCOMP => {
-                self.load_registers()?;
+                if !self.take_relayed_call() {
+                    self.load_registers()?;
+                }
                 self.is_at_call = true;
                 // The instruction pointer is already behind the instruction `syscall`.
                 self.syscall_at = self.registers.rip - SYSCALL_BYTES;
@@ -296,7 +307,10 @@ impl Tracee {
 
     fn run_once(&mut self, request: c_uint, signal: c_int) -> io::Result<c_int> {
         self.check_alive()?;
+        self.leave_stub();
+        self.page.forget_operands();
         self.is_at_call = false;
+        self.has_stepped = request == libc::PTRACE_SINGLESTEP;
         traps::set();
         // The requests fail only if somebody has killed the thread, which `wait` then reports.
         // SAFETY: The first two requests read no more than a set of registers, and the third takes only numbers.
@@ -325,9 +339,16 @@ impl Tracee {
         }
     }
 
-    pub(crate) fn load_registers(&mut self) -> io::Result<()> {
+    pub(crate) fn fetch_registers(&self) -> io::Result<user_regs_struct> {
+        self.check_alive()?;
+        let mut registers = self.registers;
         // SAFETY: The request writes a set of registers.
-        check(unsafe { libc::ptrace(libc::PTRACE_GETREGS, self.id, 0_usize, &raw mut self.registers) })?;
+        check(unsafe { libc::ptrace(libc::PTRACE_GETREGS, self.id, 0_usize, &raw mut registers) })?;
+        Ok(registers)
+    }
+
+    pub(crate) fn load_registers(&mut self) -> io::Result<()> {
+        self.registers = self.fetch_registers()?;
         // After a single step over `popf`, Linux takes the flag for the program's own, and would leave it set.
         if self.registers.eflags & u64::from(TRAP_FLAG) != 0 {
             self.registers.eflags &= !u64::from(TRAP_FLAG);
@@ -371,6 +392,8 @@ impl Tracee {
         }
         if !libc::WIFSTOPPED(status) {
             self.ended = Some(Duration::ZERO);
+            // It may have been killed in a stub, and another thread's stop must not pass for its call.
+            self.page.drop_relayed();
         }
         Ok(status)
     }

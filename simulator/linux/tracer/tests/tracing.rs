@@ -109,7 +109,7 @@ fn the_clock_and_the_counter_show_what_the_tracer_says() {
         // SAFETY: Every processor of x86-64 has this instruction.
         report(unsafe { std::arch::x86_64::_rdtsc() });
     });
-    let page = guest.template.map_clock_page().unwrap();
+    let page = guest.template.clock_page();
     page.show(Duration::ZERO, Duration::from_secs(1_234));
     page.allow_readings(10);
     assert_eq!(take_report(&mut guest.tracee), 1_234);

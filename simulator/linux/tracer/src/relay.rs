@@ -1,0 +1,82 @@
+//! Lets the stub of a [fast path](Tracee::add_fast_path) relay a call that it cannot answer, through the shared page.
+//!
+//! A plain stop costs the tracer a system call to read the registers, one to set the result, and one for each operand
+//! in memory. So the stub copies the call and its small operands to the page, and stops the thread with a harmless call
+//! of its own. When the thread goes on, the stub takes the result from the page.
+//!
+//! Nobody else can tell. The thread seems to stand at the program's own `syscall`, and is really moved there before
+//! anything else than a plain answer is done to it.
+
+use crate::clock_page::Relayed;
+use crate::tracee::{TRAP_FLAG, Tracee};
+use libc::user_regs_struct;
+
+/// The call that a stub makes. Linux carries it out when the thread goes on.
+pub(crate) const HARMLESS_CALL: i64 = libc::SYS_getppid;
+
+impl Tracee {
+    /// Takes the call from the page, if the thread's stop is that of a stub. Returns whether it is.
+    pub(crate) fn take_relayed_call(&mut self) -> bool {
+        let Some(Relayed { call, stack, next }) = self.page.take_relayed(self.id) else {
+            return false;
+        };
+        let it = &mut self.registers;
+        [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9] = call.arguments;
+        it.orig_rax = call.number as u64;
+        it.rax = -i64::from(libc::ENOSYS) as u64;
+        it.rsp = stack;
+        it.rip = next;
+        // The instruction `syscall` leaves the next address there.
+        it.rcx = next;
+        self.is_in_stub = true;
+        // A single step has left its flag in `r11`, which the stub would not clear.
+        if self.has_stepped {
+            self.leave_stub();
+        }
+        true
+    }
+
+    /// Returns all its registers. Of a thread in a stub, only those that the page has had are known without asking.
+    pub(crate) fn complete_registers(&self) -> user_regs_struct {
+        let known = self.registers;
+        // The request fails only if somebody has killed the thread, which its next stop reports.
+        let Some(real) = self.is_in_stub.then(|| self.fetch_registers().ok()).flatten() else {
+            return known;
+        };
+        user_regs_struct {
+            rdi: known.rdi,
+            rsi: known.rsi,
+            rdx: known.rdx,
+            r10: known.r10,
+            r8: known.r8,
+            r9: known.r9,
+            orig_rax: known.orig_rax,
+            rax: known.rax,
+            rsp: known.rsp,
+            rip: known.rip,
+            rcx: known.rcx,
+            // The thread may have come to its stop in single steps.
+            r11: real.r11 & !u64::from(TRAP_FLAG),
+            eflags: real.eflags & !u64::from(TRAP_FLAG),
+            ..real
+        }
+    }
+
+    /// Moves a thread that is in a stub to the place where it seems to stand.
+    pub(crate) fn leave_stub(&mut self) {
+        if self.is_in_stub {
+            self.registers = self.complete_registers();
+            self.has_changed_registers = true;
+            self.is_in_stub = false;
+        }
+    }
+
+    /// Hands its answer to a thread that is in a stub and about to run its own code, if nothing else has changed.
+    pub(crate) fn return_through_stub(&mut self) {
+        if self.is_in_stub && self.is_answered && !self.has_changed_registers {
+            self.page.set_result(self.registers.rax);
+            self.is_in_stub = false;
+            self.is_answered = false;
+        }
+    }
+}
