@@ -8,6 +8,8 @@ use std::fmt::Write as _;
 
 /// The stylesheet of the report pages.
 pub(crate) const STYLE: &str = include_str!("page.css");
+/// Lets a browser use nothing but that stylesheet. After a change to it, a test prints its new hash.
+pub(crate) const POLICY: &str = "default-src 'none'; style-src 'sha256-Y3dotPgTV+/fOZQvFY5vMblIFAj9eg//BhT3Y/+ZK5w='";
 
 /// Three heat maps: features against each other, against fault classes and against those situations that
 /// `applies` accepts.
@@ -89,4 +91,18 @@ pub(crate) fn spell_out_forbidden(text: &str) -> String {
         }
     }
     allowed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{POLICY, STYLE};
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
+    use sha2::{Digest as _, Sha256};
+
+    #[test]
+    fn the_policy_allows_the_stylesheet_and_nothing_else() {
+        let hash = STANDARD.encode(Sha256::digest(STYLE));
+        assert_eq!(POLICY, format!("default-src 'none'; style-src 'sha256-{hash}'"));
+    }
 }

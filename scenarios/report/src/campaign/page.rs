@@ -1,7 +1,7 @@
 //! The report of a whole campaign: `campaign.html`, a badge and a short text summary.
 
 use crate::campaign;
-use crate::html::{STYLE, escape, pair_map};
+use crate::html::{POLICY, STYLE, escape, pair_map};
 use crate::retried::describe_status;
 use checker::internal::sort;
 use serde::Serialize;
@@ -20,7 +20,6 @@ use squall_search::error::LoadError;
 use squall_search::findings::{CampaignFinding, Findings};
 use squall_search::night::outlook::Outlook;
 use squall_search::store::failures;
-use squall_story::view::hash_of;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -209,9 +208,8 @@ fn render_page(standing: &CampaignReport, ledger: &Ledger, folder: &Path) -> Cam
     };
     let mut html = format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'sha256-{}'\">\n\
-         <title>{title} · Squall</title>\n<style>{STYLE}</style>\n<h1 class=\"{mood}\">{title}</h1>\n",
-        hash_of(STYLE)
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
+         <title>{title} · Squall</title>\n<style>{STYLE}</style>\n<h1 class=\"{mood}\">{title}</h1>\n"
     );
     let _ = writeln!(
         html,

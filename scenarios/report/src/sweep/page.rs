@@ -2,7 +2,7 @@
 //! requests.
 
 use crate::counts::Counts;
-use crate::html::{STYLE, describe_names, escape, pair_map};
+use crate::html::{POLICY, STYLE, describe_names, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::sweep::{call_table, recovery};
 use simulator::FaultClass;
@@ -11,7 +11,6 @@ use squall_base::text::{counted, grouped, span};
 use squall_engine::internal::judge::Judgement;
 use squall_run::situations::Situation;
 use squall_search::store::failures;
-use squall_story::view::hash_of;
 use std::fmt::Write as _;
 use std::io::Read as _;
 use std::path::Path;
@@ -45,10 +44,9 @@ impl SweepResult {
         let mut page = format!(
             "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'sha256-{}'\">\n\
+             <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
              <title>{verdict} · Squall</title>\n<style>{STYLE}</style>\n\
              <h1 class=\"{mood}\">{verdict}</h1>\n<p class=\"soft\">{}</p>\n",
-            hash_of(STYLE),
             escape(&self.code.to_string())
         );
         page.extend(

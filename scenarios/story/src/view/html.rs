@@ -3,11 +3,8 @@
 use super::contents::{Contents, shortened};
 use super::origin;
 use crate::explain::{Explanation, Sentence};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use html_escape::encode_quoted_attribute;
 use serde_json::{Map, Value, json};
-use sha2::{Digest as _, Sha256};
 use squall_base::plain;
 use squall_base::recorded_scenario::RecordedScenario;
 use squall_base::shell::quote_argument;
@@ -40,6 +37,11 @@ const SCRIPTS: &[&str] = &[
     include_str!("page/mouse.js"),
     include_str!("page/main.js"),
 ];
+/// Lets a browser use only the page's own script and style. After a change to either, a test prints its new hash.
+const POLICY: &str = "default-src 'none'; \
+                      script-src 'sha256-ZQHLzU7BAHQyeRfX9cRHR7VMeDAe2QKabw45FgU3TwU='; \
+                      style-src 'sha256-OW8C0VHfuyGMS4CjkEwN84uBk96zTOmzPXdEgyTeDoU='; \
+                      img-src data:; base-uri 'none'; form-action 'none'";
 /// The maximum size of a story sentence, in bytes.
 const STEP_MAX: usize = 1_000;
 /// The maximum size of the scenario or any other text in the page header, in bytes.
@@ -131,18 +133,13 @@ impl Frame {
     /// Renders the complete HTML file around `data`, which encodes `shown` events.
     pub(crate) fn page(&self, data: &str, shown: usize) -> String {
         let script = format!("(() => {{\n\"use strict\";\n{}}})();\n", SCRIPTS.concat());
-        let policy = format!(
-            "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; img-src data:; base-uri 'none'; form-action 'none'",
-            hash_of(&script),
-            hash_of(STYLE)
-        );
         let mut head = self.head.clone();
         make_harmless(&mut head);
         head["shown"] = shown.into();
         let title = plain::line(&self.title);
         let summary = plain::block(&self.summary);
         let parts: [(&str, &str); 7] = [
-            ("policy", &policy),
+            ("policy", POLICY),
             ("title", &encode_quoted_attribute(&title)),
             ("style", STYLE),
             ("summary", &encode_quoted_attribute(&summary)),
@@ -196,11 +193,6 @@ fn filled(template: &str, parts: &[(&str, &str)]) -> String {
     }
     page.push_str(rest);
     page
-}
-
-/// Returns the hash that identifies a script or style in a content security policy.
-pub fn hash_of(text: &str) -> String {
-    STANDARD.encode(Sha256::digest(text))
 }
 
 /// Leaves out the key of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any

@@ -24,8 +24,6 @@ mod remarks;
 mod side;
 mod streamed;
 
-pub use html::hash_of;
-
 use crate::chronicle::Chronicle;
 use contents::Contents;
 use simulator::internal::trace::format::Trace;

@@ -130,10 +130,10 @@ fn a_page_asks_nobody_for_anything_and_runs_its_own_script_alone() {
     let script = between(&html, "\n<script>", "</script>");
     let hash = |text: &str| format!("'sha256-{}'", STANDARD.encode(Sha256::digest(text)));
     assert!(policy.starts_with("default-src 'none'; "), "{policy}");
-    assert!(policy.contains(&format!("script-src {};", hash(script))), "{policy}");
-    assert!(
-        policy.contains(&format!("style-src {};", hash(between(&html, "<style>", "</style>")))),
-        "{policy}"
+    assert_eq!(between(policy, "script-src ", ";"), hash(script));
+    assert_eq!(
+        between(policy, "style-src ", ";"),
+        hash(between(&html, "<style>", "</style>"))
     );
     assert!(!policy.contains("unsafe"), "{policy}");
 }
