@@ -28,7 +28,8 @@ use std::rc::Rc;
 /// A fast path costs about as much as this many stops.
 const CALLS_PER_TRY: u32 = 16;
 /// A fast path answers none of these calls, but makes their stops cheaper.
-const RELAYED: [i64; 6] = [
+const RELAYED: [i64; 7] = [
+    libc::SYS_epoll_ctl,
     libc::SYS_futex,
     libc::SYS_nanosleep,
     libc::SYS_poll,
@@ -140,8 +141,7 @@ impl Kernel {
             if call.number == libc::SYS_write && self.threads[id].schedule.fast_paths.expects_no_input() {
                 self.expect_read(id, Fd(call.arguments[0] as i32));
             }
-            // A process can be copied only at a call that is still open, which the making of a fast path ends.
-            if RELAYED.contains(&call.number) && outcome.is_ok() {
+            if RELAYED.contains(&call.number) {
                 let calls = &mut self.threads.get(id).schedule.fast_paths.relayed_calls;
                 *calls = calls.wrapping_add(1);
                 if calls.is_multiple_of(RELAYED_CALLS_PER_TRY) && self.may_patch(id) {

@@ -296,7 +296,7 @@ impl Patch {
 
 impl Tracee {
     /// Gives the place of the call at which the thread has stopped a fast path, if its code is of a known form. Returns
-    /// whether it has one now, and adds a new one to `patches`. The call must then be [answered](Self::answer).
+    /// whether it has one now, and adds a new one to `patches`. The thread stays at its call.
     ///
     /// No thread of the process may stand within the two instructions before that `syscall`.
     ///
@@ -315,18 +315,13 @@ impl Tracee {
         let Some(displaced) = find_displaced(&before, number) else {
             return Ok(false);
         };
-        let Some(stub) = self.map_stub(site)? else {
+        // The call may be one that waits, and a process can be copied only while one of its calls is open.
+        let state = self.save_state();
+        let stub = self.add_stub(site, displaced)?;
+        self.restore_state(state)?;
+        let Some(stub) = stub else {
             return Ok(false);
         };
-        let mut code = [displaced, &squall_fast_path].concat();
-        code.extend(make_jump(stub + code.len() as u64, site + SYSCALL_BYTES));
-        code.extend(make_jump(stub + code.len() as u64, site));
-        code.extend((site + SYSCALL_BYTES).to_ne_bytes());
-        self.memory().write(stub, &code)?;
-        let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
-        if self.inject(Call::new(libc::SYS_mprotect, &[stub, PAGE_BYTES, access]))? != 0 {
-            return Ok(false);
-        }
         let original = *before.last_chunk::<8>().expect("it has more than a word");
         let mut patched = original;
         patched[8 - displaced.len()..].fill(NOP);
@@ -373,6 +368,21 @@ impl Tracee {
         let start = address.wrapping_sub(JUMP_BYTES as u64 - 1);
         self.memory().read(start, &mut code).is_ok()
             && (code.windows(JUMP_BYTES).zip(address + 1..)).any(|(bytes, site)| is_jump_to_stub(bytes, site))
+    }
+
+    /// Returns the address of the new stub, unless Linux refuses it.
+    fn add_stub(&mut self, site: u64, displaced: &[u8]) -> io::Result<Option<u64>> {
+        let Some(stub) = self.map_stub(site)? else {
+            return Ok(None);
+        };
+        let mut code = [displaced, &squall_fast_path].concat();
+        code.extend(make_jump(stub + code.len() as u64, site + SYSCALL_BYTES));
+        code.extend(make_jump(stub + code.len() as u64, site));
+        code.extend((site + SYSCALL_BYTES).to_ne_bytes());
+        self.memory().write(stub, &code)?;
+        let access = (libc::PROT_READ | libc::PROT_EXEC) as u64;
+        let result = self.inject(Call::new(libc::SYS_mprotect, &[stub, PAGE_BYTES, access]))?;
+        Ok((result == 0).then_some(stub))
     }
 
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {
