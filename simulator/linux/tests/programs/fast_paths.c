@@ -371,10 +371,37 @@ static void place_of_relayed_call(void) {
     reap("child", child);
 }
 
+/* A range that the program has freed stays free, although fast paths are made meanwhile. */
+static void freed_range(void) {
+    size_t length = 2UL << 30;
+    char *start = mmap(NULL, length, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    MUST(munmap(start, length));
+    for (int i = 0; i < OFTEN; i++) getpid();
+    SHOW(mmap(start, length, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1, 0) == start);
+}
+
+/* The last five bytes of the second store are those of `mov eax, 39`, which is the number of `getpid`. */
+static __attribute__((noinline)) int store_before_call(void) {
+    long number = SYS_getpid;
+    int stored;
+    __asm__ volatile("sub $256, %%rsp; movl $0, -0x48(%%rsp); movl $39, -0x48(%%rsp); syscall;"
+                     "movl -0x48(%%rsp), %1; add $256, %%rsp"
+                     : "+a"(number), "=r"(stored)
+                     :
+                     : "rcx", "r11", "cc", "memory");
+    return stored;
+}
+
+static void tail_of_instruction(void) {
+    int right = 0;
+    for (int i = 0; i < OFTEN; i++) right += store_before_call() == 39;
+    SHOW(right);
+}
+
 static const struct test_case cases[] = {
     CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
     CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers), CASE(relayed_writes),
-    CASE(relayed_write_that_waits), CASE(place_of_relayed_call),
+    CASE(relayed_write_that_waits), CASE(place_of_relayed_call), CASE(freed_range), CASE(tail_of_instruction),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -29,8 +29,9 @@ pub(crate) const WAKES: usize = 14;
 pub(crate) const FUTEXES: usize = 15;
 pub(crate) const INPUT_BYTES: usize = FUTEXES + WAITERS_MAX + 1;
 pub(crate) const INPUT: usize = INPUT_BYTES + 1;
-/// A bit for each number of a call, which is set if a stub may relay that call.
-pub(crate) const RELAYABLE: usize = INPUT + INPUT_BYTES_MAX / 8;
+/// A stub relays only calls whose numbers are below this, and whose bits are set in the words that follow.
+pub(crate) const RELAYABLE_END: usize = INPUT + INPUT_BYTES_MAX / 8;
+pub(crate) const RELAYABLE: usize = RELAYABLE_END + 1;
 /// The address behind the `syscall` whose call has been relayed, or 0.
 pub(crate) const NEXT: usize = RELAYABLE + NUMBERS / 64;
 /// Its number, its arguments and the stack pointer.
@@ -216,6 +217,10 @@ impl ClockPage {
 
     pub(crate) fn allow_relaying(&self, number: usize) {
         self.words()[RELAYABLE + number / 64].fetch_or(1 << (number % 64), Relaxed);
+    }
+
+    pub(crate) fn set_relaying(&self, is_on: bool) {
+        self.words()[RELAYABLE_END].store(if is_on { NUMBERS as u64 } else { 0 }, Relaxed);
     }
 
     /// Takes the call that a stub has left for the stop of this thread.

@@ -8,27 +8,23 @@
 //!
 //! The stub clears an answer as it uses it. A loop of such calls therefore keeps stopping.
 
-use crate::clock_page::{
-    BUFFER, BUFFER_BYTES_MAX, CALL, EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, NEXT, NUMBERS, POLLS,
-    PROCESS_ID, READINGS, READY_STREAM, RELAYABLE, RENEWED_READINGS, RESULT, SAVED, WAKES, WORD,
+use crate::call_site::{
+    CODE_BYTES, DISPLACED_BYTES_MAX, JUMP_BYTES, find_displaced, is_jump_to_stub, list_stubs, make_jump,
 };
+use crate::clock_page::{
+    BUFFER, BUFFER_BYTES_MAX, CALL, EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, NEXT, POLLS,
+    PROCESS_ID, READINGS, READY_STREAM, RELAYABLE, RELAYABLE_END, RENEWED_READINGS, RESULT, SAVED, WAKES, WORD,
+};
+use crate::layout::{MAPPINGS_END, PAGE_BYTES};
 use crate::memory::Memory;
 use crate::relay::HARMLESS_CALL;
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
 use std::io;
 
-const PAGE_BYTES: u64 = 4_096;
-const JUMP: u8 = 0xe9;
-const JUMP_BYTES: usize = 5;
 const NOP: u8 = 0x90;
-/// `mov eax, NUMBER`.
-const MOVE_NUMBER: u8 = 0xb8;
-/// How Go ends its `Syscall6` since 1.19. The last two instructions make room for the jump.
-const OF_GO: [u8; 12] = [0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
-/// A stub lies this far below its call, which a jump reaches. It tries so many pages there.
-const DISTANCE: u64 = 1 << 30;
-const TRIES: u64 = 8;
+/// Linux leaves at least 128 MiB between the mappings and the top of the stack.
+const STACK_BYTES_MAX: u64 = 120 << 20;
 
 /// The jump behind the `syscall` follows the stub, then the jump to it, and then the address behind it.
 const STUB_BYTES: usize = 896;
@@ -141,7 +137,7 @@ std::arch::global_asm!(
     "lea r11, [rip + 20f]",
     "jmp 9f",
     // It is not. One that may not stop the thread is left to the program's own `syscall`.
-    "5: cmp rax, {numbers}",
+    "5: cmp rax, [rcx + {relayable_end}]",
     "jae 29f",
     "bt [rcx + {relayable}], rax",
     "jnc 29f",
@@ -242,7 +238,7 @@ std::arch::global_asm!(
     futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
     empty_stream = const 8 * EMPTY_STREAM,
-    numbers = const NUMBERS,
+    relayable_end = const 8 * RELAYABLE_END,
     relayable = const 8 * RELAYABLE,
     call = const 8 * CALL,
     next = const 8 * NEXT,
@@ -304,7 +300,7 @@ impl Tracee {
     /// Fails if the thread is gone.
     pub fn add_fast_path(&mut self, number: i64, patches: &mut Vec<Patch>) -> io::Result<bool> {
         let site = self.syscall_at;
-        let mut before = [0; OF_GO.len()];
+        let mut before = [0; CODE_BYTES];
         if self.memory().read(site - before.len() as u64, &mut before).is_err() {
             return Ok(false);
         }
@@ -349,7 +345,7 @@ impl Tracee {
             let stub = self.registers.rip.wrapping_sub(find_offset(copy));
             let mut code = [0; STUB_BYTES];
             // A stub begins its page, behind the displaced instructions. That rules most faults out at no cost.
-            if stub % PAGE_BYTES < OF_GO.len() as u64
+            if stub % PAGE_BYTES <= DISPLACED_BYTES_MAX as u64
                 && self.memory().read(stub, &mut code).is_ok()
                 && code == squall_fast_path
             {
@@ -385,44 +381,28 @@ impl Tracee {
         Ok((result == 0).then_some(stub))
     }
 
+    /// Returns whether the stack may grow down to the stubs of libraries.
+    fn has_large_stack(&self) -> bool {
+        let mut limit = libc::rlimit {
+            rlim_cur: u64::MAX,
+            rlim_max: 0,
+        };
+        // SAFETY: It writes one limit.
+        unsafe { libc::prlimit(self.id, libc::RLIMIT_STACK, std::ptr::null(), &raw mut limit) };
+        limit.rlim_cur > STACK_BYTES_MAX
+    }
+
     fn map_stub(&mut self, site: u64) -> io::Result<Option<u64>> {
         let access = (libc::PROT_READ | libc::PROT_WRITE) as u64;
         let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE) as u64;
         for stub in list_stubs(site) {
+            if stub > MAPPINGS_END && self.has_large_stack() {
+                break;
+            }
             if self.inject(Call::new(libc::SYS_mmap, &[stub, PAGE_BYTES, access, flags, u64::MAX]))? == stub as i64 {
                 return Ok(Some(stub));
             }
         }
         Ok(None)
     }
-}
-
-/// Returns the instructions at the end of `code` that can run anywhere, and to which no jump leads but to the first.
-fn find_displaced(code: &[u8; OF_GO.len()], number: i64) -> Option<&[u8]> {
-    let len = match *code {
-        OF_GO => 6,
-        // After such a prefix, the register would be another.
-        [.., 0x40..=0x4f, MOVE_NUMBER, _, _, _, _] => return None,
-        [.., MOVE_NUMBER, low, high, 0, 0] if i64::from(u16::from_le_bytes([low, high])) == number => JUMP_BYTES,
-        // `mov rax, [rsp + 8]` of older Go, and `mov [rsp + 8], r11` of the cancellation points of musl and glibc 2.41.
-        [.., 0x48, 0x8b, 0x44, 0x24, 0x08] | [.., 0x4c, 0x89, 0x5c, 0x24, 0x08] => JUMP_BYTES,
-        _ => return None,
-    };
-    Some(&code[code.len() - len..])
-}
-
-/// Returns the addresses at which the stub of a call may lie. A program that is not position-independent lies low.
-fn list_stubs(site: u64) -> impl Iterator<Item = u64> {
-    let first = site.saturating_sub(DISTANCE).max(site / 2) & !(PAGE_BYTES - 1);
-    (0..TRIES).map(move |index| first + index * PAGE_BYTES)
-}
-
-/// Returns whether `code`, which ends at the `syscall` at `site`, is the jump to that call's stub.
-fn is_jump_to_stub(code: &[u8], site: u64) -> bool {
-    code[0] == JUMP && list_stubs(site).any(|stub| make_jump(site - JUMP_BYTES as u64, stub) == code)
-}
-
-fn make_jump(from: u64, to: u64) -> [u8; JUMP_BYTES] {
-    let [a, b, c, d] = (to.wrapping_sub(from + JUMP_BYTES as u64) as u32).to_le_bytes();
-    [JUMP, a, b, c, d]
 }

@@ -11,16 +11,16 @@ use std::io;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-const PAGE_BYTES: u64 = 4_096;
+pub(crate) const PAGE_BYTES: u64 = 4_096;
 const HUGE_PAGE_BYTES: u64 = 2 << 20;
 /// The usual `vm.mmap_min_addr`.
 const MAPPINGS_START: u64 = 64 << 10;
 /// Without ASLR, a position-independent program begins at the first, and the stack ends at the last.
 const PROGRAM_START: u64 = 0x5555_5555_4000;
-const MAPPINGS_END: u64 = 0x7fff_f7ff_f000;
+pub(crate) const MAPPINGS_END: u64 = 0x7fff_f7ff_f000;
 const STACK_END: u64 = 0x7fff_ffff_f000;
 /// With ASLR, such a program lies in this range, and its dynamic loader above it.
-const OF_PROGRAM: Range<u64> = 0x5555_0000_0000..0x6600_0000_0000;
+pub(crate) const OF_PROGRAM: Range<u64> = 0x5555_0000_0000..0x6600_0000_0000;
 /// mremap(2) refuses ranges that overlap, so each part goes here first. A new program has nothing there.
 const STAGING: u64 = 0x2000_0000_0000;
 const STAGING_BYTES: u64 = 1 << 40;

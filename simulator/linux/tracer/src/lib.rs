@@ -11,6 +11,7 @@
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `clock_page`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
 //! | `fast_path`, `relay` | the calls that a process answers itself, and those that it passes on through a shared page |
+//! | `call_site` | the code that can be patched for those two, and the addresses of their stubs |
 //! | `layout` | the addresses of a program, where ASLR cannot be turned off |
 //! | `fixed_processor` | the processor that is the same on all machines |
 //! | `spinning` | stopping a thread that waits without any call |
@@ -29,6 +30,7 @@
 
 mod affinity;
 mod breakpoint;
+mod call_site;
 mod clock_page;
 mod confinement;
 mod copy;

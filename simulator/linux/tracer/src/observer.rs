@@ -119,7 +119,10 @@ pub fn read_vector_registers(thread: u32) -> io::Result<[u8; VECTOR_BYTES]> {
 impl Tracee {
     /// Lets the thread run its code, and returns the status of its first stop that is not the observer's.
     pub(crate) fn run_code(&mut self) -> io::Result<c_int> {
-        let Some(observer) = OBSERVER.with_borrow(Clone::clone) else {
+        let observer = OBSERVER.with_borrow(Clone::clone);
+        // A watchpoint would fire where a stub copies an operand, which the program itself does not read.
+        self.page.set_relaying(observer.is_none());
+        let Some(observer) = observer else {
             self.return_through_stub();
             return self.run(libc::PTRACE_CONT, 0);
         };

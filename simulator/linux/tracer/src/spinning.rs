@@ -22,7 +22,7 @@ const EARLY_TICKS: usize = 16;
 const EARLY_STEPS_PER_TICK: usize = 12;
 const STEPS_MAX: usize = 1 << 15;
 
-const INSTRUCTION_BYTES_MAX: usize = 15;
+pub(crate) const INSTRUCTION_BYTES_MAX: usize = 15;
 /// The instruction that puts the flags on the stack. It may have a prefix for their size.
 const PUSHF: u8 = 0x9c;
 

@@ -28,8 +28,12 @@ impl Guest {
             trapped: std::iter::once(TRAPPED as u32..=TRAPPED as u32).collect(),
             ..Filter::default()
         };
+        Self::start_with(&filter, main)
+    }
+
+    fn start_with(filter: &Filter, main: fn()) -> Self {
         // Another test may hold a lock of `std` at the instant of the fork.
-        let mut tries = std::iter::repeat_with(|| Template::start(&filter, &[], main)).take(1_000);
+        let mut tries = std::iter::repeat_with(|| Template::start(filter, &[], main)).take(1_000);
         let started = tries.find(|it| !it.as_ref().is_err_and(|error| error.kind() == ErrorKind::Deadlock));
         let mut template = started.unwrap().unwrap();
         let tracee = template.spawn().unwrap().tracee;
@@ -41,6 +45,16 @@ impl Drop for Guest {
     fn drop(&mut self) {
         self.tracee.kill(std::iter::empty());
     }
+}
+
+struct Breakpoints(Rc<Traps>);
+
+impl Observer for Breakpoints {
+    fn traps(&self) -> Rc<Traps> {
+        Rc::clone(&self.0)
+    }
+
+    fn pause(&self, _: &Tracee, _: Point) {}
 }
 
 /// Runs to the next stop that does not depend on the speed of the machine.
@@ -163,16 +177,6 @@ fn an_inherited_descriptor_allows_nothing() {
 
 #[test]
 fn a_debuggers_breakpoints_leave_the_jump_of_a_fast_path_whole() {
-    struct Breakpoints(Rc<Traps>);
-
-    impl Observer for Breakpoints {
-        fn traps(&self) -> Rc<Traps> {
-            Rc::clone(&self.0)
-        }
-
-        fn pause(&self, _: &Tracee, _: Point) {}
-    }
-
     let mut guest = Guest::start(|| {
         loop {
             // SAFETY: The call has no arguments, and all registers that change are named.
@@ -198,4 +202,41 @@ fn a_debuggers_breakpoints_leave_the_jump_of_a_fast_path_whole() {
         };
         observe(Rc::new(Breakpoints(Rc::new(traps))), || run_to_call(tracee, TRAPPED));
     }
+}
+
+#[test]
+fn a_stub_relays_a_call_unless_a_debugger_watches() {
+    let mut guest = Guest::start_with(&Filter::default(), || {
+        let mut result = 0;
+        loop {
+            // SAFETY: The tracer answers the call, and all registers that change are named.
+            unsafe {
+                std::arch::asm!(
+                    "nop", "mov eax, {write}", "syscall",
+                    write = const libc::SYS_write,
+                    inout("rdi") result => _, in("rsi") b"text".as_ptr(), in("rdx") 4, out("rax") result,
+                    clobber_abi("C"),
+                );
+            }
+        }
+    });
+    let tracee = &mut guest.tracee;
+    run_to_call(tracee, libc::SYS_write);
+    let registers = tracee.list_registers();
+    assert!(tracee.add_fast_path(libc::SYS_write, &mut Vec::new()).unwrap());
+    // Returns the number of the call at which Linux has stopped the thread.
+    let mut go_on = |result: i64| -> i64 {
+        tracee.answer(result);
+        let call = run_to_call(tracee, libc::SYS_write);
+        let mut bytes = [0; 4];
+        tracee.memory().read(call.arguments[1], &mut bytes).unwrap();
+        assert_eq!((call.arguments[0] as i64, &bytes), (result, b"text"));
+        let real = std::fs::read_to_string(format!("/proc/{}/syscall", tracee.id())).unwrap();
+        real.split(' ').next().unwrap().parse().unwrap()
+    };
+    let debugger = Rc::new(Breakpoints(Rc::default()));
+    assert_eq!([go_on(7), go_on(8)], [libc::SYS_getppid; 2]);
+    assert_eq!(observe(debugger, || go_on(9)), libc::SYS_write);
+    assert_eq!([go_on(10), go_on(0)], [libc::SYS_getppid; 2]);
+    assert_eq!(tracee.list_registers(), registers);
 }
