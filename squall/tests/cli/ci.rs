@@ -65,7 +65,10 @@ fn a_sweep_writes_junit_annotations_and_a_summary_with_the_line_that_replays_eac
     let summary = std::fs::read_to_string(&markdown).unwrap();
     assert_contains(
         &summary,
-        &["| read-freshness/stale-read | leader-isolation | `0x0000000000000001` | 1 |"],
+        &[
+            "| failure | scenario | seed | tried |",
+            "| read-freshness/stale-read | leader-isolation | `0x0000000000000001` | 1 |",
+        ],
     );
     assert!(summary.contains(replay), "{summary}");
     assert!(summary.contains("violates read-freshness"), "the story: {summary}");

@@ -128,7 +128,7 @@ fn a_program_that_checks_its_code_is_told_how_to_turn_holds_off() {
     lab.squall("run races --seed 0").assert_ends(0, &["had no thread held"]);
     lab.squall("replay found.json").assert_ends(97, &[]);
     let sweep = lab.squall_unsaved("sweep --seeds 0..1");
-    assert_contains(&sweep.err, &["left out, since `system.holds` is off: races"]);
+    assert_contains(&sweep.err, &["scenarios left out, since `system.holds` is off: races"]);
 }
 
 #[test]
