@@ -68,7 +68,7 @@ const OPENING_OF_SINGLE: &[&str] = &[
 #[rustfmt::skip]
 const OPENING_OF_CLUSTER: &[&str] = &[
     "calm", "calls", "kills", "partitions", "pauses", "unlike-links", "bad-network", "unsynced-names", "calls",
-    "deploys", "calls", "races", "pauses", "pauses", "crashes", "power-loss", "crash-in-a-write", "calls",
+    "deploys", "calls", "pauses", "pauses", "crashes", "power-loss", "races", "crash-in-a-write", "calls",
 ];
 /// An application has a dependency, whose errors the second seed of `calls` is for. The finds in its libraries need the
 /// long outages of `kills` and `deploys`.
