@@ -103,8 +103,11 @@ pub(crate) struct Clock {
     now: KernelTime,
     /// What `now` stands for.
     reading: Reading,
-    /// The time that the programs have seen, which spinning takes beyond `now`.
+    /// The time that the programs see. Spinning takes it beyond `now`, and it is earlier while a thread catches up with
+    /// its short sleeps.
     seen: KernelTime,
+    /// What that was at the end of the latest turn.
+    seen_before_turn: KernelTime,
     /// How many readings in a row were those of spinning code.
     spins: u64,
     /// How many more readings of this event the page may answer, and how many of those it has been allowed.
@@ -124,6 +127,7 @@ impl Clock {
             now: KernelTime::BOOT,
             reading,
             seen: KernelTime::BOOT,
+            seen_before_turn: KernelTime::BOOT,
             spins: 0,
             readings_left: 0,
             readings_allowed: 0,
@@ -148,6 +152,10 @@ impl Clock {
         self.now
     }
 
+    pub(crate) fn seen(&self) -> KernelTime {
+        self.seen
+    }
+
     pub(crate) fn local(&self) -> LocalTime {
         self.reading.local
     }
@@ -162,7 +170,7 @@ impl Clock {
 
     pub(crate) fn read(&self, timeline: Timeline) -> Duration {
         match timeline {
-            Timeline::Wall => self.to_wall(LocalTime(self.local().0 + (self.seen.0 - self.now.0))),
+            Timeline::Wall => self.to_wall(LocalTime((self.local().0 + self.seen.0).saturating_sub(self.now.0))),
             Timeline::Monotonic => self.origin + self.seen.since(KernelTime::BOOT),
         }
     }
@@ -207,6 +215,38 @@ impl Clock {
     /// Lets the programs see that their work has taken time.
     pub(crate) fn advance(&mut self, length: Duration) {
         self.seen = self.seen + length;
+    }
+
+    /// Shows an earlier `time` to the thread whose turn begins, but goes back by `most` at most.
+    pub(crate) fn set_back(&mut self, time: KernelTime, most: Duration, page: &ClockPage) {
+        let earliest = KernelTime(self.now.0.saturating_sub(most.as_nanos() as u64));
+        // No thread may see a time before one that another has seen.
+        self.seen = self.seen.min(time.max(earliest).max(self.seen_before_turn));
+        self.show(page);
+    }
+
+    /// Moves clocks that have been set back to the end of a sleep, if that is over by now. Returns whether it is.
+    pub(crate) fn skip_to(&mut self, end: Deadline, page: &ClockPage) -> bool {
+        let is_missed = self.seen < end.at && self.is_due(end);
+        if is_missed {
+            self.seen = end.at;
+            self.show(page);
+            self.renew_readings(page);
+        }
+        is_missed
+    }
+
+    /// Undoes what is left of [`set_back`](Self::set_back).
+    pub(crate) fn return_to_present(&mut self, page: &ClockPage) {
+        if self.seen < self.now {
+            self.seen = self.now;
+            self.show(page);
+        }
+    }
+
+    pub(crate) fn end_turn(&mut self, page: &ClockPage) {
+        self.return_to_present(page);
+        self.seen_before_turn = self.seen;
     }
 
     /// Moves the clocks for code that spins on them, and returns how far.

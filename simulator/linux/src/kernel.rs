@@ -242,9 +242,13 @@ impl Kernel {
         &self.network.sockets
     }
 
+    pub(crate) fn timer_slack(&self) -> Duration {
+        Duration::from_nanos(self.rules.timer_slack)
+    }
+
     /// Returns when the node next has something to do, on its own clock.
     pub fn deadline(&self) -> Option<LocalTime> {
-        let of_threads = self.threads.deadline(Duration::from_nanos(self.rules.timer_slack));
+        let of_threads = self.threads.deadline(self.timer_slack());
         let of_programs = [of_threads, self.timers.deadline(), self.find_next_look()];
         // While the node is busy, no deadline of a program can make a thread run earlier.
         let of_programs = self.events.busy_until.or(of_programs.into_iter().flatten().min());

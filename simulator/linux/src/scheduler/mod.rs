@@ -5,7 +5,7 @@
 //! first, a thread is late when it is woken, or it is held up after a system call.
 //!
 //! Only this module can change a thread's [`State`] or the queue of ready threads. Its `turn` and `resume` run one,
-//! `throttle` slows a busy one, and `fast_path` spares it stops.
+//! `throttle` slows a busy one, `fast_path` spares it stops, and `short_sleeps` events.
 //!
 //! At a call, the seed may delay a thread. A delay lasts at most 16 ms, and at most an eighth of the shortest
 //! `cluster.election`. Delays go on after the faults.
@@ -16,6 +16,8 @@
 
 mod fast_path;
 mod resume;
+mod short_sleeps;
+mod table;
 mod throttle;
 mod turn;
 
@@ -35,6 +37,7 @@ use squall_base::text::span;
 use squall_tracer::Tracee;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
+use table::ThreadTable;
 
 /// The distance between the IDs of two threads, so that none has that of another node's or boot's first process.
 const ID_STEP: u64 = 1 << 16;
@@ -67,6 +70,7 @@ pub(crate) struct Schedule {
     /// A fault keeps the thread from running before this time.
     held_until: Option<KernelTime>,
     fast_paths: fast_path::FastPaths,
+    short_sleeps: short_sleeps::ShortSleeps,
 }
 
 impl Schedule {
@@ -82,6 +86,7 @@ impl Schedule {
             is_at_hold: false,
             held_until: None,
             fast_paths: fast_path::FastPaths::default(),
+            short_sleeps: short_sleeps::ShortSleeps::default(),
         }
     }
 
@@ -105,7 +110,7 @@ impl Schedule {
 }
 
 pub(crate) struct Threads {
-    all: BTreeMap<ThreadId, Thread>,
+    all: ThreadTable,
     ready: VecDeque<ThreadId>,
     first: Pid,
     /// The number of the latest thread in each container that runs.
@@ -131,7 +136,7 @@ pub(crate) struct Threads {
 impl Threads {
     pub(crate) fn new(first: Pid, delays: Delays) -> Self {
         Self {
-            all: BTreeMap::new(),
+            all: ThreadTable::default(),
             ready: VecDeque::new(),
             first,
             last_numbers: BTreeMap::new(),
@@ -172,7 +177,7 @@ impl Threads {
 
     /// Lets all held threads go on.
     pub(crate) fn release_held(&mut self, now: KernelTime) {
-        for schedule in self.all.values_mut().map(|thread| &mut thread.schedule) {
+        for schedule in self.all.iter_mut().map(|(_, thread)| &mut thread.schedule) {
             if (schedule.held_until.take().is_some() || schedule.is_at_hold)
                 && let State::Late(until, _) = &mut schedule.state
             {
@@ -203,7 +208,7 @@ impl Threads {
 
     /// `tracees` has the copy of each real thread.
     pub(crate) fn copy(&self, tracees: Vec<(ThreadId, Tracee)>, copier: &mut Copier<'_>) -> Self {
-        let mut all = BTreeMap::new();
+        let mut all = ThreadTable::default();
         for (id, tracee) in tracees {
             all.insert(id, self[id].copy(tracee, copier));
         }
@@ -244,12 +249,12 @@ impl Threads {
     }
 
     pub(crate) fn has(&self, id: ThreadId) -> bool {
-        self.all.contains_key(&id)
+        self.all.get(id).is_some()
     }
 
     pub(crate) fn get(&mut self, id: ThreadId) -> &mut Thread {
         self.all
-            .get_mut(&id)
+            .get_mut(id)
             .expect("a thread is removed only when it has ended")
     }
 
@@ -259,7 +264,7 @@ impl Threads {
     }
 
     pub(crate) fn list(&self) -> impl Iterator<Item = (ThreadId, &Thread)> {
-        self.all.iter().map(|(id, thread)| (*id, thread))
+        self.all.iter()
     }
 
     pub(crate) fn list_of(&self, pid: Pid) -> impl Iterator<Item = (ThreadId, &Thread)> {
@@ -268,25 +273,25 @@ impl Threads {
 
     pub(crate) fn list_tracees(&mut self, pid: Pid) -> impl Iterator<Item = (ThreadId, &mut Tracee)> {
         let of_process = self.all.iter_mut().filter(move |(_, thread)| thread.pid == pid);
-        of_process.map(|(id, thread)| (*id, &mut thread.tracee))
+        of_process.map(|(id, thread)| (id, &mut thread.tracee))
     }
 
     /// Returns the locks on files for which threads wait.
     pub(crate) fn list_awaited_locks(&self) -> impl Iterator<Item = &Lock> {
-        self.all.values().filter_map(|thread| match &thread.schedule.state {
+        self.list().filter_map(|(_, thread)| match &thread.schedule.state {
             State::Waiting(Wait::Lock(lock)) => Some(lock),
             _ => None,
         })
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.all.len()
+        self.all.iter().len()
     }
 
     /// Forgets a thread. The caller must end the real one.
     pub(crate) fn remove(&mut self, id: ThreadId) -> Thread {
         self.ready.retain(|ready| *ready != id);
-        self.all.remove(&id).expect("a thread ends once")
+        self.all.remove(id).expect("a thread ends once")
     }
 
     /// Makes the first thread of a process go on in place of another, with that one's signals.
@@ -334,12 +339,13 @@ impl Threads {
 
     /// Returns when a thread next goes on by itself. The time of the boot means at once.
     pub(crate) fn deadline(&self, timer_slack: Duration) -> Option<KernelTime> {
-        let deadlines = self.all.values().filter_map(|thread| match thread.schedule.state {
+        let deadlines = self.list().filter_map(|(_, thread)| match thread.schedule.state {
             State::Ready(_) => Some(KernelTime::BOOT),
             State::Late(until, _) => Some(until),
             // prctl(2), `PR_SET_TIMERSLACK`: such a timeout ends with any other event within its slack, or else at the
             // end of that. An event loop that rounds its timeouts down then needs no second wait for the remainder.
             State::Waiting(Wait::Events(_) | Wait::Futex { .. }) => Some(thread.progress.deadline?.at + timer_slack),
+            State::Waiting(Wait::Time) => Some(thread.progress.deadline?.at + thread.schedule.short_sleeps.oversleep),
             // A wait without a deadline ends only by another event.
             State::Waiting(_) => Some(thread.progress.deadline?.at),
             State::Running | State::Stopped(_) | State::Zombie => None,
@@ -349,7 +355,7 @@ impl Threads {
 
     /// Moves the deadlines that follow the wall clock, after a step of that.
     pub(crate) fn follow_step(&mut self, step: i64) {
-        for deadline in self.all.values_mut().filter_map(|it| it.progress.deadline.as_mut()) {
+        for deadline in self.all.iter_mut().filter_map(|(_, it)| it.progress.deadline.as_mut()) {
             deadline.follow_step(step);
         }
     }
@@ -412,7 +418,7 @@ impl Threads {
 
     /// Makes some of the waiting threads try again.
     pub(crate) fn wake_all(&mut self, is_meant: impl Fn(&Thread, &Wait) -> bool) {
-        for (id, thread) in &mut self.all {
+        for (id, thread) in self.all.iter_mut() {
             if let State::Waiting(wait) = &thread.schedule.state
                 && is_meant(thread, wait)
             {
@@ -421,7 +427,7 @@ impl Threads {
                     Wait::Memory => Resumption::Plain,
                     _ => Resumption::Retry,
                 });
-                self.ready.push_back(*id);
+                self.ready.push_back(id);
             }
         }
     }
@@ -481,6 +487,6 @@ impl std::ops::Index<ThreadId> for Threads {
     type Output = Thread;
 
     fn index(&self, id: ThreadId) -> &Thread {
-        &self.all[&id]
+        self.all.get(id).expect("a thread is removed only when it has ended")
     }
 }

@@ -47,6 +47,7 @@ impl Kernel {
         let leader = self.processes[self.threads[id].pid].leader;
         host.note_running(Some(self.threads[leader].tracee.id()));
         let result = self.run_thread(id, host);
+        self.clock.end_turn(&self.clock_page);
         host.note_running(None);
         result
     }
@@ -59,6 +60,7 @@ impl Kernel {
         let schedule = &mut self.threads.get(id).schedule;
         schedule.is_at_hold = false;
         let mut last_spin = schedule.spin.take();
+        self.begin_catching_up(id);
         self.check_slow_clock(id)?;
         self.begin_stretch(id);
         // A thread that has been killed or stopped must not carry out its call first.
@@ -85,7 +87,9 @@ impl Kernel {
             // Private calls are not counted, and so they renew no offer.
             let is_renewed = offered_at.replace(self.threads.calls) != Some(self.threads.calls);
             let read = self.offer_answers(id, is_renewed, host);
+            let sleeps = self.offer_missed_sleeps();
             let stop = self.run_stretch(id, host);
+            self.withdraw_missed_sleeps(sleeps);
             self.withdraw_answers(id, read, host);
             let Some(stop) = stop? else {
                 break;
@@ -178,6 +182,11 @@ impl Kernel {
         let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, host);
         self.clock_page.forget_operands();
+        if effect != Effect::Private && self.threads.has(id) {
+            self.note_for_short_sleeps(id, &outcome);
+            // Others can notice the call, and they are in the present.
+            self.clock.return_to_present(&self.clock_page);
+        }
         let must_switch = effect != Effect::Private && self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.

@@ -153,6 +153,9 @@ pub(super) fn clock_nanosleep(
         clock.after(time)
     };
     let deadline = clock.add_slack(deadline, caller.timer_slack());
+    if caller.skip_missed_sleep(deadline) {
+        return Ok(0);
+    }
     // A sleep of zero is a way to yield.
     if caller.has_reached(Some(deadline)) {
         return Err(SyscallError::Yielded(Ok(0)));

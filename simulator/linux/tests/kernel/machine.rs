@@ -372,3 +372,19 @@ fn a_timeout_ends_with_the_next_event_or_at_the_end_of_the_timer_slack() {
     run.rules.timer_slack = 4_000_000;
     assert_eq!(run.run().output, "14 ms\n12 ms\n");
 }
+
+#[test]
+fn a_thread_that_polls_with_short_sleeps_seldom_waits_but_misses_no_round() {
+    // The fast path comes after 37 waits, each of which stands for 21 sleeps.
+    for (name, stops) in [("raw_short_sleeps", 800..1_000), ("short_sleeps", 4_200..4_300)] {
+        let mut run = case(name);
+        run.traces_calls = true;
+        run.rules.timer_slack = 50_000;
+        let record = run.run();
+        assert_eq!(record.output, "0 irregular, 70 µs, 1000020 µs, fails, fails", "{name}");
+        let sleeps = || record.calls.iter().filter(|call| call.contains("nanosleep("));
+        assert!(stops.contains(&sleeps().count()), "{name}: {} stops", sleeps().count());
+        let waits = sleeps().filter(|call| call.ends_with("waits")).count();
+        assert!((200..400).contains(&waits), "{name}: {waits} waits");
+    }
+}

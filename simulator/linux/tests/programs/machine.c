@@ -203,6 +203,52 @@ static void times_out(void) {
     show_timeout();
 }
 
+/* With the number loaded right before the call, as Go has it, which gives it a fast path. */
+static __attribute__((noinline)) long raw_sleep(const struct timespec *length) {
+    long result;
+    __asm__ volatile("nop; movl $35, %%eax; syscall" : "=a"(result) : "D"(length), "S"(0) : "rcx", "r11", "cc", "memory");
+    return result;
+}
+
+static long library_sleep(const struct timespec *length) { return nanosleep(length, NULL); }
+
+static volatile int64_t published;
+
+static void *publish_times(void *unused) {
+    for (int i = 0; i < 20; i++) {
+        usleep(7030);
+        published = nanoseconds(CLOCK_MONOTONIC);
+    }
+    return unused;
+}
+
+/* Polls beyond the end of a second. Prints how many rounds have taken more or less than 50 µs on either clock, or have
+ * seen the future, and then what becomes of some other sleeps in the midst of short ones. */
+static void poll_with(long (*sleep_for)(const struct timespec *)) {
+    const struct timespec moment = {0, 20000}, longer = {0, 70000}, seconds = {1, 20000}, negative = {0, -1};
+    const struct timespec *others[] = {&longer, &seconds, &negative, (const struct timespec *)8};
+    int irregular = 0;
+    usleep(900000);
+    start_thread(publish_times, NULL);
+    for (int i = 0; i < 4000; i++) {
+        int64_t before = nanoseconds(CLOCK_MONOTONIC), wall = nanoseconds(CLOCK_REALTIME);
+        sleep_for(&moment);
+        int64_t after = nanoseconds(CLOCK_MONOTONIC);
+        irregular += after - before != 50000 || nanoseconds(CLOCK_REALTIME) - wall != 50000 || after < published;
+    }
+    printf("%d irregular", irregular);
+    for (size_t other = 0; other < COUNT(others); other++) {
+        for (int i = 0; i < 50; i++) sleep_for(&moment);
+        int64_t before = nanoseconds(CLOCK_MONOTONIC);
+        if (sleep_for(others[other]) == 0) printf(", %ld µs", (nanoseconds(CLOCK_MONOTONIC) - before) / 1000);
+        else printf(", fails");
+    }
+}
+
+static void raw_short_sleeps(void) { poll_with(raw_sleep); }
+
+static void short_sleeps(void) { poll_with(library_sleep); }
+
 /* A program asks `cpuid` first. The constants in the code look like `rdrand`, and must stay as they are. */
 static void processor_numbers(void) {
     unsigned a, b, c, d;
@@ -269,7 +315,8 @@ static void turns(void) {
 static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
-    CASE(replies_first),   CASE(times_out), CASE(turns), CASE(processor_numbers),
+    CASE(replies_first),   CASE(times_out), CASE(turns), CASE(processor_numbers), CASE(raw_short_sleeps),
+    CASE(short_sleeps),
 };
 
 int main(int argc, char **argv) {

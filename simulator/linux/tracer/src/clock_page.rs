@@ -14,6 +14,7 @@ use std::time::Duration;
 /// [`Answers`], the [`Relayed`] call, and room for a fast path's own use.
 type Words = [AtomicU64; BUFFER + BUFFER_BYTES_MAX / 8];
 const _: () = assert!(size_of::<Words>() as u64 <= SCRATCH - CLOCK_PAGE);
+pub(crate) const NANOSECONDS: [usize; 2] = [1, 3];
 pub(crate) const READINGS: usize = 4;
 /// The flags, `rsi` and `rdi`.
 pub(crate) const SAVED: usize = 5;
@@ -24,9 +25,11 @@ pub(crate) const READY_STREAM: usize = 11;
 pub(crate) const PROCESS_ID: usize = 12;
 pub(crate) const RENEWED_READINGS: usize = 13;
 pub(crate) const WAKES: usize = 14;
+pub(crate) const SLEEPS: usize = 15;
+pub(crate) const SLEEP_NANOSECONDS: usize = 16;
 /// The addresses end with a zero. When a waiter is woken, the number of wakes that were left goes into the
 /// [`MARK`] of its address, which then matches no call.
-pub(crate) const FUTEXES: usize = 15;
+pub(crate) const FUTEXES: usize = 17;
 pub(crate) const INPUT_BYTES: usize = FUTEXES + WAITERS_MAX + 1;
 pub(crate) const INPUT: usize = INPUT_BYTES + 1;
 /// A stub relays only calls whose numbers are below this, and whose bits are set in the words that follow.
@@ -208,6 +211,24 @@ impl ClockPage {
             wakes: take(WAKES) as u32,
             ..Answers::default()
         }
+    }
+
+    /// Lets up to `count` calls of `nanosleep` for at most `nanoseconds` return at once. Each moves both clocks by that
+    /// much, and renews [the readings](Answers::readings). Returns how many may.
+    pub fn offer_sleeps(&self, count: u64, nanoseconds: u64, readings: u32) -> u64 {
+        let words = self.words();
+        // A stub does not carry into the seconds.
+        let room = NANOSECONDS.map(|word| 999_999_999_u64.saturating_sub(words[word].load(Relaxed)) / nanoseconds);
+        let count = room.into_iter().fold(count, u64::min);
+        words[SLEEPS].store(count, Relaxed);
+        words[SLEEP_NANOSECONDS].store(nanoseconds, Relaxed);
+        words[RENEWED_READINGS].store(readings.into(), Relaxed);
+        count
+    }
+
+    /// Withdraws those sleeps, and returns how many are left.
+    pub fn withdraw_sleeps(&self) -> u64 {
+        self.words()[SLEEPS].swap(0, Relaxed)
     }
 
     /// Returns how many of the allowed readings are left. It is negative after a reading that had to make the call.

@@ -1,5 +1,5 @@
 //! Answers common calls inside the process: an `epoll` that has nothing to report, a `read` of a connection or a pipe,
-//! a `futex` that wakes one thread, and `getpid`.
+//! a `futex` that wakes one thread, `getpid`, and a `nanosleep` that is over already.
 //!
 //! A stop costs a hundred times as much as such an answer. The instruction before a `syscall` is replaced by a jump to
 //! a stub. The stub compares the call with the [answers](crate::Answers) that the tracer has offered, and either skips
@@ -12,8 +12,9 @@ use crate::call_site::{
     CODE_BYTES, DISPLACED_BYTES_MAX, JUMP_BYTES, find_displaced, is_jump_to_stub, list_stubs, make_jump,
 };
 use crate::clock_page::{
-    BUFFER, BUFFER_BYTES_MAX, CALL, EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, NEXT, POLLS,
-    PROCESS_ID, READINGS, READY_STREAM, RELAYABLE, RELAYABLE_END, RENEWED_READINGS, RESULT, SAVED, WAKES, WORD,
+    BUFFER, BUFFER_BYTES_MAX, CALL, EMPTY_EPOLL, EMPTY_STREAM, FUTEXES, INPUT, INPUT_BYTES, MARK, NANOSECONDS, NEXT,
+    POLLS, PROCESS_ID, READINGS, READY_STREAM, RELAYABLE, RELAYABLE_END, RENEWED_READINGS, RESULT, SAVED,
+    SLEEP_NANOSECONDS, SLEEPS, WAKES, WORD,
 };
 use crate::layout::{MAPPINGS_END, PAGE_BYTES};
 use crate::memory::Memory;
@@ -27,7 +28,7 @@ const NOP: u8 = 0x90;
 const STACK_BYTES_MAX: u64 = 120 << 20;
 
 /// The jump behind the `syscall` follows the stub, then the jump to it, and then the address behind it.
-const STUB_BYTES: usize = 896;
+const STUB_BYTES: usize = 1_024;
 
 std::arch::global_asm!(
     include_str!("stub.s"),
@@ -48,6 +49,10 @@ std::arch::global_asm!(
     renewed_readings = const 8 * RENEWED_READINGS,
     mark = const MARK,
     wakes = const 8 * WAKES,
+    sleeps = const 8 * SLEEPS,
+    sleep_nanoseconds = const 8 * SLEEP_NANOSECONDS,
+    monotonic_nanoseconds = const 8 * NANOSECONDS[0],
+    wall_nanoseconds = const 8 * NANOSECONDS[1],
     futexes = const 8 * FUTEXES,
     epoll = const 8 * EMPTY_EPOLL,
     empty_stream = const 8 * EMPTY_STREAM,
@@ -77,6 +82,9 @@ unsafe extern "C" {
     safe static squall_fast_path: [u8; STUB_BYTES];
     safe static squall_fast_path_copy: u8;
     safe static squall_fast_path_after_copy: u8;
+    safe static squall_fast_path_seconds: u8;
+    safe static squall_fast_path_nanoseconds: u8;
+    safe static squall_fast_path_unanswered: u8;
     safe static squall_fast_path_word: u8;
     safe static squall_fast_path_buffer: u8;
     safe static squall_fast_path_without_operands: u8;
@@ -152,6 +160,8 @@ impl Tracee {
         let find_offset = |label: &u8| (std::ptr::from_ref(label).addr() - squall_fast_path.as_ptr().addr()) as u64;
         for (copy, after) in [
             (&squall_fast_path_copy, &squall_fast_path_after_copy),
+            (&squall_fast_path_seconds, &squall_fast_path_unanswered),
+            (&squall_fast_path_nanoseconds, &squall_fast_path_unanswered),
             (&squall_fast_path_word, &squall_fast_path_without_operands),
             (&squall_fast_path_buffer, &squall_fast_path_without_operands),
         ] {

@@ -5,6 +5,8 @@
 .pushsection .rodata.squall_fast_path, "a"
 .globl squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy
 .hidden squall_fast_path, squall_fast_path_copy, squall_fast_path_after_copy
+.globl squall_fast_path_seconds, squall_fast_path_nanoseconds, squall_fast_path_unanswered
+.hidden squall_fast_path_seconds, squall_fast_path_nanoseconds, squall_fast_path_unanswered
 .globl squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands
 .hidden squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands
 squall_fast_path:
@@ -19,6 +21,8 @@ squall_fast_path:
     je 6f
     cmp rax, {futex}
     je 7f
+    cmp rax, {nanosleep}
+    je 30f
     // The page has a descriptor plus one, so that 0 names none.
     mov r11d, edi
     inc r11
@@ -85,6 +89,24 @@ squall_fast_path_after_copy:
     mov qword ptr [rcx + {process_id}], 0
     mov rax, r11
     jmp 4f
+30:
+    cmp qword ptr [rcx + {sleeps}], 0
+    je 5f
+squall_fast_path_seconds:
+    cmp qword ptr [rdi], 0
+    jne 5f
+squall_fast_path_nanoseconds:
+    mov r11, [rdi + 8]
+    // A sleep of zero yields, and a negative one is an error. Both are now too large.
+    dec r11
+    cmp r11, [rcx + {sleep_nanoseconds}]
+    jae 5f
+    dec qword ptr [rcx + {sleeps}]
+    mov r11, [rcx + {sleep_nanoseconds}]
+    add [rcx + {monotonic_nanoseconds}], r11
+    add [rcx + {wall_nanoseconds}], r11
+    xor eax, eax
+    jmp 4f
 7:
     cmp esi, {wake}
     jne 5f
@@ -115,6 +137,7 @@ squall_fast_path_after_copy:
     lea r11, [rip + 20f]
     jmp 9f
 5:
+squall_fast_path_unanswered:
     // It is not. One that may not stop the thread is left to the program's own `syscall`.
     cmp rax, [rcx + {relayable_end}]
     jae 29f

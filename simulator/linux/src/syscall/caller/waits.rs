@@ -122,7 +122,16 @@ impl Caller<'_> {
 
     /// Returns how long a sleep lasts at least.
     pub(crate) fn timer_slack(&self) -> Duration {
-        Duration::from_nanos(self.kernel.rules.timer_slack)
+        self.kernel.timer_slack()
+    }
+
+    /// Ends a sleep at once if the thread is catching up, and has missed its end. Returns whether that is so.
+    pub(crate) fn skip_missed_sleep(&mut self, end: Deadline) -> bool {
+        let is_missed = self.kernel.clock.skip_to(end, &self.kernel.clock_page);
+        if is_missed {
+            self.effect.raise_to(Effect::Private);
+        }
+        is_missed
     }
 
     /// Takes a reading of the clock that the page has not answered.
