@@ -21,7 +21,8 @@ struct Page {
 impl Page {
     fn zeroed() -> Self {
         Self {
-            block: Arc::new([0; PAGE_BYTES]),
+            // `Arc::new` would zero an array on the stack, and then copy that.
+            block: std::iter::repeat_n(0, PAGE_BYTES).collect(),
             start: 0,
         }
     }

@@ -76,9 +76,8 @@ pub(super) enum Turn {
     Unasked,
 }
 
-/// The names of a call, from the finest to the coarsest. The table takes the first for which it has room.
-pub(super) struct Names {
-    pub own: String,
+/// The names that a call takes if the table has no room for its own.
+pub(super) struct CoarseNames {
     /// Shared by the calls with the same operation or verb.
     pub of_group: String,
     /// Shared by all calls of a process on files, or to one callee.
@@ -178,7 +177,8 @@ impl Call<'_> {
         }
     }
 
-    pub(super) fn name(&self) -> Names {
+    /// Returns its own name. Every call needs that, so it is joined without `format!`, which is far slower.
+    pub(super) fn name(&self) -> String {
         match self.action {
             Action::File {
                 operation,
@@ -189,54 +189,70 @@ impl Call<'_> {
                 callee,
                 request: Some(request),
                 ..
-            } => {
-                let parties = format!("{} → {}", self.caller.name, callee.name);
-                Names {
-                    own: format!("{parties}: {}", request.name),
-                    of_group: format!("{parties}: {} (others)", request.verb()),
-                    of_rest: format!("{parties}: (other requests)"),
-                }
-            }
+            } => self.name_between(callee, &request.name),
             Action::Send { callee, turn, .. } => self.name_by_port(callee, turn == Turn::Unasked),
             Action::Connect(callee) => self.name_by_port(callee, false),
         }
     }
 
-    fn name_on_file(&self, operation: FileOperation<'_>, path: &str, is_first_write: bool) -> Names {
-        let process = self.caller.name;
-        let verb = name_operation(operation);
-        let mut own = format!("{process}: {verb} {}", generalize_path(path));
-        if let FileOperation::Rename { to } = operation {
-            own += " to ";
-            own += &generalize_path(to.rsplit('/').next().unwrap_or(to));
-        }
-        if is_first_write {
-            own += " (first)";
-        }
-        let of_group = format!("{process}: {verb} (other files)");
-        Names {
-            own,
+    pub(super) fn name_coarsely(&self) -> CoarseNames {
+        let shared = match self.action {
+            Action::Send {
+                callee,
+                request: Some(request),
+                ..
+            } => {
+                return CoarseNames {
+                    of_group: self.name_between(callee, &format!("{} (others)", request.verb())),
+                    of_rest: self.name_between(callee, "(other requests)"),
+                };
+            }
             // A process has few operations, and each has its own effects.
-            of_rest: of_group.clone(),
-            of_group,
+            Action::File { operation, .. } => {
+                format!("{}: {} (other files)", self.caller.name, name_operation(operation))
+            }
+            Action::Send { callee, .. } | Action::Connect(callee) => self.name_between(callee, self.describe_message()),
+        };
+        CoarseNames {
+            of_group: shared.clone(),
+            of_rest: shared,
         }
     }
 
+    fn name_on_file(&self, operation: FileOperation<'_>, path: &str, is_first_write: bool) -> String {
+        let mut name = [
+            self.caller.name,
+            ": ",
+            name_operation(operation),
+            " ",
+            &generalize_path(path),
+        ]
+        .concat();
+        if let FileOperation::Rename { to } = operation {
+            name += " to ";
+            name += &generalize_path(to.rsplit('/').next().unwrap_or(to));
+        }
+        if is_first_write {
+            name += " (first)";
+        }
+        name
+    }
+
+    fn name_between(&self, callee: Callee, message: &str) -> String {
+        [self.caller.name, " → ", callee.name, ": ", message].concat()
+    }
+
     /// Names what cannot be decoded. Only the port then tells the callee's services apart.
-    fn name_by_port(&self, callee: Callee, is_from_listener: bool) -> Names {
-        let from = self.caller.name;
-        let to = callee.name;
+    fn name_by_port(&self, callee: Callee, is_from_listener: bool) -> String {
         let message = self.describe_message();
-        let of_rest = format!("{from} → {to}: {message}");
-        let own = match callee.port {
-            port if EPHEMERAL.contains(&port) => of_rest.clone(),
-            port if is_from_listener => format!("{from}:{port} → {to}: {message}"),
-            port => format!("{from} → {to}:{port}: {message}"),
-        };
-        Names {
-            own,
-            of_group: of_rest.clone(),
-            of_rest,
+        if EPHEMERAL.contains(&callee.port) {
+            return self.name_between(callee, message);
+        }
+        let port = callee.port.to_string();
+        if is_from_listener {
+            [self.caller.name, ":", &port, " → ", callee.name, ": ", message].concat()
+        } else {
+            [self.caller.name, " → ", callee.name, ":", &port, ": ", message].concat()
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A pattern may have the values of one call, as a trace shows them, or be copied from the table of a report.
 
-use super::call::{Action, Call, Names, name_operation};
+use super::call::{Action, Call, CoarseNames, name_operation};
 use crate::identifiers::generalize_path;
 use crate::packets;
 use simulator::internal::call::CallPattern;
@@ -45,9 +45,9 @@ fn is_name_of(text: &str, call: &Call<'_>) -> bool {
     if !text.starts_with(call.caller.name) {
         return false;
     }
-    let Names { own, of_group, of_rest } = call.name();
+    let CoarseNames { of_group, of_rest } = call.name_coarsely();
     // Few keyboards have the arrow.
-    [own, of_group, of_rest].contains(&text.replacen(" -> ", " → ", 1))
+    [call.name(), of_group, of_rest].contains(&text.replacen(" -> ", " → ", 1))
 }
 
 /// Returns whether a text is the word for an operation, perhaps followed by a part of the path.

@@ -4,7 +4,7 @@
 //! many names, and its further calls share a coarser one.
 
 use super::Occasion;
-use super::call::{Call, Claims, Effects, Names, needs_reply};
+use super::call::{Call, Claims, CoarseNames, Effects, needs_reply};
 use simulator::internal::call::CallEffect;
 use simulator::{NodeId, Time};
 use squall_run::call_table::CallRow;
@@ -54,7 +54,7 @@ pub(super) struct Occurrence {
 impl Table {
     /// Counts a call, and returns the index of its row.
     pub(super) fn count(&mut self, call: &Call<'_>, occasion: &Occasion<'_>) -> usize {
-        let index = self.find_or_add(call.name());
+        let index = self.find_or_add(call.name(), || call.name_coarsely());
         let row = &mut self.rows[index];
         row.made += 1;
         let run = occasion.run;
@@ -83,11 +83,11 @@ impl Table {
         index
     }
 
-    pub(super) fn find_or_add(&mut self, names: Names) -> usize {
-        let Names { own, of_group, of_rest } = names;
+    pub(super) fn find_or_add(&mut self, own: String, name_coarsely: impl FnOnce() -> CoarseNames) -> usize {
         if let Some(index) = self.indexes.get(&own) {
             return *index;
         }
+        let CoarseNames { of_group, of_rest } = name_coarsely();
         let count = |coarse: &String| self.finer_names.get(coarse).copied().unwrap_or(0);
         let name = if count(&of_rest) >= ALL_NAMES_MAX {
             of_rest

@@ -1,4 +1,4 @@
-use super::call::{Names, Stage};
+use super::call::{CoarseNames, Stage};
 use super::table::{GROUP_NAMES_MAX, Row, Table};
 use super::trials::{Candidate, Health, Scope, Shape, Trials};
 use crate::file::tests::{SERVER, read_valid};
@@ -135,8 +135,7 @@ fn no_call_is_struck_in_the_last_second_of_the_faults() {
 fn the_names_beyond_the_bound_of_a_group_fold_into_one() {
     let mut table = Table::default();
     let mut add = |user: usize| {
-        let index = table.find_or_add(Names {
-            own: format!("GET /users/{user}"),
+        let index = table.find_or_add(format!("GET /users/{user}"), || CoarseNames {
             of_group: "GET (others)".to_owned(),
             of_rest: "(other requests)".to_owned(),
         });

@@ -186,6 +186,9 @@ impl<'a> Check<'a> {
 
     /// Checks the hazard of a `kind` of fault.
     fn hazard(&self, hazard: Hazard, kind: &str, fault: Option<usize>) -> Option<Breach> {
+        if hazard == Hazard::Restart && !self.assumptions.shape.is_volatile() {
+            return None;
+        }
         let (assumption, evidence) = describe(hazard);
         let loss = find_loss(hazard);
         let path = fault.map_or_else(|| "fault".to_owned(), |index| format!("fault.{index}.kind"));
@@ -193,12 +196,11 @@ impl<'a> Check<'a> {
             Hazard::Lie | Hazard::Rot | Hazard::Misdirect | Hazard::Wipe => {
                 self.loss(loss?, kind, assumption, &path)?
             }
-            Hazard::Restart if self.assumptions.shape.is_volatile() => self.breach(
+            Hazard::Restart => self.breach(
                 &path,
                 assumption,
                 "remove the fault, or take `volatile` out of the system's `shape`",
             ),
-            Hazard::Restart => return None,
             Hazard::ClockJump | Hazard::ClockStop => {
                 let ClockBound { key, .. } = self.assumptions.clocks.as_ref()?;
                 let assumption = format!("{assumption} while `{key}` is on, and `{kind}` breaks that");

@@ -364,8 +364,15 @@ impl Setting {
 
     /// Returns the dotted path in a scenario file, such as `system.fast_reads` or `cluster.pre_vote`.
     pub fn path(&self) -> String {
-        let table = if self.is_in_cluster() { "cluster" } else { "system" };
-        format!("{table}.{}", self.name)
+        [self.table_prefix(), self.name].concat()
+    }
+
+    pub(crate) fn has_path(&self, path: &str) -> bool {
+        path.strip_prefix(self.table_prefix()) == Some(self.name)
+    }
+
+    fn table_prefix(&self) -> &'static str {
+        if self.is_in_cluster() { "cluster." } else { "system." }
     }
 
     /// Whether it is a key of `[cluster]` rather than of `[system]`.

@@ -76,7 +76,7 @@ fn alternatives(document: &mut TomlTable, path: String, settings: &[Setting]) ->
             }
         })
         .collect();
-    let values: Result<Vec<SettingValue>> = match settings.iter().find(|setting| setting.path() == path) {
+    let values: Result<Vec<SettingValue>> = match settings.iter().find(|setting| setting.has_path(&path)) {
         Some(setting) => options.iter().map(|option| parse_setting(setting, option)).collect(),
         None => Ok(Vec::new()),
     };

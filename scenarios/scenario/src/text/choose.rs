@@ -32,7 +32,7 @@ impl Scenario {
             if takes_turns && (list.path == "time.chaos" || list.path.starts_with("fault.")) {
                 return (seed % list.options.len() as u64) as usize;
             }
-            let setting = self.known.settings.iter().find(|setting| setting.path() == list.path);
+            let setting = self.known.settings.iter().find(|setting| setting.has_path(&list.path));
             let mut stream = match setting.filter(|_| list.is_system_setting()) {
                 Some(setting) => setting.list_stream(seed),
                 None => Stream::new(seed, &list.path, 0),
@@ -112,7 +112,7 @@ impl Scenario {
         }
         for list in of_system {
             let settings = self.known.settings;
-            let at = settings.iter().position(|setting| setting.path() == list.path);
+            let at = settings.iter().position(|setting| setting.has_path(&list.path));
             let at = at.expect("its values were read by the setting");
             chosen.settings.set(at, list.values[pick(list)]);
         }

@@ -178,11 +178,10 @@ impl Kernel {
 
     /// Resumes a thread, and counts its passes of the known spin loops.
     pub(crate) fn resume_among_loops(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Progress, End> {
-        let spins = self.find_spins(id);
         // A thread that nothing could wake does not wait, even in the code of a spin loop.
-        if spins.is_empty() || !self.can_be_woken(id) {
+        let Some(spins) = self.find_spins(id).filter(|_| self.can_be_woken(id)) else {
             return self.resume(id, host).map(Progress::Stop);
-        }
+        };
         loop {
             let (stop, passed) = self.run_to_place(id, &spins, host)?;
             let Some(address) = passed else {
@@ -200,19 +199,19 @@ impl Kernel {
         }
     }
 
-    /// Returns the known spin loops whose files a thread's process has mapped.
-    fn find_spins(&self, id: ThreadId) -> Rc<[MappedSpin]> {
+    /// Returns the known spin loops whose files a thread's process has mapped, if there are any.
+    fn find_spins(&self, id: ThreadId) -> Option<Rc<[MappedSpin]>> {
         let thread = &self.threads[id];
         let process = &self.processes[thread.pid];
         // Until its `execve`, the first process of a job is a copy of Squall.
         if self.loops.list_spins().next().is_none() || process.program.content.is_none() {
-            return Rc::default();
+            return None;
         }
         let mut code = process.space.code.borrow_mut();
-        Rc::clone(
-            code.spins
-                .get_or_insert_with(|| self.locate_spins(&thread.tracee).into()),
-        )
+        let spins = code
+            .spins
+            .get_or_insert_with(|| self.locate_spins(&thread.tracee).into());
+        (!spins.is_empty()).then(|| Rc::clone(spins))
     }
 
     fn locate_spins(&self, tracee: &Tracee) -> Vec<MappedSpin> {

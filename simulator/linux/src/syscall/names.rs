@@ -307,7 +307,8 @@ pub(super) fn getdents64(caller: &mut Caller<'_>, fd: Fd, buffer: Ptr<u8>, room:
 fn encode_entry(entry: &DirectoryEntry) -> Vec<u8> {
     let name = spelling::to_bytes(&entry.name);
     let len = (HEADER_BYTES + name.len() + 1).next_multiple_of(8);
-    let mut record = entry.inode.to_ne_bytes().to_vec();
+    let mut record = Vec::with_capacity(len);
+    record.extend(entry.inode.to_ne_bytes());
     // `d_off` is the position of the next entry, to which `seekdir` returns.
     record.extend((entry.number + 1).to_ne_bytes());
     record.extend((len as u16).to_ne_bytes());

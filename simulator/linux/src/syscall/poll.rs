@@ -22,7 +22,7 @@ fn to_timeout(milliseconds: i32) -> Option<Duration> {
 }
 
 /// Ends a call that has found `ready` descriptors, or makes it wait for those that it has `wanted`.
-fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Option<Duration>) -> Outcome {
+fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: impl Into<Wanted>, timeout: Option<Duration>) -> Outcome {
     if ready > 0 {
         return Ok(ready as i64);
     }
@@ -35,7 +35,7 @@ fn conclude(caller: &mut Caller<'_>, ready: usize, wanted: Wanted, timeout: Opti
         Ok(0)
     } else {
         // signal(7): these calls are never restarted, whatever `SA_RESTART` says.
-        caller.block(Wait::Events(wanted), Restart::Never)
+        caller.block(Wait::Events(wanted.into()), Restart::Never)
     }
 }
 
@@ -137,7 +137,7 @@ fn wait_for_epoll(
         caller.expect_read(fd);
     }
     caller.thread().progress.file = Some((fd, Rc::clone(&open)));
-    conclude(caller, events.len(), vec![(open, IN)], timeout)
+    conclude(caller, events.len(), [(open, IN)], timeout)
 }
 
 pub(super) fn poll(caller: &mut Caller<'_>, fds: Ptr<Pollfd>, count: u32, milliseconds: i32) -> Outcome {
