@@ -170,7 +170,10 @@ impl Kernel {
         let path = &mut paths.of_kinds[kind as usize];
         let offer = std::mem::take(&mut path.offer);
         path.stops = path.stops.wrapping_add(counts.into());
-        if counts && path.stops.is_multiple_of(CALLS_PER_TRY) && self.add_fast_path(id, call)? {
+        let is_due = path.stops.is_multiple_of(CALLS_PER_TRY);
+        // The threads of a pool share their code, so most find a fast path that another has paid for.
+        let is_shared = counts && !path.exists && self.is_at_fast_path(id);
+        if is_shared || counts && is_due && self.add_fast_path(id, call)? {
             self.threads.get(id).schedule.fast_paths.of_kinds[kind as usize].exists = true;
         }
         Ok(offer.then_switches)
@@ -182,6 +185,12 @@ impl Kernel {
         !self.places.is_active()
             && self.loops == KnownLoops::default()
             && self.processes[self.threads[id].pid].program.content.is_some()
+    }
+
+    fn is_at_fast_path(&self, id: ThreadId) -> bool {
+        let thread = &self.threads[id];
+        let patches = &self.processes[thread.pid].space.code.borrow().patches;
+        thread.tracee.is_at_fast_path(patches)
     }
 
     /// Returns whether the place of the thread's call has a fast path now.

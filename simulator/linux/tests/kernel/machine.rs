@@ -344,7 +344,7 @@ fn a_reply_leaves_before_the_next_change_of_the_disk() {
 fn a_process_answers_half_or_more_of_its_commonest_calls_itself() {
     let folder = tempfile::tempdir().unwrap();
     let program = compile("fast_paths", folder.path(), &[]);
-    // The cases make 1,200 such polls, 1,000 such reads, 400 wakes with 200 waits, and 400 calls of `getpid`.
+    // The cases make 1,200 such polls, 1,000 such reads, 400 wakes with 200 waits, and 400 or 240 calls of `getpid`.
     // `inputs` reads 200 times each with bytes and in vain. A read that the kernel only catches up with is traced with
     // the length of its bytes.
     for (case, name, stops) in [
@@ -355,6 +355,7 @@ fn a_process_answers_half_or_more_of_its_commonest_calls_itself() {
         ("piped_inputs", ", *, 8)", 0..100),
         ("wakes", " futex(", 400..450),
         ("process_ids", " getpid(", 200..250),
+        ("short_lived_threads", " getpid(", 120..140),
     ] {
         let run = Run {
             traces_calls: true,

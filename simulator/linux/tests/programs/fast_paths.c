@@ -264,6 +264,19 @@ static void process_ids(void) {
     reap("child", child);
 }
 
+static void *ask_for_id(void *same) {
+    for (int i = 0; i < 5; i++) *(int *)same += getpid() == getpid();
+    return NULL;
+}
+
+/* None of the threads asks often enough to get a fast path of its own. */
+static void short_lived_threads(void) {
+    int same = 0;
+    for (int i = 0; i < 4; i++) ask_for_id(&same);
+    for (int i = 0; i < 20; i++) pthread_join(start_thread(ask_for_id, &same), NULL);
+    SHOW(same);
+}
+
 /* Returns whether the arithmetic flags of a comparison outlast a call. */
 static __attribute__((noinline)) int keeps_flags(long left, long right) {
     long before, after;
@@ -402,6 +415,7 @@ static const struct test_case cases[] = {
     CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
     CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers), CASE(relayed_writes),
     CASE(relayed_write_that_waits), CASE(place_of_relayed_call), CASE(freed_range), CASE(tail_of_instruction),
+    CASE(short_lived_threads),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

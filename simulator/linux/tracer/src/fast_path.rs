@@ -112,6 +112,11 @@ impl Patch {
 }
 
 impl Tracee {
+    /// Returns whether the thread has stopped at a call whose place has one of these `patches`.
+    pub fn is_at_fast_path(&self, patches: &[Patch]) -> bool {
+        patches.iter().any(|patch| patch.address + 8 == self.syscall_at)
+    }
+
     /// Gives the place of the call at which the thread has stopped a fast path, if its code is of a known form. Returns
     /// whether it has one now, and adds a new one to `patches`. The thread stays at its call.
     ///
