@@ -106,8 +106,8 @@ pub(crate) struct Clock {
     /// The time that the programs see. Spinning takes it beyond `now`, and it is earlier while a thread catches up with
     /// its short sleeps.
     seen: KernelTime,
-    /// What that was at the end of the latest turn.
-    seen_before_turn: KernelTime,
+    /// How far that may be set back.
+    earliest: KernelTime,
     /// How many readings in a row were those of spinning code.
     spins: u64,
     /// How many more readings of this event the page may answer, and how many of those it has been allowed.
@@ -127,7 +127,7 @@ impl Clock {
             now: KernelTime::BOOT,
             reading,
             seen: KernelTime::BOOT,
-            seen_before_turn: KernelTime::BOOT,
+            earliest: KernelTime::BOOT,
             spins: 0,
             readings_left: 0,
             readings_allowed: 0,
@@ -219,10 +219,13 @@ impl Clock {
 
     /// Shows an earlier `time` to the thread whose turn begins, but goes back by `most` at most.
     pub(crate) fn set_back(&mut self, time: KernelTime, most: Duration, page: &ClockPage) {
-        let earliest = KernelTime(self.now.0.saturating_sub(most.as_nanos() as u64));
-        // No thread may see a time before one that another has seen.
-        self.seen = self.seen.min(time.max(earliest).max(self.seen_before_turn));
+        let limit = KernelTime(self.now.0.saturating_sub(most.as_nanos() as u64));
+        self.seen = self.seen.min(time.max(limit).max(self.earliest));
         self.show(page);
+    }
+
+    pub(crate) fn is_set_back(&self) -> bool {
+        self.seen < self.now
     }
 
     /// Moves clocks that have been set back to the end of a sleep, if that is over by now. Returns whether it is.
@@ -238,15 +241,15 @@ impl Clock {
 
     /// Undoes what is left of [`set_back`](Self::set_back).
     pub(crate) fn return_to_present(&mut self, page: &ClockPage) {
-        if self.seen < self.now {
+        if self.is_set_back() {
             self.seen = self.now;
             self.show(page);
         }
     }
 
-    pub(crate) fn end_turn(&mut self, page: &ClockPage) {
-        self.return_to_present(page);
-        self.seen_before_turn = self.seen;
+    /// Keeps the clocks from being set back before what they show. Call it when that time may have got into memory.
+    pub(crate) fn close_past(&mut self) {
+        self.earliest = self.seen;
     }
 
     /// Moves the clocks for code that spins on them, and returns how far.

@@ -24,7 +24,7 @@ const DEMO: Limits = Limits {
 };
 const FIRST_TIER: Limits = Limits {
     dependencies: 218,
-    lines: 440_000,
+    lines: 441_000,
 };
 
 /// A call of `cargo build` or `cargo test`, without the arguments of the test programs.

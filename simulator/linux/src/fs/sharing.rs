@@ -152,6 +152,7 @@ impl Kernel {
             self.files.watchers.deliver(&change);
         }
         if has_changes && self.refresh_shared_mappings()? {
+            self.clock.close_past();
             // A wake-up is not passed on. But the word has changed, which a waiter sees when it makes its call again.
             let is_on_memory = |wait: &Wait| {
                 matches!(

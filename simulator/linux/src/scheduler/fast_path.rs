@@ -322,7 +322,8 @@ impl Kernel {
     /// Copies the bytes of a stream to the page, unless the host would interfere with their reading.
     fn offer_input(&mut self, id: ThreadId, descriptor: i32, host: &mut dyn Host) -> Option<Call> {
         let job = self.processes[self.threads[id].pid].job;
-        if job.is_some_and(|job| self.is_struck(job)) {
+        // Bytes must not be read before the time of their arrival.
+        if self.clock.is_set_back() || job.is_some_and(|job| self.is_struck(job)) {
             return None;
         }
         let open = Rc::clone(self.find_open(id, descriptor)?);

@@ -5,18 +5,31 @@
 //! should have woken, and each sleep that ends before the present returns at once. So a loop makes as many rounds as it
 //! would have made.
 //!
-//! Catching up ends at the first call that is not private, which is late by what is left. Linux allows that too: a
-//! sleep may last longer than was asked (nanosleep(2)).
+//! The thread must not learn of the event that has woken it while its clocks show an earlier time. So its other calls
+//! are made in the present, and the first that is not private ends the catching up. That call is late by what was left.
+//! Linux allows that too: a sleep may last longer than was asked (nanosleep(2)).
 
 use crate::clock::KernelTime;
+use crate::host::Host;
 use crate::kernel::Kernel;
-use crate::outcome::{Outcome, SyscallError};
+use crate::outcome::{Effect, Outcome, SyscallError};
+use crate::syscall;
 use crate::thread::{ThreadId, Wait};
+use squall_tracer::Call;
 use std::time::Duration;
 
 const OVERSLEEP_MAX: Duration = Duration::from_millis(1);
 /// A thread oversleeps by at most this many times as long as it has polled, so that a short wait stays short.
 const OVERSLEEP_FACTOR: u32 = 2;
+
+/// These learn nothing but the time, and so are made at the time that the thread sees.
+const CALLS_OF_CLOCKS: [i64; 5] = [
+    libc::SYS_clock_gettime,
+    libc::SYS_clock_nanosleep,
+    libc::SYS_gettimeofday,
+    libc::SYS_nanosleep,
+    libc::SYS_time,
+];
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct ShortSleeps {
@@ -27,8 +40,26 @@ pub(super) struct ShortSleeps {
 }
 
 impl Kernel {
+    /// Like [`syscall::dispatch`], for a thread that may be catching up.
+    pub(super) fn dispatch_at_its_time(&mut self, id: ThreadId, call: Call, host: &mut dyn Host) -> (Outcome, Effect) {
+        let seen = self.clock.seen();
+        let leaves_past = self.clock.is_set_back() && !CALLS_OF_CLOCKS.contains(&call.number);
+        if leaves_past {
+            self.clock.return_to_present(&self.clock_page);
+        }
+        let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        if effect != Effect::Private && self.threads.has(id) {
+            self.note_for_short_sleeps(id, &outcome);
+            self.clock.return_to_present(&self.clock_page);
+        } else if leaves_past {
+            // A line of a log must not change the run.
+            self.clock.set_back(seen, OVERSLEEP_MAX, &self.clock_page);
+        }
+        (outcome, effect)
+    }
+
     /// Notes a call that is not private.
-    pub(super) fn note_for_short_sleeps(&mut self, id: ThreadId, outcome: &Outcome) {
+    fn note_for_short_sleeps(&mut self, id: ThreadId, outcome: &Outcome) {
         let slack = self.timer_slack();
         let seen = self.clock.seen();
         let thread = self.threads.get(id);
@@ -47,11 +78,14 @@ impl Kernel {
     pub(super) fn begin_catching_up(&mut self, id: ThreadId) {
         let thread = self.threads.get(id);
         let oversleep = std::mem::take(&mut thread.schedule.short_sleeps.oversleep);
-        // The handler of a signal must not see a time before that at which it was sent.
-        if let Some(deadline) = thread.progress.deadline.filter(|_| !oversleep.is_zero())
-            && !self.has_signal(id)
-        {
+        let Some(deadline) = thread.progress.deadline.filter(|_| !oversleep.is_zero()) else {
+            return;
+        };
+        // A handler must not see a time before its signal was sent, and a private call can unblock that signal.
+        if (thread.pending.to_set() | self.processes[thread.pid].pending.to_set()).is_empty() {
             self.clock.set_back(deadline.at, oversleep, &self.clock_page);
+        } else {
+            thread.schedule.short_sleeps.since = None;
         }
     }
 

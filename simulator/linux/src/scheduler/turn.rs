@@ -11,7 +11,6 @@ use crate::kernel::Kernel;
 use crate::outcome::{Answer, Effect, Restart, SyscallError, encode_answer};
 use crate::pid::Pid;
 use crate::signal::delivery::Signals;
-use crate::syscall;
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use rustix::io::Errno;
 use simulator::internal::delays::Moment;
@@ -47,7 +46,8 @@ impl Kernel {
         let leader = self.processes[self.threads[id].pid].leader;
         host.note_running(Some(self.threads[leader].tracee.id()));
         let result = self.run_thread(id, host);
-        self.clock.end_turn(&self.clock_page);
+        self.clock.return_to_present(&self.clock_page);
+        self.clock.close_past();
         host.note_running(None);
         result
     }
@@ -180,13 +180,8 @@ impl Kernel {
         let call = self.threads[id].call.expect("it has stopped at one");
         let pid = self.threads[id].pid;
         let failed_before = self.disk_failed_at();
-        let (outcome, effect) = syscall::dispatch(self, id, call, host);
+        let (outcome, effect) = self.dispatch_at_its_time(id, call, host);
         self.clock_page.forget_operands();
-        if effect != Effect::Private && self.threads.has(id) {
-            self.note_for_short_sleeps(id, &outcome);
-            // Others can notice the call, and they are in the present.
-            self.clock.return_to_present(&self.clock_page);
-        }
         let must_switch = effect != Effect::Private && self.note_for_fast_path(id, call, &outcome)?;
         if call.number == libc::SYS_mmap && call.arguments[2] as i32 & libc::PROT_EXEC != 0 {
             // The new code may have a known spin loop.

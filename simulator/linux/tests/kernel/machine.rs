@@ -389,3 +389,10 @@ fn a_thread_that_polls_with_short_sleeps_seldom_waits_but_misses_no_round() {
         assert!((200..400).contains(&waits), "{name}: {waits} waits");
     }
 }
+
+#[test]
+fn a_thread_that_catches_up_with_its_sleeps_sees_no_timer_fire_early() {
+    let mut run = case("timers_among_sleeps");
+    run.rules.timer_slack = 50_000;
+    assert_eq!(run.run().output, "0 too long, 0 early");
+}

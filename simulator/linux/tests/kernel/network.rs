@@ -5,10 +5,9 @@ use crate::lab::{Run, compile};
 fn run_on_two_nodes(case: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let program = compile("network", folder.path(), &[]);
-    let run = Run {
-        nodes: 2,
-        ..Run::new(&program, &[case])
-    };
+    let mut run = Run::new(&program, &[case]);
+    run.nodes = 2;
+    run.rules.timer_slack = 50_000;
     run.run().output
 }
 
@@ -36,4 +35,9 @@ fn bytes_wait_at_a_closed_socket_until_its_peer_has_room() {
 #[test]
 fn a_loopback_address_reaches_no_other_node() {
     assert_eq!(run_on_two_nodes("from_loopback"), "tcp: EINVAL\nudp: EINVAL\n");
+}
+
+#[test]
+fn a_thread_that_catches_up_with_its_sleeps_reads_no_packet_before_its_arrival() {
+    assert_eq!(run_on_two_nodes("reads_among_sleeps"), "0 early");
 }

@@ -245,6 +245,37 @@ static void poll_with(long (*sleep_for)(const struct timespec *)) {
     }
 }
 
+static void note_time(int signal) {
+    (void)signal;
+    published = nanoseconds(CLOCK_MONOTONIC);
+}
+
+/* Prints how often a thread that polls finds that a timer has fired before its time. */
+static void timers_among_sleeps(void) {
+    int too_long = 0, early = 0;
+    sigset_t alarm;
+    sigemptyset(&alarm);
+    sigaddset(&alarm, SIGALRM);
+    for (int sleeps = 40; sleeps < 80; sleeps++) {
+        struct itimerval left;
+        signal(SIGALRM, SIG_IGN);
+        setitimer(ITIMER_REAL, &(struct itimerval){{0, 3000}, {0, 3000}}, NULL);
+        for (int i = 0; i < sleeps; i++) usleep(20);
+        getitimer(ITIMER_REAL, &left);
+        too_long += left.it_value.tv_usec > 3000;
+
+        signal(SIGALRM, note_time);
+        sigprocmask(SIG_BLOCK, &alarm, NULL);
+        setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0, 3000}}, NULL);
+        int64_t due = nanoseconds(CLOCK_MONOTONIC) + 3 * MS;
+        for (int i = 0; i < sleeps; i++) usleep(20);
+        sigprocmask(SIG_UNBLOCK, &alarm, NULL);
+        usleep(5000);
+        early += published < due;
+    }
+    printf("%d too long, %d early", too_long, early);
+}
+
 static void raw_short_sleeps(void) { poll_with(raw_sleep); }
 
 static void short_sleeps(void) { poll_with(library_sleep); }
@@ -316,7 +347,7 @@ static const struct test_case cases[] = {
     CASE(curious),         CASE(counting), CASE(steps), CASE(keep_alive), CASE(hungry), CASE(gives_up),
     CASE(manages_without), CASE(refused),  CASE(reads), CASE(writes),     CASE(family), CASE(saving_flags),
     CASE(replies_first),   CASE(times_out), CASE(turns), CASE(processor_numbers), CASE(raw_short_sleeps),
-    CASE(short_sleeps),
+    CASE(short_sleeps), CASE(timers_among_sleeps),
 };
 
 int main(int argc, char **argv) {

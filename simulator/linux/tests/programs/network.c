@@ -79,8 +79,38 @@ static void from_loopback(void) {
     show("udp", send_to(bound_socket("127.0.0.1", SOCK_DGRAM), "x", address_of(SERVER, PORT)));
 }
 
+/* With the number loaded right before the call, as Go has it, which gives it a fast path. */
+static __attribute__((noinline)) long raw_read(int fd, void *bytes, size_t length) {
+    long result;
+    __asm__ volatile("nop; movl $0, %%eax; syscall"
+                     : "=a"(result)
+                     : "D"(fd), "S"(bytes), "d"(length)
+                     : "rcx", "r11", "cc", "memory");
+    return result;
+}
+
+/* n1 sends its time again and again, and n0 looks for that between short sleeps. A packet takes a millisecond. */
+static void reads_among_sleeps(void) {
+    int64_t sent;
+    if (!is_server()) {
+        nap();
+        for (int fd = dial();; usleep(7030)) {
+            sent = nanoseconds(CLOCK_REALTIME);
+            MUST(write(fd, &sent, sizeof sent));
+        }
+    }
+    int fd = MUST(accept4(MUST(try_listening(0)), NULL, NULL, SOCK_NONBLOCK)), early = 0;
+    for (int received = 0; received < 100;) {
+        for (int i = 0; i < 30; i++) usleep(20);
+        if (raw_read(fd, &sent, sizeof sent) != sizeof sent) continue;
+        received++;
+        early += nanoseconds(CLOCK_REALTIME) < sent + MS;
+    }
+    printf("%d early", early);
+}
+
 static const struct test_case cases[] = {
-    CASE(peer_closes_late), CASE(peer_never_closes), CASE(slow_reader), CASE(from_loopback),
+    CASE(peer_closes_late), CASE(peer_never_closes), CASE(slow_reader), CASE(from_loopback), CASE(reads_among_sleeps),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }
