@@ -61,7 +61,7 @@ impl Raft {
     /// Asks whether an election in the next term could be won, without starting one. This keeps a partitioned node from
     /// deposing a working leader when it rejoins.
     fn start_pre_vote(&mut self) {
-        self.role = RoleState::PreCandidate(Votes::default());
+        self.role = RoleState::PreCandidate(self.take_empty_votes());
         self.server.reset_election_timer();
         let (term, last) = (self.term() + 1, self.server.last_for_election());
         for to in self.server.other_voters() {
@@ -74,7 +74,7 @@ impl Raft {
     fn start_election(&mut self, transfer: bool) {
         let id = self.server.config.id;
         self.server.storage.adopt_term(self.term() + 1);
-        self.role = RoleState::Candidate(Votes::default());
+        self.role = RoleState::Candidate(self.take_empty_votes());
         self.server.reset_election_timer();
         self.server.storage.vote_for(id);
         let last = self.server.last_for_election();
@@ -83,6 +83,16 @@ impl Raft {
             mutate!(self.server, SelfVoteAfterSend,
                 self.server.reply_after_hard_state(to, request) => self.server.send(to, request));
         }
+    }
+
+    /// Returns the lists for a new round of votes. A node that is cut off asks again and again, and keeps their room.
+    fn take_empty_votes(&mut self) -> Votes {
+        let (RoleState::PreCandidate(votes) | RoleState::Candidate(votes)) = &mut self.role else {
+            return Votes::default();
+        };
+        votes.granted.clear();
+        votes.refused.clear();
+        core::mem::take(votes)
     }
 
     /// A candidate counts its own vote like any other, once it is durable.

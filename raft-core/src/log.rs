@@ -146,7 +146,7 @@ impl Log {
     /// are left alone. A conflicting entry is removed along with all that follow it (paper, section 5.3; figure 2,
     /// AppendEntries 3 and 4).
     #[inline(always)]
-    pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
+    pub(crate) fn merge(&mut self, prev_index: Index, entries: &mut Vec<Entry>) -> Merged {
         assert!(
             entries.first().is_none_or(|first| first.index == prev_index + 1),
             "the entries follow the one at {prev_index}"
@@ -156,7 +156,7 @@ impl Log {
             merged.truncated = Some(prev_index + 1);
             self.truncate(prev_index + 1);
         });
-        for entry in entries {
+        for entry in entries.drain(..) {
             let index = entry.index;
             let term = self.term(index);
             if term == Some(entry.term) {
@@ -256,7 +256,7 @@ mod tests {
     #[test]
     fn section_5_3_a_conflicting_entry_goes_with_all_that_follow_it() {
         let mut follower = log(&[1, 1, 2, 2, 2]);
-        let merged = follower.merge(2, entries(3, &[3]));
+        let merged = follower.merge(2, &mut entries(3, &[3]));
         assert_eq!(
             merged,
             Merged {
@@ -270,7 +270,7 @@ mod tests {
     #[test]
     fn section_5_3_an_old_request_does_not_remove_what_came_after_it() {
         let mut follower = log(&[1, 1, 1, 1]);
-        let merged = follower.merge(1, entries(2, &[1]));
+        let merged = follower.merge(1, &mut entries(2, &[1]));
         assert_eq!(
             merged,
             Merged {

@@ -185,13 +185,14 @@ impl Storage {
 
     /// Merges a leader's `entries`; see [`Log::merge`]. The result includes the index of the first removed entry.
     #[inline(always)]
-    pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
-        let merged = self.log.merge(prev_index, entries);
+    pub(crate) fn merge(&mut self, prev_index: Index, mut entries: Vec<Entry>) -> Merged {
+        let merged = self.log.merge(prev_index, &mut entries);
         if let Some(from) = merged.truncated {
             self.truncated(from);
         }
         if let Some(from) = merged.appended {
             self.configurations.append_all(self.log.from(from));
+            self.writes.reuse(entries);
         }
         merged
     }

@@ -5,7 +5,7 @@ use crate::bugs::Planted;
 use crate::io::Persist;
 use crate::log::Log;
 use crate::message::Message;
-use crate::types::{EntryId, HardState, Index, Snapshot, WriteId};
+use crate::types::{Entry, EntryId, HardState, Index, Snapshot, WriteId};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -32,6 +32,8 @@ pub(crate) struct Writes {
     hard_states_in_flight: usize,
     /// The messages to send after the next write.
     then: Vec<Message>,
+    /// An empty list, for the entries of the next write.
+    spare: Vec<Entry>,
     /// The latest failed write, until a retry makes it durable.
     failed: Option<WriteId>,
     planted: Planted,
@@ -100,6 +102,12 @@ impl Writes {
         WriteId(self.last_id.0 + 1)
     }
 
+    /// Keeps the emptied list of a leader's message, which has room for the entries that the next write gets from it.
+    #[inline(always)]
+    pub(crate) fn reuse(&mut self, emptied: Vec<Entry>) {
+        self.spare = emptied;
+    }
+
     /// Records that the entries from `from` on were removed from the in-memory log.
     pub(crate) fn truncated(&mut self, from: Index) {
         let kept = from - 1;
@@ -137,6 +145,7 @@ impl Writes {
             hard_state_changed,
             hard_states_in_flight: _,
             then,
+            spare: _,
             failed,
             planted: _,
         } = self;
@@ -174,7 +183,8 @@ impl Writes {
         self.hard_states_in_flight += usize::from(hard_state.is_some());
         // Most writes have one entry or none, for which this is quicker than `collect`.
         let unwritten = log.from(self.written + 1);
-        let mut entries = Vec::with_capacity(unwritten.len());
+        let mut entries = core::mem::take(&mut self.spare);
+        entries.reserve_exact(unwritten.len());
         for entry in unwritten {
             entries.push(entry.clone());
         }
@@ -229,12 +239,12 @@ mod tests {
         log.append(1, Content::Noop);
         log.append(1, Content::Noop);
         let first = writes.next(&log, HardState::default());
-        let replaced = crate::types::Entry {
+        let replaced = Entry {
             index: 2,
             term: 2,
             content: Content::Noop,
         };
-        let merged = log.merge(1, vec![replaced]);
+        let merged = log.merge(1, &mut vec![replaced]);
         writes.truncated(merged.truncated.expect("the second entry conflicts"));
         let second = writes.next(&log, HardState::default());
         assert_eq!((second.truncate, second.entries.len()), (Some(2), 1));
@@ -274,12 +284,12 @@ mod tests {
         let mut writes = Writes::default();
         writes.next(&log, HardState::default());
         for (term, index) in [(2, 4), (3, 2)] {
-            let replaced = crate::types::Entry {
+            let replaced = Entry {
                 index,
                 term,
                 content: Content::Noop,
             };
-            let merged = log.merge(index - 1, vec![replaced]);
+            let merged = log.merge(index - 1, &mut vec![replaced]);
             writes.truncated(merged.truncated.expect("it conflicts"));
         }
         let write = writes.next(&log, HardState::default());

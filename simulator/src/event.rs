@@ -23,6 +23,8 @@ pub(crate) fn party(endpoint: Endpoint) -> u16 {
 
 /// A payload with its sender and receiver.
 #[derive(Clone, Debug)]
+// With a shorter tag, the compiler would copy the padding behind the ends with the payload, and so stall each send.
+#[repr(u32)]
 pub(crate) enum Message<M, Q, R> {
     Peer { from: NodeId, to: NodeId, message: M },
     Request { from: ClientId, to: NodeId, request: Q },

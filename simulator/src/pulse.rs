@@ -7,14 +7,13 @@ use crate::time::Time;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64};
 
-// From its lowest bit, a word has 2 bits of stage, 2 that tell a node from a client, 16 of their number, and the event.
-const STAGE: u64 = 0b11;
-const NODE: u64 = 1 << 2;
-const CLIENT: u64 = 1 << 3;
-const ID_SHIFT: u32 = 4;
-const EVENT_SHIFT: u32 = 20;
+// From its lowest bit, a word has 2 bits that tell a node from a client, 16 of their number, and the event.
+const NODE: u64 = 1;
+const CLIENT: u64 = 2;
+const ID_SHIFT: u32 = 2;
+const EVENT_SHIFT: u32 = 18;
 
 thread_local! {
     static PULSE: Arc<Pulse> = Arc::default();
@@ -26,6 +25,7 @@ thread_local! {
 pub struct Pulse {
     word: AtomicU64,
     time: AtomicU64,
+    stage: AtomicU8,
     is_stalled: AtomicBool,
     is_abandoned: AtomicBool,
 }
@@ -75,8 +75,8 @@ impl Pulse {
             None => 0,
         };
         self.time.store(time.0, Relaxed);
-        self.word
-            .store(event << EVENT_SHIFT | at | Stage::Handling as u64, Relaxed);
+        self.word.store(event << EVENT_SHIFT | at, Relaxed);
+        self.enter(Stage::Handling);
     }
 
     /// Shows the reading of another pulse, whose thread makes a run for this one.
@@ -95,23 +95,23 @@ impl Pulse {
     pub fn reset(&self) {
         self.time.store(0, Relaxed);
         self.word.store(0, Relaxed);
+        self.enter(Stage::Preparing);
         self.set_stalled(false);
     }
 
     /// Moves on to `stage` within the same event. Only the pulse's own thread may call this.
     #[inline(always)]
     pub fn enter(&self, stage: Stage) {
-        self.word
-            .store(self.word.load(Relaxed) & !STAGE | stage as u64, Relaxed);
+        self.stage.store(stage as u8, Relaxed);
     }
 
-    /// Reads the pulse. The time may be that of a neighbouring event, unless the thread stands still.
+    /// Reads the pulse. The time and the stage may be those of a neighbouring event, unless the thread stands still.
     pub fn read(&self) -> Beat {
         let word = self.word.load(Relaxed);
         let id = (word >> ID_SHIFT) as u16;
         let stages = [Stage::Preparing, Stage::Handling, Stage::Checking, Stage::Concluding];
         Beat {
-            stage: stages[(word & STAGE) as usize],
+            stage: stages[usize::from(self.stage.load(Relaxed))],
             event: word >> EVENT_SHIFT,
             time: Time(self.time.load(Relaxed)),
             at: match word & (NODE | CLIENT) {

@@ -51,6 +51,9 @@ impl Page {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pages {
     pages: BTreeMap<u64, Page>,
+    /// Unless it is empty, the last page up to `len`, which `pages` then lacks. An append to it needs neither a search
+    /// nor the atomic test whether a page is shared.
+    tail: Vec<u8>,
     /// The end of the discarded prefix.
     start: u64,
     len: u64,
@@ -78,7 +81,7 @@ impl Pages {
 
     /// Returns the memory use in bytes, including shared pages.
     pub fn resident(&self) -> usize {
-        self.pages.len() * PAGE_BYTES
+        (self.pages.len() + usize::from(!self.tail.is_empty())) * PAGE_BYTES
     }
 
     /// Writes `bytes` at `offset`.
@@ -86,6 +89,10 @@ impl Pages {
         if bytes.is_empty() {
             return;
         }
+        if offset == self.len && bytes.len() < PAGE_BYTES {
+            return self.append(bytes);
+        }
+        self.close_tail();
         each_part(offset, bytes.len(), |number, place, source| {
             let part = &bytes[source];
             // A whole page need not be zeroed or unshared first.
@@ -98,6 +105,44 @@ impl Pages {
         self.note_written(offset..offset + bytes.len() as u64);
     }
 
+    /// Appends less than a page.
+    fn append(&mut self, bytes: &[u8]) {
+        if self.tail.is_empty() {
+            self.open_tail();
+        }
+        let (first, rest) = bytes.split_at(bytes.len().min(PAGE_BYTES - self.tail.len()));
+        self.tail.extend_from_slice(first);
+        if self.tail.len() == PAGE_BYTES {
+            self.close_tail();
+            self.tail.extend_from_slice(rest);
+        }
+        self.note_written(self.len..self.len + bytes.len() as u64);
+    }
+
+    /// Returns the number of the page in which the file ends.
+    fn last_number(&self) -> u64 {
+        self.len / PAGE_BYTES as u64
+    }
+
+    #[cold]
+    fn open_tail(&mut self) {
+        let used = (self.len % PAGE_BYTES as u64) as usize;
+        self.tail.reserve(PAGE_BYTES);
+        match self.pages.remove(&self.last_number()) {
+            Some(page) => self.tail.extend_from_slice(&page.bytes()[..used]),
+            None => self.tail.resize(used, 0),
+        }
+    }
+
+    /// Makes the tail a page like any other. Each change but an append begins with this.
+    fn close_tail(&mut self) {
+        if !self.tail.is_empty() {
+            self.tail.resize(PAGE_BYTES, 0);
+            self.pages.insert(self.last_number(), Page::copy_of(&self.tail));
+            self.tail.clear();
+        }
+    }
+
     /// Like [`write`](Self::write), but an append shares its whole pages with `block`.
     #[inline(never)]
     pub fn write_block(&mut self, offset: u64, block: &Arc<[u8]>) {
@@ -105,6 +150,7 @@ impl Pages {
         if offset < self.len {
             return self.write(offset, block);
         }
+        self.close_tail();
         each_part(offset, block.len(), |number, place, source| {
             if source.len() == PAGE_BYTES {
                 let page = Page {
@@ -134,6 +180,7 @@ impl Pages {
         if end <= self.start {
             return;
         }
+        self.close_tail();
         let page = end / PAGE_BYTES as u64;
         self.pages = self.pages.split_off(&page);
         if let Some(page) = self.pages.get_mut(&page) {
@@ -145,6 +192,7 @@ impl Pages {
 
     /// Flips one bit.
     pub fn flip(&mut self, offset: u64, bit: u8) {
+        self.close_tail();
         each_part(offset, 1, |number, place, _| {
             self.change(number, |page| page[place.start] ^= 1 << (bit % 8));
         });
@@ -152,6 +200,7 @@ impl Pages {
 
     /// Marks a sector unreadable and zeroes it. The mark stays until the sector is rewritten.
     pub fn lose_sector(&mut self, sector: u64) {
+        self.close_tail();
         let start = sector * SECTOR_BYTES;
         let end = self.len.min(start + SECTOR_BYTES);
         each_part(start, (end - start) as usize, |number, place, _| {
@@ -163,24 +212,29 @@ impl Pages {
     /// Returns `len` bytes from `offset`. Unwritten bytes read as zero.
     fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = Vec::with_capacity(len);
-        each_part(offset, len, |number, place, target| match self.pages.get(&number) {
-            Some(page) => out.extend_from_slice(&page.bytes()[place]),
-            None => out.resize(target.end, 0),
+        each_part(offset, len, |number, place, target| {
+            out.extend_from_slice(self.find_bytes(number, place));
+            out.resize(target.end, 0);
         });
         out
+    }
+
+    /// Returns the bytes at a `place` within the file's page. They are none if that was never written.
+    fn find_bytes(&self, number: u64, place: Range<usize>) -> &[u8] {
+        if number == self.last_number() && !self.tail.is_empty() {
+            return &self.tail[place];
+        }
+        self.pages.get(&number).map_or(&[], |page| &page.bytes()[place])
     }
 
     /// Returns whether `other` has the same bytes in `range`. Pages that the two share are not read.
     fn agrees_with(&self, other: &Self, range: Range<u64>) -> bool {
         let mut agrees = true;
         each_part(range.start, (range.end - range.start) as usize, |number, place, _| {
-            let own = self.pages.get(&number).map(Page::bytes);
-            let its = other.pages.get(&number).map(Page::bytes);
-            agrees &= match (own, its) {
-                (Some(own), Some(its)) => std::ptr::eq(own, its) || own[place.clone()] == its[place],
+            agrees &= match (self.find_bytes(number, place.clone()), other.find_bytes(number, place)) {
                 // A page that was never written reads as zeros.
-                (Some(page), None) | (None, Some(page)) => page[place].iter().all(|byte| *byte == 0),
-                (None, None) => true,
+                (bytes, []) | ([], bytes) => bytes.iter().all(|byte| *byte == 0),
+                (own, its) => std::ptr::eq(own, its) || own == its,
             };
         });
         agrees
@@ -189,12 +243,7 @@ impl Pages {
     /// Calls `act` with a page, which is created or unshared if necessary.
     #[inline(always)]
     fn change(&mut self, number: u64, act: impl FnOnce(&mut [u8])) {
-        // Most writes append, and the last page needs no search.
-        let page = match self.pages.last_entry() {
-            Some(last) if *last.key() == number => last.into_mut(),
-            _ => self.pages.entry(number).or_insert_with(Page::zeroed),
-        };
-        act(page.bytes_mut());
+        act(self.pages.entry(number).or_insert_with(Page::zeroed).bytes_mut());
     }
 }
 
@@ -373,6 +422,50 @@ impl<'a> DiskImage<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn appends_among_other_changes_read_as_a_flat_file(
+            changes in prop::collection::vec(
+                (0..9, 0..20_000_usize, prop::sample::select(&[1, 96, 1_000, 4_000, 4_096, 9_000][..])),
+                1..40,
+            ),
+        ) {
+            let mut pages = Pages::default();
+            let mut flat = Vec::new();
+            for (byte, (kind, place, len)) in (1..).zip(changes) {
+                let (before, flat_before) = (pages.clone(), flat.clone());
+                let within = place % flat.len().max(1);
+                match kind {
+                    0 if !flat.is_empty() => {
+                        pages.flip(within as u64, 0);
+                        flat[within] ^= 1;
+                    }
+                    1 if within as u64 > pages.start() => {
+                        pages.discard(within as u64);
+                        flat[..within].fill(0);
+                    }
+                    2 if !flat.is_empty() => {
+                        pages.lose_sector(within as u64 / SECTOR_BYTES);
+                        flat.chunks_mut(512).nth(within / 512).unwrap().fill(0);
+                    }
+                    _ => {
+                        let offset = if kind == 3 { place } else { flat.len() };
+                        match kind {
+                            4 => pages.write_block(offset as u64, &vec![byte; len].into()),
+                            _ => pages.write(offset as u64, &vec![byte; len]),
+                        }
+                        flat.resize(flat.len().max(offset + len), 0);
+                        flat[offset..offset + len].fill(byte);
+                    }
+                }
+                prop_assert!(DiskImage::of(&pages).read(0, usize::MAX) == flat);
+                let agrees = before.agrees_with(&pages, 0..before.len());
+                prop_assert_eq!(agrees, flat.starts_with(&flat_before));
+            }
+        }
+    }
 
     #[test]
     fn a_saved_image_agrees_up_to_the_first_changed_byte() {

@@ -440,16 +440,14 @@ fn replay(state: &mut DurableState, record: &mut Record<'_>) -> Option<()> {
         state.start = start;
     }
     let next = state.start.index + state.entries.len() as u64 + 1;
-    if !record.entries.is_empty() && record.first != next {
+    if record.entries.count > 0 && record.first != next {
         return None;
     }
-    for (entry, index) in record.entries.iter_mut().zip(record.first..) {
-        let content = match &mut entry.content {
+    for (entry, index) in (&mut record.entries).zip(record.first..) {
+        let content = match entry.content {
             RecordContent::Noop => Content::Noop,
             RecordContent::Command(command) => Content::Command(shared::intern(index, command)),
-            RecordContent::Configuration(configuration) => {
-                Content::Configuration(Box::new(std::mem::take(configuration).into_owned()))
-            }
+            RecordContent::Configuration(configuration) => Content::Configuration(Box::new(configuration.into_owned())),
         };
         state.entries.push(Entry {
             index,

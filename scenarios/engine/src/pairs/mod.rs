@@ -137,8 +137,15 @@ impl PairCounts {
                 add(&mut self.pairs[row * width + column], *more);
             }
         }
-        for ([a, b, c], more) in triples(rows.len()).zip(&other.triples) {
-            add(&mut self.triples[triple_index(rows[a], rows[b], rows[c])], *more);
+        let mut others = other.triples.iter();
+        for (a, first) in rows.iter().enumerate() {
+            for (b, second) in rows[..a].iter().enumerate() {
+                // The triples that differ only in their last feature lie side by side.
+                let counts = &mut self.triples[triple_index(*first, *second, 0)..];
+                for (third, more) in rows[..b].iter().zip(&mut others) {
+                    add(&mut counts[*third], *more);
+                }
+            }
         }
     }
 }

@@ -21,7 +21,6 @@ pub(super) fn first_nodes(count: usize) -> NodeMask {
 
 /// Returns those of the nodes `0..count` for which `is_selected` holds.
 pub(super) fn select_nodes(count: usize, is_selected: impl Fn(usize) -> bool) -> NodeMask {
-    (0..count)
-        .filter(|node| is_selected(*node))
-        .fold(0, |set, node| set | bit(node))
+    // A branch for each node could not be predicted.
+    (0..count).fold(0, |set, node| set | NodeMask::from(is_selected(node)) << node)
 }

@@ -30,7 +30,7 @@ pub struct EffectIndexes {
 impl EffectIndexes {
     /// Learns the log index of a command from two observations that a node makes in a row: that it has applied an
     /// entry, and that the command in it has taken effect. A duplicate of a command has `effect: false`.
-    #[inline]
+    #[inline(always)]
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
             Observation::Applied { entry, .. } => self.last_applied = entry.index,
@@ -39,22 +39,22 @@ impl EffectIndexes {
                 sequence,
                 effect: true,
                 ..
-            } => {
-                let session = session as usize;
-                let sequence = sequence as usize;
-                if self.indexes.len() <= session {
-                    self.indexes.resize(session + 1, Vec::new());
-                }
-                let indexes = &mut self.indexes[session];
-                if indexes.len() <= sequence {
-                    indexes.resize(sequence + 1, 0);
-                }
-                // Every node reports the command. Only the first report counts, and until then the index is 0.
-                if indexes[sequence] == 0 {
-                    indexes[sequence] = self.last_applied;
-                }
-            }
+            } => self.note_effect(session as usize, sequence as usize),
             _ => {}
+        }
+    }
+
+    fn note_effect(&mut self, session: usize, sequence: usize) {
+        if self.indexes.len() <= session {
+            self.indexes.resize(session + 1, Vec::new());
+        }
+        let indexes = &mut self.indexes[session];
+        if indexes.len() <= sequence {
+            indexes.resize(sequence + 1, 0);
+        }
+        // Every node reports the command. Only the first report counts, and until then the index is 0.
+        if indexes[sequence] == 0 {
+            indexes[sequence] = self.last_applied;
         }
     }
 

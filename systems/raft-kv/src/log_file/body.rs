@@ -29,6 +29,22 @@ pub(super) fn decode(body: &[u8]) -> Option<Record<'_>> {
     })
 }
 
+/// The entries of a record, which are known to be well-formed. Decoding them once more costs less than a list of them.
+pub struct EncodedEntries<'a> {
+    pub count: usize,
+    bytes: Cursor<'a>,
+}
+
+impl<'a> Iterator for EncodedEntries<'a> {
+    type Item = RecordEntry<'a>;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<RecordEntry<'a>> {
+        self.count = self.count.checked_sub(1)?;
+        self.bytes.entry()
+    }
+}
+
 /// The unread part of a body.
 struct Cursor<'a>(&'a [u8]);
 
@@ -56,23 +72,27 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline(always)]
-    fn entries(&mut self) -> Option<Vec<RecordEntry<'a>>> {
+    fn entries(&mut self) -> Option<EncodedEntries<'a>> {
         let count = usize::try_from(self.number()?).ok()?;
-        // A damaged count must not decide how much is allocated.
-        let mut entries = Vec::with_capacity(count.min(self.0.len()));
+        let bytes = Cursor(self.0);
         for _ in 0..count {
-            let term = self.number()?;
-            let content = match self.0.first()? {
-                COMMAND => {
-                    self.0 = &self.0[1..];
-                    let length = usize::try_from(self.number()?).ok()?;
-                    RecordContent::Command(self.0.split_off(..length)?)
-                }
-                _ => self.derived()?,
-            };
-            entries.push(RecordEntry { term, content });
+            self.entry()?;
         }
-        Some(entries)
+        Some(EncodedEntries { count, bytes })
+    }
+
+    #[inline(always)]
+    fn entry(&mut self) -> Option<RecordEntry<'a>> {
+        let term = self.number()?;
+        let content = match self.0.first()? {
+            COMMAND => {
+                self.0 = &self.0[1..];
+                let length = usize::try_from(self.number()?).ok()?;
+                RecordContent::Command(self.0.split_off(..length)?)
+            }
+            _ => self.derived()?,
+        };
+        Some(RecordEntry { term, content })
     }
 
     #[inline(never)]
@@ -89,10 +109,23 @@ const COMMAND: &u8 = &1;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::log_file::record::Body;
     use proptest::prelude::*;
     use raft_core::{Configuration, Snapshot};
     use std::borrow::Cow;
     use std::sync::Arc;
+
+    fn decode(bytes: &[u8]) -> Option<Body<Vec<RecordEntry<'_>>>> {
+        let read = super::decode(bytes)?;
+        Some(Body {
+            metadata: read.metadata,
+            snapshot: read.snapshot,
+            truncate: read.truncate,
+            start: read.start,
+            first: read.first,
+            entries: read.entries.collect(),
+        })
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(2_000))]
@@ -115,7 +148,7 @@ mod tests {
             };
             let snapshot = Snapshot { last, configuration: Configuration::default(), data: [1, 2].into() };
             let hard_state = HardState { term: numbers[3], voted_for: has[0].then_some(NodeId(numbers[4])) };
-            let record = Record {
+            let record = Body {
                 metadata: Metadata { hard_state, last: numbers[5], fence: has[1].then_some(numbers[6]), amnesia: has[2] },
                 snapshot: has[3].then(|| Arc::new(snapshot)),
                 truncate: has[4].then_some(numbers[7]),

@@ -3,6 +3,7 @@
 //! This module defines the layout and checksum, and scans for records at unknown offsets. The parent module decides how
 //! records are chained.
 
+use super::body::EncodedEntries;
 use raft_core::{Configuration, Content, Entry, EntryId, HardState, Index, Persist, Snapshot};
 use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
@@ -73,7 +74,7 @@ impl<'a> FileBytes<'a> {
     }
 }
 
-/// The body of a record. One that is read has its entries in a list, and one that is written borrows them.
+/// The body of a record. One that is read borrows its entries from the file, and one that is written from the core.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(Deserialize, Debug, PartialEq))]
 pub struct Body<Entries> {
@@ -86,8 +87,8 @@ pub struct Body<Entries> {
     pub entries: Entries,
 }
 
-/// A body with its entries in a list.
-pub type Record<'a> = Body<Vec<RecordEntry<'a>>>;
+/// A body that has been read.
+pub type Record<'a> = Body<EncodedEntries<'a>>;
 
 /// Encoded as a list of [`RecordEntry`], without building one.
 pub struct BorrowedEntries<'a>(&'a [Entry]);
