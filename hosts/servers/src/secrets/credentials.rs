@@ -43,6 +43,8 @@ enum Demand {
 struct Rule {
     /// A match has one of these.
     clues: Clues,
+    /// It has this too.
+    other_clue: Option<Clues>,
     pattern: Regex,
     demand: Demand,
 }
@@ -71,7 +73,11 @@ static IN_ANY_TEXT: LazyLock<Vec<Rule>> = LazyLock::new(|| {
         Rule::new(TOKEN_CLUES, &format!("{token}={word}"), Demand::NoNumber),
         Rule::new(TOKEN_CLUES, &format!("{token}: +{word}"), Demand::NoProse),
         Rule::new(&["authoriz"], &format!("authorization{scheme}{word}"), Demand::Nothing),
-        Rule::new(&["@"], PASSWORD_OF_URL, Demand::Nothing),
+        Rule {
+            // Logs are full of URLs, and binary packets of `@`.
+            other_clue: Some(Clues::new(&["://"])),
+            ..Rule::new(&["@"], PASSWORD_OF_URL, Demand::Nothing)
+        },
         Rule::new(&["password", "identified"], in_sql, Demand::Nothing),
     ]
 });
@@ -121,9 +127,16 @@ impl Demand {
 
 impl Rule {
     fn new(clues: &'static [&'static str], pattern: &str, demand: Demand) -> Self {
-        let pattern = compile(&format!("(?im){pattern}"));
-        let clues = Clues::new(clues);
-        Self { clues, pattern, demand }
+        Self {
+            clues: Clues::new(clues),
+            other_clue: None,
+            pattern: compile(&format!("(?im){pattern}")),
+            demand,
+        }
+    }
+
+    fn may_match(&self, lower_case: &[u8]) -> bool {
+        self.clues.occur_in(lower_case) && self.other_clue.iter().all(|clue| clue.occur_in(lower_case))
     }
 }
 
@@ -141,7 +154,7 @@ fn has_stem(lower_case: &[u8]) -> bool {
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
     let mut rules = IN_ANY_TEXT.iter().chain(&*IN_PACKET);
-    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.clues.occur_in(&lower_case))
+    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.may_match(&lower_case))
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
@@ -159,7 +172,7 @@ pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
     for rule in IN_ANY_TEXT
         .iter()
         .chain(of_packet)
-        .filter(|rule| rule.clues.occur_in(&lower_case))
+        .filter(|rule| rule.may_match(&lower_case))
     {
         for groups in rule.pattern.captures_iter(text) {
             if let Some(value) = groups.iter().skip(1).flatten().next()

@@ -7,6 +7,7 @@ use httparse::{EMPTY_HEADER, Request, Response, Status};
 use memchr::memmem;
 use squall_net::packet::Segment;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 /// Ends the first line of a request, and begins that of a response.
 const VERSION: &[u8] = b"HTTP/1.";
@@ -72,6 +73,13 @@ impl Heads {
     }
 }
 
+/// Returns where the first version of HTTP begins.
+fn find_version(bytes: &[u8]) -> Option<usize> {
+    // Preparing the search costs more than running it over a packet.
+    static FINDER: LazyLock<memmem::Finder<'static>> = LazyLock::new(|| memmem::Finder::new(VERSION));
+    FINDER.find(bytes)
+}
+
 /// Returns where the bytes that follow `before` begin, unless the two, `joined`, turn out to be no head.
 fn locate(before: &[u8], joined: &[u8]) -> Option<InHead> {
     // A packet of any protocol may end with `H`. And after half of the empty line, no header is left.
@@ -88,7 +96,7 @@ fn locate(before: &[u8], joined: &[u8]) -> Option<InHead> {
 
 /// Returns whether bytes begin with only the end of a request's first line, which was cut before its version.
 fn ends_request_line(bytes: &[u8]) -> bool {
-    let Some(version) = memmem::find(bytes, VERSION) else {
+    let Some(version) = find_version(bytes) else {
         return false;
     };
     let before = &bytes[..version];
@@ -112,7 +120,7 @@ fn parse(head: &[u8]) -> Option<Status<usize>> {
 /// Returns the head with which `bytes` end, from its version on, if that is not complete.
 fn find_unfinished(bytes: &[u8]) -> Option<&[u8]> {
     // Most packets are of another protocol, and need only this one search.
-    if let Some(first) = memmem::find(bytes, VERSION) {
+    if let Some(first) = find_version(bytes) {
         let last_end = memmem::find_iter(&bytes[first..], END_OF_HEAD).last();
         let rest = &bytes[first + last_end.unwrap_or(0)..];
         let mut heads = memmem::find_iter(rest, VERSION).map(|start| &rest[start..]);
