@@ -20,7 +20,6 @@ impl Memory<'_> {
             return Ok(());
         }
         self.0.check_alive()?;
-        self.0.flush_output();
         if self.0.page.read_operand(self.0.id, address, bytes) {
             return Ok(());
         }
@@ -36,7 +35,6 @@ impl Memory<'_> {
     /// # Errors
     /// Fails unless the process could write all of them.
     pub fn write(self, mut address: u64, mut bytes: &[u8]) -> io::Result<()> {
-        self.0.flush_output();
         let end = address.saturating_add(bytes.len() as u64);
         for (protected, mapping) in self.0.list_protected(&(address..end)) {
             let (before, rest) = bytes.split_at((protected.start - address) as usize);
