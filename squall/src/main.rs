@@ -6,11 +6,6 @@ mod without_servers;
 
 use std::process::ExitCode;
 
-#[cfg(feature = "mimalloc")]
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-#[global_allocator]
-static ALLOCATOR: squall_tracer::ForkSafe<mimalloc::MiMalloc> = squall_tracer::ForkSafe(mimalloc::MiMalloc);
-
 fn main() -> ExitCode {
     if let Some(commit) = option_env!("SQUALL_BUILT_FROM") {
         squall_base::program::built_from(commit);
