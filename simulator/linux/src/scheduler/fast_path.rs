@@ -28,10 +28,15 @@ use std::rc::Rc;
 /// A fast path costs about as much as this many stops.
 const CALLS_PER_TRY: u32 = 16;
 /// A fast path answers none of these calls, but makes their stops cheaper.
-const RELAYED: [i64; 7] = [
+const RELAYED: [i64; 12] = [
+    libc::SYS_close,
     libc::SYS_epoll_ctl,
     libc::SYS_futex,
+    libc::SYS_ioctl,
+    libc::SYS_lseek,
     libc::SYS_nanosleep,
+    libc::SYS_newfstatat,
+    libc::SYS_openat,
     libc::SYS_poll,
     libc::SYS_recvfrom,
     libc::SYS_sendto,

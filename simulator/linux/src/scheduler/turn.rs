@@ -46,6 +46,9 @@ impl Kernel {
         let leader = self.processes[self.threads[id].pid].leader;
         host.note_running(Some(self.threads[leader].tracee.id()));
         let result = self.run_thread(id, host);
+        if self.threads.has(id) {
+            self.threads[id].tracee.flush_output();
+        }
         self.clock.return_to_present(&self.clock_page);
         self.clock.close_past();
         host.note_running(None);

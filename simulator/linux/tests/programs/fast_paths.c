@@ -339,6 +339,69 @@ static void relayed_writes(void) {
     SHOW(raw_call(SYS_write, pipe.writer, (long)pages, 8, 0));
 }
 
+/* Makes a call as `raw_call` does, at another place and with the stack pointer at `top`. */
+static __attribute__((noinline)) long call_on_stack(char *top, long number, long first, long second, long third) {
+    register char *r12 __asm__("r12") = top;
+    long fourth = 0;
+    __asm__ volatile("xchg %%rsp, %%r12; .byte 0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf;"
+                     "syscall; xchg %%rsp, %%r12"
+                     : "+a"(number), "+b"(first), "+c"(second), "+D"(third), "+S"(fourth), "+r"(r12)
+                     :
+                     : "rdx", "r10", "r11", "cc", "memory");
+    return number;
+}
+
+/* The stub copies a path, and stores what a call puts at the top of the stack. */
+static void relayed_paths_and_outputs(void) {
+    char *pages = mmap(NULL, 3 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    char *top = pages + PAGE, *gone = pages + 2 * PAGE;
+    struct pipe pipe = make_pipe(O_NONBLOCK);
+    int right = 0;
+    MUST(munmap(gone, PAGE));
+    for (int i = 0; i < OFTEN; i++) MUST(call_on_stack(top, SYS_nanosleep, (long)&(struct timespec){0, 1000}, 0, 0));
+    for (int length = 1; length <= 300; length++) {
+        char sent[300];
+        for (int i = 0; i < length; i++) sent[i] = 1 + (length + i) % 100;
+        memset(top, 0, PAGE);
+        MUST(write(pipe.writer, sent, length));
+        right += call_on_stack(top, SYS_read, pipe.reader, (long)top + 1, 1000) == length &&
+                 !memcmp(top + 1, sent, length) && !top[0] && !top[length + 1];
+    }
+    SHOW(right);
+
+    struct stat *status = (struct stat *)top;
+    char *path = strcpy(gone - 2, "/");
+    SHOW(call_on_stack(top, SYS_newfstatat, AT_FDCWD, (long)path, (long)status));
+    SHOW(S_ISDIR(status->st_mode));
+    SHOW(call_on_stack(top, SYS_openat, AT_FDCWD, (long)path, O_RDONLY) >= 0);
+    path[1] = '/';
+    SHOW(call_on_stack(top, SYS_openat, AT_FDCWD, (long)path, O_RDONLY));
+    SHOW(call_on_stack(top, SYS_openat, AT_FDCWD, 0, O_RDONLY));
+    /* Longer than the stub's copy, and in two pages. */
+    path = strcpy((char *)memset(top - 400, '/', 700) + 700, "absent") - 700;
+    SHOW(call_on_stack(top, SYS_openat, AT_FDCWD, (long)path, O_RDONLY));
+
+    put(pipe.writer, "x");
+    MUST(mprotect(top, PAGE, PROT_READ));
+    SHOW(call_on_stack(top, SYS_read, pipe.reader, (long)top, 1));
+}
+
+/* Each call is the first to touch its part of the main stack, at first with a plain stop and later with a relayed one. */
+static void outputs_grow_the_stack(void) {
+    char *top = (char *)((uintptr_t)__builtin_frame_address(0) & -PAGE) - 100 * PAGE;
+    struct pipe pipe = make_pipe(O_NONBLOCK);
+    int right = 0;
+    for (int i = 0; i < 50; i++) {
+        struct stat *status = (struct stat *)(top -= 3 * PAGE);
+        right += call_on_stack(top, SYS_newfstatat, AT_FDCWD, (long)"/", (long)status) == 0 && S_ISDIR(status->st_mode);
+        top -= 3 * PAGE;
+        right += call_on_stack(top, SYS_write, pipe.writer, (long)top, 1) == 1;
+        top -= 3 * PAGE;
+        right += call_on_stack(top, SYS_read, pipe.reader, (long)top, 1) == 1 && !*top;
+    }
+    SHOW(right);
+}
+
 static char waiting_bytes[] = "old";
 
 static void *change_and_drain(void *reader) {
@@ -415,7 +478,7 @@ static const struct test_case cases[] = {
     CASE(polls), CASE(reads), CASE(inputs), CASE(piped_inputs), CASE(busy_poll), CASE(wakes),
     CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers), CASE(relayed_writes),
     CASE(relayed_write_that_waits), CASE(place_of_relayed_call), CASE(freed_range), CASE(tail_of_instruction),
-    CASE(short_lived_threads),
+    CASE(short_lived_threads), CASE(relayed_paths_and_outputs), CASE(outputs_grow_the_stack),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

@@ -41,6 +41,7 @@ pub(crate) const NEXT: usize = RELAYABLE + NUMBERS / 64;
 pub(crate) const CALL: usize = NEXT + 1;
 pub(crate) const RESULT: usize = CALL + 8;
 /// The copies of its operands: the word of a futex, and a buffer. Each has its address and its length before it.
+/// When the thread goes on, the buffer has what the stub is to store.
 pub(crate) const WORD: usize = RESULT + 3;
 pub(crate) const BUFFER: usize = WORD + 3;
 
@@ -183,13 +184,7 @@ impl ClockPage {
     /// # Panics
     /// Panics if they are more than [`INPUT_BYTES_MAX`].
     pub fn offer_input(&self, bytes: &[u8]) {
-        let words = self.words();
-        words[INPUT_BYTES].store(bytes.len() as u64, Relaxed);
-        for (index, part) in bytes.chunks(8).enumerate() {
-            let mut word = [0; 8];
-            word[..part.len()].copy_from_slice(part);
-            words[INPUT + index].store(u64::from_ne_bytes(word), Relaxed);
-        }
+        self.put_bytes(INPUT, bytes);
     }
 
     /// Withdraws the answers, and returns those that are left. The caller must [wake](Answers::take_woken) the waiters.
@@ -265,9 +260,23 @@ impl ClockPage {
         self.words()[NEXT].store(0, Relaxed);
     }
 
-    /// Sets what a stub returns, for the thread that runs next.
-    pub(crate) fn set_result(&self, result: u64) {
-        self.words()[RESULT].store(result, Relaxed);
+    /// Sets what a stub returns, and what it stores at `address` before that, for the thread that runs next.
+    pub(crate) fn set_result(&self, result: u64, address: u64, bytes: &[u8]) {
+        let words = self.words();
+        words[RESULT].store(result, Relaxed);
+        words[BUFFER - 2].store(address, Relaxed);
+        self.put_bytes(BUFFER, bytes);
+    }
+
+    /// Puts bytes at a word, and their number before it.
+    fn put_bytes(&self, start: usize, bytes: &[u8]) {
+        let words = self.words();
+        words[start - 1].store(bytes.len() as u64, Relaxed);
+        for (index, part) in bytes.chunks(8).enumerate() {
+            let mut word = [0; 8];
+            word[..part.len()].copy_from_slice(part);
+            words[start + index].store(u64::from_ne_bytes(word), Relaxed);
+        }
     }
 
     /// Fills `bytes` from the copy of an operand of the thread's call, if one begins at `address` and has enough.

@@ -18,7 +18,7 @@ use crate::clock_page::{
 };
 use crate::layout::{MAPPINGS_END, PAGE_BYTES};
 use crate::memory::Memory;
-use crate::relay::HARMLESS_CALL;
+use crate::relay::{HARMLESS_CALL, PATH_BYTES};
 use crate::tracee::{Call, SYSCALL_BYTES, Tracee};
 use crate::vdso::CLOCK_PAGE;
 use std::io;
@@ -68,6 +68,10 @@ std::arch::global_asm!(
     write = const libc::SYS_write,
     pwrite = const libc::SYS_pwrite64,
     sendto = const libc::SYS_sendto,
+    openat = const libc::SYS_openat,
+    newfstatat = const libc::SYS_newfstatat,
+    page_bytes = const PAGE_BYTES,
+    path_bytes = const PATH_BYTES,
     nanosleep = const libc::SYS_nanosleep,
     futex_command = const libc::FUTEX_CMD_MASK,
     wait = const libc::FUTEX_WAIT,
@@ -88,6 +92,8 @@ unsafe extern "C" {
     safe static squall_fast_path_word: u8;
     safe static squall_fast_path_buffer: u8;
     safe static squall_fast_path_without_operands: u8;
+    safe static squall_fast_path_output: u8;
+    safe static squall_fast_path_after_output: u8;
 }
 
 /// The change by which one place of a process has got its fast path.
@@ -169,6 +175,7 @@ impl Tracee {
             (&squall_fast_path_nanoseconds, &squall_fast_path_unanswered),
             (&squall_fast_path_word, &squall_fast_path_without_operands),
             (&squall_fast_path_buffer, &squall_fast_path_without_operands),
+            (&squall_fast_path_output, &squall_fast_path_after_output),
         ] {
             let stub = self.registers.rip.wrapping_sub(find_offset(copy));
             let mut code = [0; STUB_BYTES];
@@ -177,6 +184,9 @@ impl Tracee {
                 && self.memory().read(stub, &mut code).is_ok()
                 && code == squall_fast_path
             {
+                if std::ptr::eq(copy, &squall_fast_path_output) {
+                    self.page.set_result(-i64::from(libc::EFAULT) as u64, 0, &[]);
+                }
                 self.registers.rip = stub + find_offset(after);
                 self.has_changed_registers = true;
                 return true;

@@ -66,6 +66,7 @@ pub use memory::Memory;
 pub use needs::{Missing, Need};
 pub use observer::{Observer, Point, Traps, VECTOR_BYTES, WATCHPOINTS_MAX, Watchpoint, observe, read_vector_registers};
 pub use processor::hides_processor;
+pub use relay::PATH_BYTES;
 pub use template::{Copy, Template};
 pub use tracee::{Call, Stop, Tracee};
 pub use traps::with_shared_traps;

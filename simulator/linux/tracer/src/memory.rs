@@ -20,14 +20,15 @@ impl Memory<'_> {
             return Ok(());
         }
         self.0.check_alive()?;
+        self.0.flush_output();
         if self.0.page.read_operand(self.0.id, address, bytes) {
             return Ok(());
         }
         let ours = span(bytes.as_mut_ptr().cast(), bytes.len());
         let theirs = span(std::ptr::without_provenance_mut(address as usize), bytes.len());
         // SAFETY: It writes only to `bytes`, and Linux checks the other address.
-        let copied = unsafe { libc::process_vm_readv(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
-        expect_all(copied, bytes.len())
+        let copy = || unsafe { libc::process_vm_readv(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
+        self.copy_all(address, ours.iov_len, copy)
     }
 
     /// Copies `bytes` to `address`.
@@ -35,6 +36,7 @@ impl Memory<'_> {
     /// # Errors
     /// Fails unless the process could write all of them.
     pub fn write(self, mut address: u64, mut bytes: &[u8]) -> io::Result<()> {
+        self.0.flush_output();
         let end = address.saturating_add(bytes.len() as u64);
         for (protected, mapping) in self.0.list_protected(&(address..end)) {
             let (before, rest) = bytes.split_at((protected.start - address) as usize);
@@ -55,8 +57,26 @@ impl Memory<'_> {
         let ours = span(bytes.as_ptr().cast_mut().cast(), bytes.len());
         let theirs = span(std::ptr::without_provenance_mut(address as usize), bytes.len());
         // SAFETY: It only reads `bytes`, and changes the memory of another process.
-        let copied = unsafe { libc::process_vm_writev(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
-        expect_all(copied, bytes.len())
+        let copy = || unsafe { libc::process_vm_writev(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
+        self.copy_all(address, ours.iov_len, copy)
+    }
+
+    /// `copy` copies from or to `address`, and returns the number of bytes.
+    fn copy_all(self, address: u64, len: usize, copy: impl Fn() -> isize) -> io::Result<()> {
+        let mut copied = copy();
+        if copied < 0 {
+            // The process's own call would make its stack grow down to the address. Since Linux 6.4, `process_vm_readv`
+            // and `process_vm_writev` do not, but a debugger's read still does.
+            // SAFETY: It takes only numbers, and the C library returns the word.
+            unsafe { libc::ptrace(libc::PTRACE_PEEKDATA, self.0.id, address, 0) };
+            copied = copy();
+        }
+        check(copied as i64)?;
+        // process_vm_readv(2): a range that runs into a bad page gives a short count, and no error.
+        if copied.unsigned_abs() < len {
+            return Err(io::Error::from_raw_os_error(libc::EFAULT));
+        }
+        Ok(())
     }
 
     /// Overwrites eight bytes even if they are code, as a debugger does. The thread must be stopped.
@@ -71,13 +91,4 @@ fn span(start: *mut c_void, len: usize) -> iovec {
         iov_base: start,
         iov_len: len,
     }
-}
-
-fn expect_all(copied: isize, len: usize) -> io::Result<()> {
-    check(copied as i64)?;
-    // process_vm_readv(2): a range that runs into a bad page gives a short count, and no error.
-    if copied.unsigned_abs() < len {
-        return Err(io::Error::from_raw_os_error(libc::EFAULT));
-    }
-    Ok(())
 }

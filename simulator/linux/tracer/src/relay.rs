@@ -2,19 +2,61 @@
 //!
 //! A plain stop costs the tracer a system call to read the registers, one to set the result, and one for each operand
 //! in memory. So the stub copies the call and its small operands to the page, and stops the thread with a harmless call
-//! of its own. When the thread goes on, the stub takes the result from the page.
+//! of its own. When the thread goes on, the stub takes the result from the page, with a small output on its stack.
 //!
 //! Nobody else can tell. The thread seems to stand at the program's own `syscall`, and is really moved there before
 //! anything else than a plain answer is done to it.
 
 use crate::clock_page::Relayed;
+use crate::layout::PAGE_BYTES;
 use crate::tracee::{TRAP_FLAG, Tracee};
 use libc::user_regs_struct;
+use std::io;
 
 /// The call that a stub makes. Linux carries it out when the thread goes on.
 pub(crate) const HARMLESS_CALL: i64 = libc::SYS_getppid;
 
+/// A stub copies this much of a path, or the rest of its page.
+pub const PATH_BYTES: u64 = 256;
+const OUTPUT_BYTES_MAX: usize = 256;
+
+/// What a call has stored, and its stub is yet to put into the thread's memory.
+#[derive(Debug, Default)]
+pub(crate) struct Output {
+    address: u64,
+    bytes: Vec<u8>,
+}
+
 impl Tracee {
+    /// Like [`Memory::write`](crate::Memory::write), for the output of the thread's own call. That may be left to its
+    /// stub, so the caller must [flush](Self::flush_output) it before it lets another thread run.
+    ///
+    /// # Errors
+    /// See there.
+    pub fn write_output(&self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        // The call must learn now whether the store fails. The top of a stack is the one page that is surely writable.
+        let rest_of_page = self.registers.rsp..=self.registers.rsp | (PAGE_BYTES - 1);
+        let is_on_stack = rest_of_page.contains(&address) && bytes.len() as u64 <= PAGE_BYTES - address % PAGE_BYTES;
+        if !self.is_in_stub || !is_on_stack || bytes.len() > OUTPUT_BYTES_MAX {
+            return self.memory().write(address, bytes);
+        }
+        self.flush_output();
+        let output = &mut *self.output.borrow_mut();
+        output.address = address;
+        output.bytes.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    /// Stores the output that its stub would have stored.
+    #[inline]
+    pub fn flush_output(&self) {
+        if !self.output.borrow().bytes.is_empty() {
+            let Output { address, bytes } = self.output.take();
+            // This fails only if the thread has no stack, or is gone.
+            _ = self.memory().write(address, &bytes);
+        }
+    }
+
     /// Takes the call from the page, if the thread's stop is that of a stub. Returns whether it is.
     pub(crate) fn take_relayed_call(&mut self) -> bool {
         let Some(Relayed { call, stack, next }) = self.page.take_relayed(self.id) else {
@@ -74,7 +116,9 @@ impl Tracee {
     /// Hands its answer to a thread that is in a stub and about to run its own code, if nothing else has changed.
     pub(crate) fn return_through_stub(&mut self) {
         if self.is_in_stub && self.is_answered && !self.has_changed_registers {
-            self.page.set_result(self.registers.rax);
+            let Output { address, bytes } = self.output.get_mut();
+            self.page.set_result(self.registers.rax, *address, bytes);
+            bytes.clear();
             self.is_in_stub = false;
             self.is_answered = false;
         }

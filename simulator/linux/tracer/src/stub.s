@@ -9,6 +9,8 @@
 .hidden squall_fast_path_seconds, squall_fast_path_nanoseconds, squall_fast_path_unanswered
 .globl squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands
 .hidden squall_fast_path_word, squall_fast_path_buffer, squall_fast_path_without_operands
+.globl squall_fast_path_output, squall_fast_path_after_output
+.hidden squall_fast_path_output, squall_fast_path_after_output
 squall_fast_path:
     movabs rcx, {page}
     // A compiler may rely on the flags after the call.
@@ -161,6 +163,10 @@ squall_fast_path_unanswered:
     je 26f
     cmp rax, {sendto}
     je 26f
+    cmp rax, {openat}
+    je 32f
+    cmp rax, {newfstatat}
+    je 32f
     cmp rax, {nanosleep}
     je 25f
     cmp rax, {futex}
@@ -182,6 +188,15 @@ squall_fast_path_word:
 25:
     mov rsi, rdi
     mov ecx, {timespec_bytes}
+    jmp 27f
+32:
+    // The length of a path is not known, and the next page may not exist.
+    mov ecx, esi
+    or ecx, -{page_bytes}
+    neg ecx
+    cmp ecx, {path_bytes}
+    jbe 27f
+    mov ecx, {path_bytes}
     jmp 27f
 26:
     cmp rdx, {buffer_bytes_max}
@@ -206,8 +221,21 @@ squall_fast_path_without_operands:
     sahf
     mov eax, {harmless_call}
     syscall
-    movabs rcx, {page}
-    mov rax, [rcx + {result}]
+    // No instruction from here on changes the flags.
+    movabs rax, {page}
+    mov rcx, [rax + {buffer} - 8]
+    jrcxz 31f
+    mov [rax + {flags} + 8], rsi
+    mov [rax + {flags} + 16], rdi
+    lea rsi, [rax + {buffer}]
+    mov rdi, [rax + {buffer} - 16]
+squall_fast_path_output:
+    rep movsb
+squall_fast_path_after_output:
+    mov rsi, [rax + {flags} + 8]
+    mov rdi, [rax + {flags} + 16]
+31:
+    mov rax, [rax + {result}]
     mov rcx, [rip + 23f]
     jmp 20f
 29:

@@ -5,9 +5,11 @@ use crate::dirty::Tracking;
 use crate::layout::Moved;
 use crate::memory::Memory;
 use crate::observer::{self, DebugRegisters};
+use crate::relay::Output;
 use crate::spinning::{TICK, Watched};
 use crate::{check, guest, processor, traps};
 use libc::{c_int, c_uint, pid_t, user_regs_struct};
+use std::cell::RefCell;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -77,6 +79,7 @@ pub struct Tracee {
     pub(crate) is_answered: bool,
     /// Whether it has really stopped in the stub that has [relayed](crate::relay) its call.
     pub(crate) is_in_stub: bool,
+    pub(crate) output: RefCell<Output>,
     /// Whether it was last restarted for a single step.
     pub(crate) has_stepped: bool,
     /// Whether Linux has begun a call of it, and would still carry out another in its place.
@@ -110,6 +113,7 @@ impl Tracee {
             has_changed_registers: false,
             is_answered: false,
             is_in_stub: false,
+            output: RefCell::default(),
             has_stepped: false,
             is_at_call: false,
             syscall_at: 0,
@@ -308,6 +312,7 @@ impl Tracee {
     fn run_once(&mut self, request: c_uint, signal: c_int) -> io::Result<c_int> {
         self.check_alive()?;
         self.leave_stub();
+        self.flush_output();
         self.page.forget_operands();
         self.is_at_call = false;
         self.has_stepped = request == libc::PTRACE_SINGLESTEP;

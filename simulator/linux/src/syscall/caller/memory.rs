@@ -7,7 +7,7 @@ use crate::outcome::{Outcome, fail, require};
 use crate::syscall::arguments::{Ptr, Text};
 use bytemuck::Pod;
 use rustix::io::Errno;
-use squall_tracer::Memory;
+use squall_tracer::{Memory, PATH_BYTES};
 use std::time::Duration;
 
 /// The most bytes that one call reads or writes. Linux has such a limit too, and callers go on with the rest.
@@ -46,7 +46,7 @@ impl Caller<'_> {
 
     /// Returns 0, the result of most calls that end with this.
     pub(crate) fn store<T: Pod>(&self, pointer: Ptr<T>, value: T) -> Outcome {
-        self.memory().write(pointer.0, bytemuck::bytes_of(&value))?;
+        self.store_bytes(pointer.cast(), bytemuck::bytes_of(&value))?;
         Ok(0)
     }
 
@@ -60,7 +60,7 @@ impl Caller<'_> {
 
     /// Returns the number of bytes.
     pub(crate) fn store_bytes(&self, pointer: Ptr<u8>, bytes: &[u8]) -> Outcome {
-        self.memory().write(pointer.0, bytes)?;
+        self.kernel.threads[self.id].tracee.write_output(pointer.0, bytes)?;
         Ok(bytes.len() as i64)
     }
 
@@ -69,7 +69,7 @@ impl Caller<'_> {
         let mut text = Vec::new();
         while text.len() < most {
             // The next page may not exist.
-            let len = (PAGE_BYTES - address % PAGE_BYTES).min(256) as usize;
+            let len = (PAGE_BYTES - address % PAGE_BYTES).min(PATH_BYTES) as usize;
             let part = self.load_bytes(Ptr::new(address), len.min(most - text.len()))?;
             if let Some(end) = part.iter().position(|byte| *byte == 0) {
                 text.extend(&part[..end]);
@@ -116,7 +116,7 @@ impl Caller<'_> {
         let mut rest = bytes;
         for iovec in iovecs {
             let (part, after) = rest.split_at(iovec.len.min(rest.len()));
-            self.memory().write(iovec.address, part)?;
+            self.store_bytes(Ptr::new(iovec.address), part)?;
             rest = after;
         }
         Ok((bytes.len() - rest.len()) as i64)
