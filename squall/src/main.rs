@@ -1,5 +1,12 @@
 //! The `squall` binary: Squall's command line with the systems of this repository.
 
+#[cfg(all(
+    feature = "mimalloc",
+    target_os = "linux",
+    target_env = "gnu",
+    target_arch = "x86_64"
+))]
+mod allocator;
 mod exhaust;
 #[cfg(not(feature = "servers"))]
 mod without_servers;
@@ -7,6 +14,13 @@ mod without_servers;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    #[cfg(all(
+        feature = "mimalloc",
+        target_os = "linux",
+        target_env = "gnu",
+        target_arch = "x86_64"
+    ))]
+    allocator::configure();
     if let Some(commit) = option_env!("SQUALL_BUILT_FROM") {
         squall_base::program::built_from(commit);
     }

@@ -21,6 +21,14 @@ fn write_scenario(name: &str, cluster: &str, operations: u32) -> String {
 }
 
 #[test]
+fn an_ordinary_run_needs_few_addresses() {
+    let run = shell(r#"ulimit -v 262144; "$0" run storm --seed 1"#, &[]);
+    assert_eq!(run.code, Some(0), "{run:?}");
+    let isolated = shell(r#""$0" run storm --seed 1 --isolate --run-memory 256MiB"#, &[]);
+    assert_eq!(isolated.code, Some(0), "{isolated:?}");
+}
+
+#[test]
 fn the_disks_of_many_nodes_stop_a_run_before_an_allocation_fails() {
     let run = run_large_values("memory-disks", "nodes = 25, codec = 'plain'", 2_000, 700_000);
     run.assert_out(98, &["run/memory"]);

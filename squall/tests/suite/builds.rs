@@ -23,8 +23,8 @@ const DEMO: Limits = Limits {
     lines: 248_000,
 };
 const FIRST_TIER: Limits = Limits {
-    dependencies: 218,
-    lines: 441_000,
+    dependencies: 221,
+    lines: 443_000,
 };
 
 /// A call of `cargo build` or `cargo test`, without the arguments of the test programs.

@@ -20,7 +20,7 @@
 //! | `copy` | copying a stopped process with its threads |
 //! | `dirty` | finding the pages that are stored to in shared mappings |
 //! | `affinity`, `traps` | cheap switches between the tracer and its threads |
-//! | `guest` | what the code in a copy can do |
+//! | `guest`, `allocator` | what the code in a copy can do, and where it gets its memory |
 //!
 //! All of it must be used from one thread, as `ptrace` demands. On other targets than Linux on x86-64 it is empty.
 
@@ -29,6 +29,7 @@
 #![deny(unsafe_op_in_unsafe_fn)]
 
 mod affinity;
+mod allocator;
 mod breakpoint;
 mod call_site;
 mod clock_page;
@@ -52,6 +53,7 @@ mod tracee;
 mod traps;
 mod vdso;
 
+pub use allocator::ForkSafe;
 pub use breakpoint::BREAKPOINT;
 pub use clock_page::{Answers, ClockPage, DISCARD_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
 pub use copy::copy_process;

@@ -10,7 +10,7 @@ use crate::guest::{MESSAGE, exchange, try_exchange};
 use crate::needs::{self, Need};
 use crate::relay::HARMLESS_CALL;
 use crate::tracee::{Call, Stop, Tracee};
-use crate::{check, traps, vdso};
+use crate::{allocator, check, traps, vdso};
 use libc::{c_int, pid_t};
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
@@ -268,6 +268,7 @@ fn is_wait(operation: c_int) -> bool {
 
 /// It is `extern`, so that a panic aborts instead of unwinding into the parent's code.
 extern "C" fn serve_as_template(task: &Task<'_>) -> ! {
+    allocator::enter_copy();
     if let Err(error) = confine(task.parent, task.shared_file, task.filter) {
         give_up(&error);
     }
