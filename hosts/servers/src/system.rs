@@ -76,7 +76,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<&'static Info, String> 
     };
     let info = hosted::register(described, &OnLastingThread);
     let mix = move |given: &Scenario, drawn: &mut Scenario, seed: u64| {
-        variants.of(given).mixer(&given.known).mix(given, drawn, seed);
+        variants.of(given).mixer().mix(given, drawn, seed);
     };
     register_mixer(&file.name, Box::leak(Box::new(mix)));
     // A mistake in an override is reported as one, when a scenario is loaded.

@@ -12,7 +12,7 @@ use simulator::{Endpoint, NodeId};
 use squall_base::names::intern;
 use squall_hosting::workload::settings::read_word;
 use squall_run::prelude::SystemShape;
-use squall_scenario::scenario::{self, KnownNames, Scenario, SettingValue};
+use squall_scenario::scenario::{self, Scenario, SettingValue};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 /// The file with one list of overrides.
@@ -48,18 +48,14 @@ impl Variant {
         self.overrides.iter().any(|(key, _)| key == path)
     }
 
-    pub(crate) fn mixer(&'static self, known: &KnownNames) -> &'static Mixer {
+    pub(crate) fn mixer(&'static self) -> &'static Mixer {
         self.mixer.get_or_init(|| {
             // The engine fits the scenarios of a system like this when it registers it.
             let mut shape = SystemShape::default().nodes([self.file.nodes]);
             if self.file.client.is_none() {
                 shape = shape.without_clients();
             }
-            let fit = |&(name, text)| Some((name, shape.fit(name, text, known)?));
-            Mixer::new(
-                &self.file,
-                &Vec::from_iter(self.catalogue.fitted.iter().filter_map(fit)),
-            )
+            Mixer::new(&self.file, &self.catalogue.fitted, shape)
         })
     }
 }

@@ -13,6 +13,11 @@ fn escape(byte: u8) -> char {
 }
 
 pub fn to_text(bytes: &[u8]) -> String {
+    if let Ok(plain) = str::from_utf8(bytes)
+        && plain.is_ascii()
+    {
+        return plain.to_owned();
+    }
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         for character in chunk.valid().chars() {
@@ -28,6 +33,9 @@ pub fn to_text(bytes: &[u8]) -> String {
 }
 
 pub fn to_bytes(text: &str) -> Vec<u8> {
+    if text.is_ascii() {
+        return text.into();
+    }
     let mut bytes = Vec::new();
     for character in text.chars() {
         match to_byte(character) {

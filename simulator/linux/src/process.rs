@@ -318,6 +318,7 @@ impl Processes {
         self.running.get(&pid)
     }
 
+    #[inline(never)]
     pub(crate) fn get(&mut self, pid: Pid) -> &mut Process {
         self.running.get_mut(&pid).expect("a process outlives its threads")
     }
@@ -351,6 +352,7 @@ impl Processes {
 impl std::ops::Index<Pid> for Processes {
     type Output = Process;
 
+    #[inline(never)]
     fn index(&self, pid: Pid) -> &Process {
         &self.running[&pid]
     }

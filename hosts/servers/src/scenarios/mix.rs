@@ -12,6 +12,7 @@ use simulator::{Ratio, Stream};
 use squall_hosting::settings::{RESETS, SOAK};
 use squall_hosting::workload::{Durability, keep_page_cache};
 use squall_run::follow_up::FOLLOW_UP;
+use squall_run::prelude::SystemShape;
 use squall_run::run::activity::{Activity, Counter};
 use squall_scenario::fitting::list_paces;
 use squall_scenario::mixing::{Group, add_fault, is_overridden};
@@ -41,6 +42,7 @@ const RESTARTS_MAX: u64 = 20;
 
 pub(crate) struct Mixer {
     file: &'static File,
+    shape: SystemShape,
     /// The text of each built-in scenario, and what that is without the user's overrides.
     builtins: BTreeMap<&'static str, (&'static str, OnceLock<Option<Scenario>>)>,
 }
@@ -56,12 +58,13 @@ struct Mix<'a> {
 }
 
 impl Mixer {
-    /// `builtins` has the name and the text of each scenario, as the engine has fitted it to the size of the cluster.
-    pub(crate) fn new(file: &'static File, builtins: &[(&'static str, &'static str)]) -> Self {
+    /// `builtins` has the name and the text of each scenario, before the engine has fitted it to `shape`.
+    pub(crate) fn new(file: &'static File, builtins: &[(&'static str, &'static str)], shape: SystemShape) -> Self {
         // `calm` is the run in which nothing goes wrong.
         let mixed = builtins.iter().filter(|(name, _)| *name != "calm");
         Self {
             file,
+            shape,
             builtins: mixed.map(|(name, text)| (*name, (*text, OnceLock::new()))).collect(),
         }
     }
@@ -71,7 +74,10 @@ impl Mixer {
         let Some((text, read)) = self.builtins.get(given.name.as_str()) else {
             return;
         };
-        let builtin = read.get_or_init(|| scenario::parse(&given.name, text, &[], &given.known).ok());
+        let builtin = read.get_or_init(|| {
+            let fitted = self.shape.fit(&given.name, text, &given.known)?;
+            scenario::parse(&given.name, fitted, &[], &given.known).ok()
+        });
         // A scenario of the user's may have the same name, and must run as it is written.
         if let Some(builtin) = builtin.as_ref().filter(|builtin| builtin.about == given.about) {
             let mix = Mix {

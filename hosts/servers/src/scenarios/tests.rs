@@ -219,7 +219,7 @@ fn mix_seeds(keys: &str, name: &str, set: &[(&str, &str)]) -> Vec<Scenario> {
     let patterns = "leader = 'leads'\nsituations = { failover = 'switch' }";
     let file = Box::leak(Box::new(read_valid(&format!("{keys}\n{SERVER}{patterns}"))));
     let catalogue = fit(file);
-    let mixer = mix::Mixer::new(file, &catalogue.fitted);
+    let mixer = mix::Mixer::new(file, &catalogue.fitted, Default::default());
     let mut given = try_load(&catalogue, name, set).unwrap();
     // The engine does this for a real system.
     given.cluster.nodes = Choice::one(file.nodes.into());

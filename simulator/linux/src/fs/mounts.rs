@@ -50,6 +50,13 @@ struct Mount {
     real: String,
 }
 
+/// Where a path leads.
+pub(super) struct Resolved {
+    pub path: String,
+    /// What is there, if the last step has looked at that.
+    pub metadata: Option<fs::Metadata>,
+}
+
 impl Mount {
     fn seen(&self) -> String {
         self.top.clone() + &LEVEL.repeat(LEVELS)
@@ -125,7 +132,7 @@ impl Mounts {
     /// Returns the real path for an absolute one that a program sees. It follows no link.
     pub fn to_real(&self, seen: &str) -> Option<String> {
         let (folder, rest) = self.split(seen)?;
-        Some(or_root(format!("{folder}{rest}")))
+        Some(or_root([folder, rest].concat()))
     }
 
     /// Returns the fixed path of a real one, if that lies in a mounted folder.
@@ -147,7 +154,10 @@ impl Mounts {
             return None;
         }
         let (folder, rest) = self.split(seen)?;
-        self.find_below(folder, &format!("{folder}{rest}"))
+        if folder.is_empty() {
+            return self.find_below(folder, rest);
+        }
+        self.find_below(folder, &[folder, rest].concat())
     }
 
     /// The same for a path as a program spells it, which may leave a mounted folder and come back, as in `../tests/x`.
@@ -196,20 +206,22 @@ impl Mounts {
     /// # Errors
     /// Fails as `realpath` does.
     pub fn resolve(&self, path: &str, follows: bool) -> io::Result<String> {
-        self.resolve_below("", path, follows)
+        Ok(self.resolve_below("", path, follows)?.path)
     }
 
     /// The same for a `path` that starts at a `folder` which is resolved already. The root is the empty one.
-    pub(super) fn resolve_below(&self, folder: &str, path: &str, follows: bool) -> io::Result<String> {
+    pub(super) fn resolve_below(&self, folder: &str, path: &str, follows: bool) -> io::Result<Resolved> {
         let mut resolved = folder.to_owned();
+        let mut of_last = None;
         let mut is_folder = true;
         let mut links_left = LINKS_MAX;
         // The next name is the last.
-        let mut names: Vec<String> = path.rsplit('/').map(str::to_owned).collect();
+        let mut names: Vec<Cow<'_, str>> = path.rsplit('/').map(Cow::Borrowed).collect();
         while let Some(name) = names.pop() {
             if !is_folder {
                 return Err(Errno::NOTDIR.into());
             }
+            of_last = None;
             match &*name {
                 "" | "." => continue,
                 ".." => {
@@ -218,27 +230,31 @@ impl Mounts {
                 }
                 _ => {}
             }
-            let next = format!("{resolved}/{name}");
+            let next = [&resolved, "/", &name].concat();
             if self.is_above_mount(&next) {
                 resolved = next;
                 continue;
             }
             let next = self.unalias(&next).unwrap_or(next);
             let real = self.to_real(&next).ok_or(Errno::NOENT)?;
-            let kind = fs::symlink_metadata(&real)?.file_type();
-            if kind.is_symlink() && (follows || !names.is_empty()) {
+            let metadata = fs::symlink_metadata(&real)?;
+            if metadata.is_symlink() && (follows || !names.is_empty()) {
                 links_left = links_left.checked_sub(1).ok_or(Errno::LOOP)?;
                 let target = fs::read_link(&real)?;
                 if target.is_absolute() {
                     resolved.clear();
                 }
-                names.extend(target.to_string_lossy().rsplit('/').map(str::to_owned));
+                names.extend(target.to_string_lossy().rsplit('/').map(|name| name.to_owned().into()));
             } else {
                 resolved = next;
-                is_folder = kind.is_dir();
+                is_folder = metadata.is_dir();
+                of_last = Some(metadata);
             }
         }
-        Ok(or_root(resolved))
+        Ok(Resolved {
+            path: or_root(resolved),
+            metadata: of_last,
+        })
     }
 
     /// Returns the target of a real link as a program reads it. An absolute one may lead into a mounted folder.

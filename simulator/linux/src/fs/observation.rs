@@ -1,6 +1,5 @@
 //! What a node has learnt of real files. A replay that differs compares these facts with the recorded ones.
 
-use crate::host::Host;
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
@@ -27,7 +26,7 @@ pub enum Fact {
     Folder,
     /// It is a file, of which `stat` says this.
     File {
-        /// Its real path without links, by which the host [learns](Host::note_real_file) that it is read.
+        /// Its real path without links, by which the host [learns](crate::Host::note_real_file) that it is read.
         real: String,
         /// Its size.
         bytes: u64,
@@ -49,15 +48,16 @@ pub enum Fact {
 pub(super) struct Observed(BTreeMap<String, Vec<Discriminant<Fact>>>);
 
 impl Observed {
-    /// Tells the host, unless it knows this kind of fact about the path.
-    pub(super) fn report(&mut self, observation: Observation, host: &mut dyn Host) {
-        if self.0.len() >= PATHS_MAX && !matches!(observation.fact, Fact::Read) {
-            return;
+    /// Returns whether the host must be told, since it does not know this kind of fact about the path.
+    pub(super) fn note(&mut self, path: &str, fact: &Fact) -> bool {
+        if self.0.len() >= PATHS_MAX && !matches!(fact, Fact::Read) {
+            return false;
         }
-        let known = self.0.entry(observation.seen.clone()).or_default();
-        if !known.contains(&discriminant(&observation.fact)) {
-            known.push(discriminant(&observation.fact));
-            host.observe(observation);
+        let known = self.0.entry(path.to_owned()).or_default();
+        let is_new = !known.contains(&discriminant(fact));
+        if is_new {
+            known.push(discriminant(fact));
         }
+        is_new
     }
 }

@@ -42,7 +42,11 @@ impl Place {
         Ok(Self {
             base,
             path,
-            absolute: format!("/{}", normalize(&spelled).join("/")),
+            absolute: if is_normal(&spelled) {
+                spelled.clone()
+            } else {
+                format!("/{}", normalize(&spelled).join("/"))
+            },
             spelled,
             is_given_absolute,
         })
@@ -54,6 +58,11 @@ impl Place {
             Some((parent, _)) => parent,
         }
     }
+}
+
+/// Returns whether an absolute path has only names, as most have.
+fn is_normal(path: &str) -> bool {
+    path.split('/').skip(1).all(|name| !matches!(name, "" | "." | ".."))
 }
 
 /// Returns whether a path ends like that of a list of a process's mappings.

@@ -7,7 +7,7 @@
 //! A path here is the one that the node sees, unless it is called real. `mounts` translates between the two.
 
 use super::image::ImageFile;
-use super::mounts::{LINKS_MAX, Mounts};
+use super::mounts::{LINKS_MAX, Mounts, Resolved};
 use super::observation::{Fact, Observation, Observed};
 use super::path::{Place, strip_folder};
 use super::regular::Content;
@@ -187,16 +187,16 @@ impl RealFiles {
 
     /// Returns a path without links, and its real one.
     pub(crate) fn locate(&self, path: &str, follows: bool) -> io::Result<(String, String)> {
-        let path = self.resolve(path, follows)?;
+        let path = self.resolve(path, follows)?.path;
         let real = self.mounts.to_real(&path).ok_or(Errno::NOENT)?;
         Ok((path, real))
     }
 
     /// See [`Mounts::resolve`]. An interpreter looks for thousands of files in a few folders of the system as it
     /// starts, so the way to each of those is walked only once.
-    fn resolve(&self, path: &str, follows: bool) -> io::Result<String> {
+    fn resolve(&self, path: &str, follows: bool) -> io::Result<Resolved> {
         let Some((folder, name)) = path.rsplit_once('/').filter(|(folder, _)| is_in_system_folder(folder)) else {
-            return self.mounts.resolve(path, follows);
+            return self.mounts.resolve_below("", path, follows);
         };
         if self.plain_folders.borrow().contains(folder) {
             return self.mounts.resolve_below(folder, name, follows);
@@ -205,7 +205,7 @@ impl RealFiles {
         if self.mounts.resolve(&format!("{folder}/"), true)? == folder {
             self.plain_folders.borrow_mut().insert(folder.to_owned());
         }
-        self.mounts.resolve(path, follows)
+        self.mounts.resolve_below("", path, follows)
     }
 
     fn read_link(&self, path: &str) -> Option<Node> {
@@ -231,8 +231,8 @@ impl RealFiles {
         if link.is_some() && is_declared {
             return Ok(link);
         }
-        let path = match self.resolve(&place.spelled, true) {
-            Ok(path) => path,
+        let Resolved { path, metadata } = match self.resolve(&place.spelled, true) {
+            Ok(resolved) => resolved,
             Err(error) if is_declared => return Err(error.into()),
             Err(_) => return fail(Errno::NOENT),
         };
@@ -243,7 +243,7 @@ impl RealFiles {
         let of_target = self.classify(&path);
         require(of_target != Visibility::Hidden, Errno::NOENT)?;
         let real_path = self.mounts.to_real(&path).expect("a path without a real one is hidden");
-        let metadata = fs::metadata(&real_path)?;
+        let metadata = metadata.map_or_else(|| fs::metadata(&real_path), Ok)?;
         // Where a path ends counts, since a link in a declared folder may lead anywhere.
         let is_refused = self.is_confined && of_target == Visibility::Undeclared;
         if metadata.is_dir() {
@@ -279,8 +279,8 @@ impl RealFiles {
         if self.classify(path) == Visibility::Hidden || self.mounts.is_above_mount(path) {
             return None;
         }
-        let (_, real) = self.locate(path, true).ok()?;
-        fs::metadata(real).ok()
+        let Resolved { path, metadata } = self.resolve(path, true).ok()?;
+        metadata.or_else(|| fs::metadata(self.mounts.to_real(&path)?).ok())
     }
 
     /// Returns the names in a folder, sorted, each with its inode and its kind as `getdents` gives it.
@@ -298,12 +298,12 @@ impl RealFiles {
         let mut entries = Vec::new();
         for entry in fs::read_dir(real).into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            let path = format!("{}/{name}", path.trim_end_matches('/'));
+            let path = [path.trim_end_matches('/'), "/", &name].concat();
             if let Ok(metadata) = entry.metadata()
                 && (metadata.is_file() || metadata.is_dir() || metadata.is_symlink())
                 && !self.is_cache(&path)
             {
-                entries.push((name, path, metadata));
+                entries.push((name, path, Box::new(metadata)));
             }
         }
         // The real order depends on the real file system.
@@ -384,10 +384,10 @@ impl RealFiles {
     }
 
     fn observe(&mut self, path: &str, fact: Fact, host: &mut dyn Host) {
-        if !self.mounts.is_empty() {
+        if !self.mounts.is_empty() && self.observed.note(path, &fact) {
             let seen = path.to_owned();
             let real = self.mounts.to_real(path).unwrap_or_else(|| seen.clone());
-            self.observed.report(Observation { seen, real, fact }, host);
+            host.observe(Observation { seen, real, fact });
         }
     }
 }

@@ -20,7 +20,7 @@ impl Memory<'_> {
             return Ok(());
         }
         self.0.check_alive()?;
-        self.0.flush_output();
+        self.0.flush_output_in(address, bytes.len());
         if self.0.page.read_operand(self.0.id, address, bytes) {
             return Ok(());
         }

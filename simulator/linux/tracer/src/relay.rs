@@ -57,6 +57,16 @@ impl Tracee {
         }
     }
 
+    /// The same, if the output lies among `len` bytes from `address`. A call may read its path again after it.
+    pub(crate) fn flush_output_in(&self, address: u64, len: usize) {
+        let output = self.output.borrow();
+        let end = output.address + output.bytes.len() as u64;
+        if address < end && output.address < address.saturating_add(len as u64) {
+            drop(output);
+            self.flush_output();
+        }
+    }
+
     /// Takes the call from the page, if the thread's stop is that of a stub. Returns whether it is.
     pub(crate) fn take_relayed_call(&mut self) -> bool {
         let Some(Relayed { call, stack, next }) = self.page.take_relayed(self.id) else {

@@ -385,9 +385,10 @@ impl Tracee {
 
     fn wait_with(&mut self, usage: Option<&mut libc::rusage>) -> io::Result<c_int> {
         let usage = usage.map_or(std::ptr::null_mut(), std::ptr::from_mut);
-        let mut status = 0;
+        let mut status: c_int = 0;
+        // The C library's function would also be a point of cancellation, which has a cost at each stop.
         // SAFETY: `wait4` writes the status, and the usage unless that is null. Both are borrowed for this function.
-        while unsafe { libc::wait4(self.id, &raw mut status, libc::__WALL, usage) } == -1 {
+        while unsafe { libc::syscall(libc::SYS_wait4, self.id, &raw mut status, libc::__WALL, usage) } == -1 {
             let error = io::Error::last_os_error();
             if error.kind() != io::ErrorKind::Interrupted {
                 // Somebody else has waited for it.

@@ -70,13 +70,14 @@ impl Caller<'_> {
         while text.len() < most {
             // The next page may not exist.
             let len = (PAGE_BYTES - address % PAGE_BYTES).min(PATH_BYTES) as usize;
-            let part = self.load_bytes(Ptr::new(address), len.min(most - text.len()))?;
-            if let Some(end) = part.iter().position(|byte| *byte == 0) {
+            let part = &mut [0; PATH_BYTES as usize][..len.min(most - text.len())];
+            self.memory().read(address, part)?;
+            if let Some(end) = memchr::memchr(0, part) {
                 text.extend(&part[..end]);
                 return Ok(text);
             }
             address += part.len() as u64;
-            text.extend(part);
+            text.extend_from_slice(part);
         }
         fail(errno)
     }
