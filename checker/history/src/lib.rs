@@ -211,7 +211,8 @@ impl History {
     }
 
     /// Returns the operation `id`.
-    #[inline]
+    // Each inlined copy would be two kilobytes of code.
+    #[inline(never)]
     pub fn operation(&self, id: OperationId) -> Operation {
         self.whole(&self.records[id.index()])
     }

@@ -137,7 +137,7 @@ fn sort_operations(history: &History) -> Result<(BTreeMap<Atom, Requests>, Vec<O
     let mut requests: BTreeMap<Atom, Requests> = BTreeMap::new();
     let mut effects: Vec<Observed<'_>> = Vec::new();
     let mut ids: Vec<OperationId> = history.ids().collect();
-    ids.sort_by_key(|id| history.call(*id));
+    crate::sort::by_key(&mut ids, |id| history.call(*id));
     for id in ids {
         let operation = history.operation(id);
         let effect = read_key(history, operation.op.key());

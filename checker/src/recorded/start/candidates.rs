@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::touches::{Effect, Leaves, Object, Precedence, Sees, Survey, Touch, VERSION};
 use crate::history::{Atom, History, OperationId, OwnedValue};
+use crate::sort;
 
 /// The most sums or prefixes that are worked out for one cell.
 const WORK_MAX: u64 = 1 << 22;
@@ -86,7 +87,7 @@ pub(super) fn list_unknowns(survey: &Survey<'_>, ids: &[OperationId]) -> Option<
             anchors: Vec::new(),
         };
         let mut head = survey.head(&touches);
-        head.sort_by_key(|touch| (touch.returned, touch.id));
+        sort::by_any_key(&mut head, |touch| (touch.returned, touch.id));
         if survey.object == Object::Counter || survey.object == Object::Versioned && cell == VERSION {
             add_totals(survey, &head, &mut unknown)?;
         } else {
@@ -167,7 +168,7 @@ fn add_values(survey: &Survey<'_>, touches: &[Touch], head: &[Touch], unknown: &
     let sources = Sources::new(survey, touches, end);
     if !is_timed && !sources.appended.is_empty() {
         // The shortest read has the fewest prefixes.
-        readers.sort_by_key(|&(_, value)| length(survey.history, value));
+        sort::by_key(&mut readers, |&(_, value)| length(survey.history, value) as u64);
     }
 
     // A read that no write can explain has found the initial value.

@@ -155,8 +155,8 @@ impl Solver<'_> {
             return Ok(open);
         };
         let named = anomalies.iter().map(|anomaly| &self.list_named(anomaly) & &open);
-        let fewest = named.min_by_key(BTreeSet::len).unwrap_or_default();
-        for suspects in BTreeSet::from([BTreeSet::new(), fewest]) {
+        let fewest = named.min_by_key(BTreeSet::len).filter(|it| !it.is_empty());
+        for suspects in std::iter::once(BTreeSet::new()).chain(fewest) {
             let dropped: BTreeSet<Atom> = open
                 .difference(&suspects)
                 .map(|&index| self.unknowns[index].cell)
