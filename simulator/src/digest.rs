@@ -109,6 +109,15 @@ impl Stamp<'_> {
         self.digester.put_slice(values.map(u64::to_le_bytes).as_flattened());
     }
 
+    /// Folds in what `value` serializes, as [`Payload::stamp`](crate::Payload::stamp) does by default.
+    ///
+    /// # Panics
+    /// Panics if the value cannot be serialized.
+    #[inline]
+    pub fn serialized(&mut self, value: &impl serde::Serialize) {
+        crate::serialized::stamp(value, self);
+    }
+
     /// Folds in an optional number.
     #[inline]
     pub fn option_u64(&mut self, value: Option<u64>) {

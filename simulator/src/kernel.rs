@@ -7,6 +7,7 @@
 mod armed_crash;
 mod arrival;
 mod cache;
+mod client_timer;
 mod disk;
 mod hold;
 mod late;
@@ -39,6 +40,7 @@ use crate::trace::Recorder;
 use crate::volume::SharedVolume;
 pub(crate) use armed_crash::{ArmedCrash, FiredCrash};
 pub(crate) use cache::Ending;
+use client_timer::ClientTimer;
 use hold::Holds;
 use late::LateMessages;
 use memory::Memory;
@@ -164,8 +166,7 @@ pub(crate) struct CrashLoop {
 
 #[derive(Clone, Debug)]
 struct ClientState {
-    timer: Timer,
-    timer_cause: u64,
+    timer: ClientTimer,
     stream: Stream,
 }
 
@@ -177,7 +178,7 @@ pub(crate) struct Kernel<M, Q, R> {
     pub seq: u64,
     /// The trace number of the event being handled, which is the cause of any new effect. Zero between events.
     pub current: u64,
-    /// The ticket of the queue event being handled.
+    /// The ticket of the queue event being handled, or zero between events.
     pub ticket: u64,
     pub queue: Queue<Event<M, Q, R>>,
     pub nodes: Vec<NodeState<M, Q, R>>,
@@ -270,8 +271,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             }
         };
         let client = |index: u16| ClientState {
-            timer: Timer::default(),
-            timer_cause: 0,
+            timer: ClientTimer::default(),
             stream: stream(StreamName::Client(ClientId(index))),
         };
         let states = (0..nodes).map(node).collect();
@@ -405,7 +405,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     // --- scheduling ---
 
     /// Schedules an event, or halts the world when the queue is full.
-    #[inline(always)]
+    #[inline(never)]
     pub fn schedule(&mut self, at: Time, event: Event<M, Q, R>) {
         self.schedule_with(at, || event);
     }
@@ -447,23 +447,6 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    #[inline]
-    pub fn set_client_timer(&mut self, client: ClientId, at: Option<Time>) {
-        let cause = self.current;
-        let state = &mut self.clients[client.index()];
-        state.timer_cause = cause;
-        if let Some(generation) = state.timer.set(at.map(|at| at.0)) {
-            self.schedule_client_timer(client, at.unwrap_or(Time::MAX), generation);
-        }
-    }
-
-    #[inline(never)]
-    fn schedule_client_timer(&mut self, client: ClientId, at: Time, generation: u32) {
-        if at < Time::MAX {
-            self.schedule_with(at.max(self.now), || Event::ClientTimer { client, generation });
-        }
-    }
-
     /// Handles a node's timer event. If the process must be called, returns the trace number of the event that set the
     /// timer.
     pub fn fire_timer(&mut self, node: NodeId, generation: u32) -> Option<u64> {
@@ -484,20 +467,6 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 }
                 Some(state.timer_cause)
             }
-        }
-    }
-
-    /// Like [`Kernel::fire_timer`], for a client.
-    pub fn fire_client_timer(&mut self, client: ClientId, generation: u32) -> Option<u64> {
-        let now = self.now.0;
-        let state = &mut self.clients[client.index()];
-        match state.timer.fire(generation, now) {
-            Fired::Nothing => None,
-            Fired::Early { deadline, generation } => {
-                self.schedule_client_timer(client, Time(deadline), generation);
-                None
-            }
-            Fired::Due => Some(state.timer_cause),
         }
     }
 

@@ -33,7 +33,7 @@ pub trait Payload: Clone + Serialize {
 
     /// Folds a fixed encoding of the content into the digest. Defaults to the serialized content.
     fn stamp(&self, stamp: &mut Stamp<'_>) {
-        serialized::stamp(self, stamp);
+        stamp.serialized(self);
     }
 
     /// Returns the approximate wire size in bytes, for bandwidth-limited links.

@@ -64,6 +64,22 @@ impl<T> Queue<T> {
         true
     }
 
+    /// Takes the ticket that an event would get now, for [`push_with_ticket`](Self::push_with_ticket).
+    #[inline(always)]
+    pub fn take_ticket(&mut self) -> u64 {
+        self.next_ticket += 1;
+        self.next_ticket - 1
+    }
+
+    /// Schedules an event as if that had been done when its ticket was taken. It needs the slot of one that has left.
+    #[inline(never)]
+    pub fn push_with_ticket(&mut self, time: Time, ticket: u64, event: T) {
+        let reserved = self.reserve().expect("queue: an event has just left");
+        self.fill(&reserved, || event);
+        let Reserved(slot) = reserved;
+        self.calendar.insert_late(Due { time, ticket, slot });
+    }
+
     /// Reserves a slot for an event whose time is not known yet. Returns `None` if the queue is full. The caller must
     /// [`fill`](Self::fill) the slot, and then [`commit`](Self::commit) or [`cancel`](Self::cancel) it.
     #[inline(always)]
@@ -88,8 +104,8 @@ impl<T> Queue<T> {
     #[inline(always)]
     #[expect(clippy::needless_pass_by_value, reason = "the reservation ends")]
     pub fn commit(&mut self, slot: Reserved, time: Time) {
-        self.calendar.insert(time, self.next_ticket, slot.0);
-        self.next_ticket += 1;
+        let ticket = self.take_ticket();
+        self.calendar.insert(time, ticket, slot.0);
     }
 
     /// Frees a reserved slot, and returns its event.

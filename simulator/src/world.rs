@@ -196,6 +196,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 _ => self.take(due),
             };
             self.kernel.current = 0;
+            // What happens between events must not depend on which dead events were in the queue.
+            self.kernel.ticket = 0;
             self.kernel.trace.end_event();
             if step.is_some() {
                 self.steps += 1;

@@ -111,6 +111,17 @@ impl Calendar {
         self.spill(due);
     }
 
+    /// Inserts a slot with any ticket.
+    pub fn insert_late(&mut self, due: Due) {
+        let at = (due.time.0 >> WIDTH_BITS) as usize % BUCKETS;
+        // A bucket orders by time alone, so it must not have an event of a later ticket.
+        if self.occupied[at / 64] & 1 << (at % 64) == 0 {
+            self.insert(due.time, due.ticket, due.slot);
+        } else {
+            self.spill(due);
+        }
+    }
+
     #[cold]
     fn spill(&mut self, due: Due) {
         self.overflow.push(Reverse(due));
