@@ -402,6 +402,19 @@ static void outputs_grow_the_stack(void) {
     SHOW(right);
 }
 
+/* The limit of the program counts, whatever that of its tracer is. */
+static void stack_grows_to_its_limit(void) {
+    char *top = (char *)((uintptr_t)__builtin_frame_address(0) & -PAGE);
+    struct rlimit limit;
+    MUST(getrlimit(RLIMIT_STACK, &limit));
+    limit.rlim_cur = 1 << 20;
+    MUST(setrlimit(RLIMIT_STACK, &limit));
+    SHOW(call_on_stack(top - (4 << 20), SYS_newfstatat, AT_FDCWD, (long)"/", (long)top - (4 << 20)));
+    limit.rlim_cur = 64 << 20;
+    MUST(setrlimit(RLIMIT_STACK, &limit));
+    SHOW(call_on_stack(top - (20 << 20), SYS_newfstatat, AT_FDCWD, (long)"/", (long)top - (20 << 20)));
+}
+
 static char waiting_bytes[] = "old";
 
 static void *change_and_drain(void *reader) {
@@ -479,6 +492,7 @@ static const struct test_case cases[] = {
     CASE(process_ids), CASE(flags), CASE(room_after_input), CASE(clock_after_answers), CASE(relayed_writes),
     CASE(relayed_write_that_waits), CASE(place_of_relayed_call), CASE(freed_range), CASE(tail_of_instruction),
     CASE(short_lived_threads), CASE(relayed_paths_and_outputs), CASE(outputs_grow_the_stack),
+    CASE(stack_grows_to_its_limit),
 };
 
 int main(int argc, char **argv) { return run_cases(argc, argv, cases, COUNT(cases)); }

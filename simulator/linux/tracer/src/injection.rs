@@ -91,6 +91,7 @@ impl Tracee {
             }
             self.memory().poke(self.registers.rip, own)?;
             self.last_round = 0;
+            self.stack_reached = u64::MAX;
             vdso::redirect(self)?;
         }
         Ok(done.result)

@@ -2,9 +2,13 @@
 
 use crate::check;
 use crate::clock_page::DISCARD_ADDRESS;
-use crate::tracee::Tracee;
+use crate::layout::{MAPPINGS_END, PAGE_BYTES};
+use crate::tracee::{Call, Tracee};
 use libc::{c_void, iovec};
 use std::io;
+
+/// A function may use this much below the stack pointer.
+const RED_ZONE_BYTES: u64 = 128;
 
 /// The memory of another process, as one of its threads sees it. Once that thread is gone, nothing can be reached.
 #[derive(Clone, Copy, Debug)]
@@ -27,8 +31,8 @@ impl Memory<'_> {
         let ours = span(bytes.as_mut_ptr().cast(), bytes.len());
         let theirs = span(std::ptr::without_provenance_mut(address as usize), bytes.len());
         // SAFETY: It writes only to `bytes`, and Linux checks the other address.
-        let copy = || unsafe { libc::process_vm_readv(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
-        self.copy_all(address, ours.iov_len, copy)
+        let copied = unsafe { libc::process_vm_readv(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
+        expect_all(copied, bytes.len())
     }
 
     /// Copies `bytes` to `address`.
@@ -57,26 +61,8 @@ impl Memory<'_> {
         let ours = span(bytes.as_ptr().cast_mut().cast(), bytes.len());
         let theirs = span(std::ptr::without_provenance_mut(address as usize), bytes.len());
         // SAFETY: It only reads `bytes`, and changes the memory of another process.
-        let copy = || unsafe { libc::process_vm_writev(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
-        self.copy_all(address, ours.iov_len, copy)
-    }
-
-    /// `copy` copies from or to `address`, and returns the number of bytes.
-    fn copy_all(self, address: u64, len: usize, copy: impl Fn() -> isize) -> io::Result<()> {
-        let mut copied = copy();
-        if copied < 0 {
-            // The process's own call would make its stack grow down to the address. Since Linux 6.4, `process_vm_readv`
-            // and `process_vm_writev` do not, but a debugger's read still does.
-            // SAFETY: It takes only numbers, and the C library returns the word.
-            unsafe { libc::ptrace(libc::PTRACE_PEEKDATA, self.0.id, address, 0) };
-            copied = copy();
-        }
-        check(copied as i64)?;
-        // process_vm_readv(2): a range that runs into a bad page gives a short count, and no error.
-        if copied.unsigned_abs() < len {
-            return Err(io::Error::from_raw_os_error(libc::EFAULT));
-        }
-        Ok(())
+        let copied = unsafe { libc::process_vm_writev(self.0.id, &raw const ours, 1, &raw const theirs, 1, 0) };
+        expect_all(copied, bytes.len())
     }
 
     /// Overwrites eight bytes even if they are code, as a debugger does. The thread must be stopped.
@@ -86,9 +72,44 @@ impl Memory<'_> {
     }
 }
 
+impl Tracee {
+    /// Makes the main stack grow as far as the operands of the thread's call may lie, within the process's own limit.
+    ///
+    /// The real call would do that as it used them, but [`Memory`] fails on such a page. A debugger's read would go by
+    /// the tracer's limit, so the thread must touch the page itself.
+    ///
+    /// # Errors
+    /// Fails if the thread is gone.
+    #[inline]
+    pub fn grow_stack(&mut self) -> io::Result<()> {
+        let lowest = self.registers.rsp.saturating_sub(RED_ZONE_BYTES) & !(PAGE_BYTES - 1);
+        // All other stacks lie among the mappings, and do not grow.
+        if !(MAPPINGS_END..self.stack_reached).contains(&lowest) {
+            return Ok(());
+        }
+        self.stack_reached = lowest;
+        if self.memory().read(lowest, &mut [0]).is_ok() {
+            return Ok(());
+        }
+        let state = self.save_state();
+        // Linux reads the action before it refuses the signal.
+        self.inject(Call::new(libc::SYS_rt_sigaction, &[libc::SIGKILL as u64, lowest, 0, 8]))?;
+        self.restore_state(state)
+    }
+}
+
 fn span(start: *mut c_void, len: usize) -> iovec {
     iovec {
         iov_base: start,
         iov_len: len,
     }
+}
+
+fn expect_all(copied: isize, len: usize) -> io::Result<()> {
+    check(copied as i64)?;
+    // process_vm_readv(2): a range that runs into a bad page gives a short count, and no error.
+    if copied.unsigned_abs() < len {
+        return Err(io::Error::from_raw_os_error(libc::EFAULT));
+    }
+    Ok(())
 }

@@ -86,6 +86,8 @@ pub struct Tracee {
     pub(crate) is_at_call: bool,
     /// The address of an instruction `syscall` that it has used.
     pub(crate) syscall_at: u64,
+    /// The lowest page to which the main stack is known to have [grown](Self::grow_stack).
+    pub(crate) stack_reached: u64,
     /// How often the timer has interrupted it since it last stopped by itself.
     ticks: usize,
     /// Twice the length of the loop in which it last spun, or 0.
@@ -117,6 +119,7 @@ impl Tracee {
             has_stepped: false,
             is_at_call: false,
             syscall_at: 0,
+            stack_reached: u64::MAX,
             ticks: 0,
             last_round: 0,
             ended: None,

@@ -40,7 +40,10 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, host: 
         caller.vfs().begin_changing();
     }
     let mut outcome = match entry.map(|entry| &entry.support) {
-        Some(Support::Simulated { run, .. }) => run(caller),
+        Some(Support::Simulated { run, .. }) => match caller.thread().tracee.grow_stack() {
+            Ok(()) => run(caller),
+            Err(error) => Err(lose_control(error).into()),
+        },
         Some(Support::Native) => Err(SyscallError::Native),
         Some(Support::Absent { errno, why }) => unsupported(*errno, why),
         Some(Support::Refused { why }) => refuse(*why),
