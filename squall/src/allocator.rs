@@ -8,10 +8,12 @@ use squall_tracer::ForkSafe;
 const ARENA_KIB: std::ffi::c_long = 32 << 10;
 
 #[global_allocator]
-static ALLOCATOR: ForkSafe<MiMalloc> = ForkSafe(MiMalloc);
+static ALLOCATOR: ForkSafe<MiMalloc> = ForkSafe {
+    inner: MiMalloc,
+    prepare: set_options,
+};
 
-/// Call this before the first allocation, which reserves the first arena.
-pub(crate) fn configure() {
+fn set_options() {
     mimalloc::option_set(sys::mi_option_arena_reserve, ARENA_KIB);
     // Huge pages gain less than it costs to zero them, and to copy them after a fork. The crate's feature `no_thp`
     // would also take them from every program that Squall starts.

@@ -14,13 +14,6 @@ mod without_servers;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    #[cfg(all(
-        feature = "mimalloc",
-        target_os = "linux",
-        target_env = "gnu",
-        target_arch = "x86_64"
-    ))]
-    allocator::configure();
     if let Some(commit) = option_env!("SQUALL_BUILT_FROM") {
         squall_base::program::built_from(commit);
     }

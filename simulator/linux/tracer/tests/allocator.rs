@@ -29,7 +29,10 @@ unsafe impl GlobalAlloc for Counting {
 }
 
 #[global_allocator]
-static ALLOCATOR: ForkSafe<Counting> = ForkSafe(Counting);
+static ALLOCATOR: ForkSafe<Counting> = ForkSafe {
+    inner: Counting,
+    prepare: || {},
+};
 
 /// Returns the bytes with two more, and then how often the allocator was used for that.
 fn extend(mut bytes: Vec<u8>) -> Vec<u8> {
