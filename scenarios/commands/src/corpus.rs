@@ -22,9 +22,11 @@ use std::sync::atomic::AtomicBool;
 use verify::{VerifyArgs, verify};
 
 const EXAMPLES: &str = "\
-The default directory is corpus. A capsule's `outcome` holds its expectation: a planted bug must keep failing, and a
-fixed bug's capsule must pass (`add --expect-pass`). If a capsule's run has changed and passes, its bug is also looked
-for in its original seed, in runs near it and in a few more seeds.
+The default directory is corpus. Directories within it are not read.
+
+A capsule's `outcome` holds its expectation: a planted bug must keep failing, and a fixed bug's capsule must pass (`add
+--expect-pass`). If a capsule's run has changed and passes, its bug is also looked for in its original seed, in runs
+near it and in a few more seeds.
 
 Examples:
   squall corpus add target/squall/failures/linearizable--kv/capsule.json

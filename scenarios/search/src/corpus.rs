@@ -76,6 +76,18 @@ impl CorpusEntry {
         compare(&self.capsule, RunOptions::default()).0.outcome == capsule::Outcome::Reproduced
     }
 
+    /// Returns whether a corpus that has this capsule needs no `other` of the same failure.
+    fn outdoes(&self, other: &Self) -> bool {
+        if self.events() > other.events() {
+            return false;
+        }
+        let (own, _) = compare(&self.capsule, RunOptions::default());
+        // Of two that are equally large, one with today's events is the better.
+        let is_outdated =
+            own.stale && self.events() == other.events() && !compare(&other.capsule, RunOptions::default()).0.stale;
+        own.outcome == capsule::Outcome::Reproduced && !is_outdated
+    }
+
     /// Returns whether the command line names another program than the capsule's own.
     fn is_of_other_program(&self) -> bool {
         // The capsule in memory has the program that was given, so the file is read again.
@@ -275,7 +287,7 @@ fn list_options(capsule: &Capsule) -> Vec<(String, String)> {
 fn insert(mut entry: CorpusEntry, dir: &Path, existing: &mut Vec<CorpusEntry>) -> Result<String, FileError> {
     let from = entry.path.display().to_string();
     let is_as_good = |kept: &&CorpusEntry| match entry.expects_failure() {
-        true => kept.events() <= entry.events() && kept.is_reproduced(),
+        true => kept.outdoes(&entry),
         // Otherwise the new copy brings today's events, so that it is no longer stale.
         false => kept.capsule.outcome == entry.capsule.outcome,
     };

@@ -156,7 +156,12 @@ fn a_bug_that_a_search_finds_is_shrunk_within_the_time_or_said_not_to_be() {
         &summary,
         &["This run is not shrunk", "Shrink it: squall shrink ", "How it happened"],
     );
+    let saved = corpus.folder.join("out/failures/read-freshness--stale-read");
+    fs::write(saved.join("summary.md"), "of the whole run").unwrap();
     let (summary, events_shrunk) = verify(&["--time", "1h"]);
+    assert!(!saved.join("summary.md").exists(), "it would be of another run");
+    let kept = fs::read_to_string(saved.join("summary.previous.md")).unwrap();
+    assert_eq!(kept, "of the whole run");
     assert!(events_shrunk < events_whole, "{events_shrunk} of {events_whole}");
     assert_contains(&summary, &["How it happened"]);
 }

@@ -130,6 +130,10 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     assert!(kept.exists(), "{}", added.out);
     let again = squall(&["corpus", "add", &files.stale, "--dir", &dir]);
     assert_contains(&again.out, &["has the same failure and is not larger"]);
+    let mut outdated = read_json(&kept);
+    outdated["outcome"]["digest"] = "0".repeat(32).into();
+    fs::write(&kept, outdated.to_string()).unwrap();
+    squall(&["corpus", "add", &files.stale, "--dir", &dir]).assert_out(0, &["added as"]);
     let mended = squall(&["corpus", "add", &files.stale, "--expect-pass", "--dir", &dir]);
     mended.assert_err(3, &["does not end as expected"]);
     let verify = |more: &[&str]| squall(&[&["corpus", "verify", &dir][..], more].concat());

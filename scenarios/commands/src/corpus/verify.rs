@@ -51,7 +51,7 @@ const SHRINK_TIME_MAX: Duration = Duration::from_secs(60);
 /// The options of `squall corpus verify`.
 #[derive(Args, Debug)]
 pub(super) struct VerifyArgs {
-    /// Also fail if a capsule is stale: it ends as expected, but its events have changed
+    /// Also fail, with exit code 103, if a capsule is stale: it ends as expected, but its events have changed
     #[arg(long)]
     same: bool,
     /// Stop after this long (60s, 5m): replay every capsule first, then share the rest among the searches near them

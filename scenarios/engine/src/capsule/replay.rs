@@ -10,7 +10,7 @@ use simulator::{Digest, EventLine, TraceSink};
 use squall_run::binding::find_declaration;
 use squall_run::run::{RunOptions, RunReport};
 use squall_run::watchdog;
-use squall_scenario::scenario::SettingValue;
+use squall_scenario::scenario::{SettingValue, to_source};
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -160,6 +160,10 @@ impl Capsule {
         }
         self.outcome.signature = before.signature;
         self.outcome.message = before.message;
+        // If the fix is in the system file, that is now the recorded one. Each later retry would call it changed.
+        if self.find_changed_declaration().is_some() {
+            self.source = self.read_original()?.map(|original| to_source(&original).into());
+        }
         Ok(())
     }
 }

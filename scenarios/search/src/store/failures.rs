@@ -120,7 +120,19 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Writes the capsule of a run found by a search into the directory for its signature, and returns the file's path.
+/// Like [`write_capsule`], for a run of which nothing else is saved. So a trace or a summary there is of another run.
+pub fn write_only_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
+    let folder = folder_of(out, signature);
+    let lock = lock(out)?;
+    let earlier = files::read_earlier_capsule(&folder.join("capsule.json"));
+    if !earlier.is_some_and(|earlier| is_same_run(&earlier, capsule)) {
+        set_aside_run(&folder, None)?;
+    }
+    drop(lock);
+    write_capsule(out, signature, capsule)
+}
+
+/// Writes the capsule of a run into the directory for its signature, and returns the file's path.
 pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
     let path = folder_of(out, signature);
     files::create_folder(&path)?;

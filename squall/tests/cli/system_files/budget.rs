@@ -44,6 +44,21 @@ fn expect_pass(lab: &Lab, capsule: &str, names: &[&str]) {
 }
 
 #[test]
+fn a_fix_in_the_system_file_is_recorded_with_the_capsule_that_passes() {
+    let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("serve sync", "serve nosync")));
+    lab.squall("sweep crashes --shrink first --out found")
+        .assert_ends(100, &["g-set/lost"]);
+    lab.describe(&format!("{CLIENT}{SERVER}"));
+    lab.squall("corpus add found/failures/g-set--lost/capsule.json --expect-pass")
+        .assert_ends(0, &["added"]);
+    let verified = lab.squall("corpus verify");
+    verified.assert_ends(0, &["PASS 1 capsule"]);
+    assert!(!verified.err.contains("has changed"), "{verified:?}");
+    lab.describe(&format!("{CLIENT}{SERVER}# Another edit.\n"));
+    lab.squall("corpus verify").assert_ends(0, &["has changed"]);
+}
+
+#[test]
 fn the_limits_of_each_workflow_leave_a_minute_of_its_job() {
     for (workflow, minutes) in [("pull-request", 5), ("night", 240)] {
         let job = read_job(workflow);
