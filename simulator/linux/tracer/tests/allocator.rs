@@ -62,3 +62,16 @@ fn a_copy_keeps_its_data_but_does_not_use_the_allocator() {
     assert_eq!(message, [7, 7, 7, 0, 0, 0]);
     assert_eq!(extend(vec![7; 3]), [7, 7, 7, 0, 0, 6]);
 }
+
+#[test]
+fn a_block_keeps_its_bytes_as_it_moves_to_the_c_library_and_back() {
+    let mut bytes = black_box(vec![7_u8; 3]);
+    let before = USES.get();
+    bytes.reserve_exact(1 << 20);
+    assert_eq!(USES.get() - before, 1, "only the small block is freed");
+    bytes.reserve_exact(8 << 20);
+    assert_eq!(USES.get() - before, 1);
+    bytes.shrink_to_fit();
+    assert_eq!(USES.get() - before, 2);
+    assert_eq!(bytes, [7; 3]);
+}
