@@ -2,7 +2,7 @@
 
 use crate::kernel::Identity;
 use simulator::LocalTime;
-use squall_tracer::ClockPage;
+use squall_tracer::{ClockPage, NUDGE_NANOSECONDS, READINGS_PER_NUDGE};
 use std::ops::Add;
 use std::time::Duration;
 
@@ -11,11 +11,9 @@ const SPIN_READINGS: u64 = 100_000;
 /// How far each further reading moves the clock at first. Code that calibrates a counter needs fine steps.
 const SPIN_STEP: Duration = Duration::from_micros(1);
 /// Code that measures its own work must see that take time. So after this many readings without a call, a *nudge* moves
-/// the clock by [`SPIN_STEP`].
+/// the clock by [`NUDGE_NANOSECONDS`].
 const FREE_READINGS: u64 = 24;
-/// The readings between two nudges. With the nudge they are an odd number, so that it falls within a measurement.
-const READINGS_PER_NUDGE: u64 = 6;
-/// Each nudge costs a stop, so code that only reads the clock often gets no more than this many in a row.
+/// A nudge may cost a stop, so code that only reads the clock often gets no more than this many in a row.
 const NUDGES_MAX: u32 = 64;
 /// How far spinning may take a node ahead of the host, before its thread must wait for that.
 const LEAD_MAX: Duration = Duration::from_millis(5);
@@ -334,9 +332,36 @@ impl Clock {
         } else {
             SPIN_READINGS
         };
-        self.advance(SPIN_STEP);
+        self.advance(Duration::from_nanos(NUDGE_NANOSECONDS));
         self.show(page);
         self.allow_readings(page, most);
         true
+    }
+
+    /// Lets the thread that is about to run make its [nudges](Self::nudge) without a stop. Returns how many it may.
+    pub(crate) fn offer_nudges(&self, page: &ClockPage) -> u64 {
+        // The last one allows far more readings, which only the kernel can do.
+        let count = self
+            .nudges
+            .map_or(0, |made| u64::from((NUDGES_MAX - 1).saturating_sub(made)));
+        let has_readings = self.readings_left > self.readings_allowed + count * READINGS_PER_NUDGE;
+        // The missed sleeps of a thread that catches up may take the rest of the second.
+        if has_readings && !self.is_set_back() {
+            page.offer_nudges(count)
+        } else {
+            0
+        }
+    }
+
+    /// Catches up with the nudges that the thread has made.
+    pub(crate) fn withdraw_nudges(&mut self, page: &ClockPage, offered: u64) {
+        // A program can write to the page, so the number there may be any.
+        let used = offered.saturating_sub(page.withdraw_nudges());
+        if used > 0 {
+            self.nudges = self.nudges.map(|made| made + used as u32);
+            self.advance(Duration::from_nanos(used * NUDGE_NANOSECONDS));
+            self.readings_allowed += used * READINGS_PER_NUDGE;
+            self.stretch_readings += used;
+        }
     }
 }

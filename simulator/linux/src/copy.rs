@@ -13,7 +13,7 @@ use crate::kernel::Kernel;
 use crate::thread::ThreadId;
 use squall_fs::VolumeCopy;
 use squall_net::sockets::LinkCopies;
-use squall_tracer::{Tracee, copy_process};
+use squall_tracer::{ForkAdvice, Tracee, copy_process};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::io;
@@ -140,6 +140,7 @@ impl Kernel {
             places: self.places.clone(),
             traces_calls: self.traces_calls,
             events: self.events,
+            fork_advice: self.fork_advice.clone(),
         })
     }
 
@@ -160,11 +161,19 @@ impl Kernel {
             if Rc::strong_count(&process.space) > 1 {
                 return Err(io::Error::other("two processes share all their memory"));
             }
+            // A snapshot is copied for each run, and its mappings stay as they were found.
+            if self.fork_advice.iter().any(|(pid, _)| *pid == process.pid) {
+                continue;
+            }
             // Real files are open only for reading, so a shared mapping of one never changes.
-            let mut mappings = list_mappings(&self.threads[process.leader].tracee).into_iter();
-            if mappings.any(|it| it.is_shared() && it.is_anonymous()) {
+            let leader = &self.threads[process.leader].tracee;
+            if list_mappings(leader)
+                .iter()
+                .any(|it| it.is_shared() && it.is_anonymous())
+            {
                 return Err(io::Error::other("a process shares memory that we cannot restore"));
             }
+            self.fork_advice.push((process.pid, ForkAdvice::read(leader)?));
         }
         Ok(())
     }
@@ -174,7 +183,8 @@ impl Kernel {
         for process in self.processes.list() {
             // A leader is older than the other threads of its process, and so comes first.
             let (ids, mut tracees): (Vec<_>, Vec<_>) = self.threads.list_tracees(process.pid).unzip();
-            match copy_process(&mut tracees) {
+            let advice = self.fork_advice.iter().find(|(pid, _)| *pid == process.pid);
+            match copy_process(&mut tracees, &advice.expect("each process has been checked").1) {
                 Ok(copies) => copied.push((ids, copies)),
                 Err(error) => {
                     // No kernel owns these processes yet, so nothing else would kill them.

@@ -24,7 +24,7 @@ use squall_fs::{FileError, Volume};
 use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};
-use squall_tracer::{ClockPage, Memory};
+use squall_tracer::{ClockPage, ForkAdvice, Memory};
 
 use std::io;
 use std::sync::Arc;
@@ -60,8 +60,8 @@ pub struct Rules {
     pub timer_slack: u64,
     /// Whether many readings of the clock in a row take time, so that code can measure its own work.
     ///
-    /// Each such nudge costs a stop, and a boot of Node.js has about 700. That made short runs of a native node in
-    /// JavaScript take 17 % more CPU time. So only hosts that start their runs from a snapshot of a boot ask for it.
+    /// Such a nudge may cost a stop, and a boot of Node.js has about 700. So only hosts that start their runs from a
+    /// snapshot of a boot ask for it.
     pub has_clock_nudges: bool,
     /// For a first process that schedules tasks in user space: writes a delay into its memory, for one of those tasks.
     /// Without this, every delay holds up a whole thread.
@@ -112,6 +112,8 @@ pub struct Kernel {
     pub(crate) traces_calls: bool,
     pub(crate) jobs: Jobs,
     pub(crate) events: Events,
+    /// Of each process that was found fit to be copied, since a thread has last run.
+    pub(crate) fork_advice: Vec<(Pid, ForkAdvice)>,
 }
 
 /// Whether the threads may run in the current event.
@@ -163,6 +165,7 @@ impl Kernel {
             traces_calls: launcher.traces_calls,
             jobs: Jobs::default(),
             events: Events::default(),
+            fork_advice: Vec::new(),
         };
         for path in &boot.declared {
             kernel.files.real.declare(path);

@@ -42,6 +42,7 @@ enum Demand {
 /// Finds a credential, as the first group of its pattern that has matched.
 struct Rule {
     /// A match has one of these.
+    words: &'static [&'static str],
     clues: Clues,
     /// It has this too.
     other_clue: Option<Clues>,
@@ -128,15 +129,12 @@ impl Demand {
 impl Rule {
     fn new(clues: &'static [&'static str], pattern: &str, demand: Demand) -> Self {
         Self {
+            words: clues,
             clues: Clues::new(clues),
             other_clue: None,
             pattern: compile(&format!("(?im){pattern}")),
             demand,
         }
-    }
-
-    fn may_match(&self, lower_case: &[u8]) -> bool {
-        self.clues.occur_in(lower_case) && self.other_clue.iter().all(|clue| clue.occur_in(lower_case))
     }
 }
 
@@ -150,11 +148,23 @@ fn has_stem(lower_case: &[u8]) -> bool {
     })
 }
 
+/// Returns the rules that may match a text.
+fn list_rules(lower_case: &[u8], origin: Origin) -> impl Iterator<Item = &'static Rule> {
+    let of_packet = IN_PACKET.iter().filter(move |_| origin == Origin::Packet);
+    // Rules with the same clues stand together, and need one search.
+    let mut last = (&[][..], false);
+    IN_ANY_TEXT.iter().chain(of_packet).filter(move |rule| {
+        if last.0 != rule.words {
+            last = (rule.words, rule.clues.occur_in(lower_case));
+        }
+        last.1 && rule.other_clue.iter().all(|clue| clue.occur_in(lower_case))
+    })
+}
+
 /// Returns whether the bytes of a packet may have a credential.
 pub(super) fn has_clue(bytes: &[u8]) -> bool {
     let lower_case = bytes.to_ascii_lowercase();
-    let mut rules = IN_ANY_TEXT.iter().chain(&*IN_PACKET);
-    headers::has_stem(&lower_case) || has_stem(&lower_case) && rules.any(|rule| rule.may_match(&lower_case))
+    headers::has_stem(&lower_case) || has_stem(&lower_case) && list_rules(&lower_case, Origin::Packet).next().is_some()
 }
 
 /// Returns where the credentials of a text are, by their starts. They may overlap.
@@ -168,12 +178,7 @@ pub(super) fn find(text: &str, origin: Origin) -> Vec<Range<usize>> {
     if !has_stem(&lower_case) {
         return found;
     }
-    let of_packet = IN_PACKET.iter().filter(|_| origin == Origin::Packet);
-    for rule in IN_ANY_TEXT
-        .iter()
-        .chain(of_packet)
-        .filter(|rule| rule.may_match(&lower_case))
-    {
+    for rule in list_rules(&lower_case, origin) {
         for groups in rule.pattern.captures_iter(text) {
             if let Some(value) = groups.iter().skip(1).flatten().next()
                 && rule.demand.is_met_by(value.as_str())

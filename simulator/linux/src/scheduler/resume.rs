@@ -50,6 +50,17 @@ impl Kernel {
         if self.threads.stops.is_multiple_of(STOPS_PER_MEASUREMENT) {
             self.check_memory()?;
         }
+        let nudges = if self.threads[id].looping.has_slow_clock() {
+            0
+        } else {
+            self.clock.offer_nudges(&self.clock_page)
+        };
+        let stop = self.resume_past_timer(id, host);
+        self.clock.withdraw_nudges(&self.clock_page, nudges);
+        stop
+    }
+
+    fn resume_past_timer(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<Stop, End> {
         let mut computation = Computation::default();
         loop {
             let stop = self.threads.get(id).tracee.resume().map_err(lose_control)?;

@@ -43,6 +43,7 @@ pub(crate) enum Next {
 
 impl Kernel {
     pub(crate) fn give_turn(&mut self, id: ThreadId, host: &mut dyn Host) -> Result<(), End> {
+        self.fork_advice.clear();
         let leader = self.processes[self.threads[id].pid].leader;
         host.note_running(Some(self.threads[leader].tracee.id()));
         let result = self.run_thread(id, host);

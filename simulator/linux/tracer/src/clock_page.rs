@@ -27,9 +27,10 @@ pub(crate) const RENEWED_READINGS: usize = 13;
 pub(crate) const WAKES: usize = 14;
 pub(crate) const SLEEPS: usize = 15;
 pub(crate) const SLEEP_NANOSECONDS: usize = 16;
+pub(crate) const NUDGES: usize = 17;
 /// The addresses end with a zero. When a waiter is woken, the number of wakes that were left goes into the
 /// [`MARK`] of its address, which then matches no call.
-pub(crate) const FUTEXES: usize = 17;
+pub(crate) const FUTEXES: usize = 18;
 pub(crate) const INPUT_BYTES: usize = FUTEXES + WAITERS_MAX + 1;
 pub(crate) const INPUT: usize = INPUT_BYTES + 1;
 /// A stub relays only calls whose numbers are below this, and whose bits are set in the words that follow.
@@ -97,6 +98,11 @@ pub(crate) struct Relayed {
     /// The address behind the program's own `syscall`.
     pub next: u64,
 }
+
+/// How far a [nudge](ClockPage::offer_nudges) moves the clocks.
+pub const NUDGE_NANOSECONDS: u64 = 1_000;
+/// The readings between two nudges. With the nudge they are an odd number, so that it falls within a measurement.
+pub const READINGS_PER_NUDGE: u64 = 6;
 
 /// It is mapped, since a system call for each change would slow every stop.
 #[derive(Debug)]
@@ -212,9 +218,7 @@ impl ClockPage {
     /// much, and renews [the readings](Answers::readings). Returns how many may.
     pub fn offer_sleeps(&self, count: u64, nanoseconds: u64, readings: u32) -> u64 {
         let words = self.words();
-        // A stub does not carry into the seconds.
-        let room = NANOSECONDS.map(|word| 999_999_999_u64.saturating_sub(words[word].load(Relaxed)) / nanoseconds);
-        let count = room.into_iter().fold(count, u64::min);
+        let count = count.min(self.measure_rest_of_second() / nanoseconds);
         words[SLEEPS].store(count, Relaxed);
         words[SLEEP_NANOSECONDS].store(nanoseconds, Relaxed);
         words[RENEWED_READINGS].store(readings.into(), Relaxed);
@@ -224,6 +228,30 @@ impl ClockPage {
     /// Withdraws those sleeps, and returns how many are left.
     pub fn withdraw_sleeps(&self) -> u64 {
         self.words()[SLEEPS].swap(0, Relaxed)
+    }
+
+    /// Lets `clock_gettime` go on up to `count` times when its readings are used up. Each such *nudge* moves both
+    /// clocks, and allows more readings. Returns how many it may make.
+    #[inline]
+    pub fn offer_nudges(&self, count: u64) -> u64 {
+        let count = count.min(self.measure_rest_of_second() / NUDGE_NANOSECONDS);
+        self.words()[NUDGES].store(count, Relaxed);
+        count
+    }
+
+    /// Withdraws those nudges, and returns how many are left.
+    #[inline]
+    pub fn withdraw_nudges(&self) -> u64 {
+        let left = self.words()[NUDGES].load(Relaxed);
+        self.words()[NUDGES].store(0, Relaxed);
+        left
+    }
+
+    /// Returns the nanoseconds that a stub may add to the clocks. It does not carry into the seconds.
+    #[inline]
+    fn measure_rest_of_second(&self) -> u64 {
+        let [monotonic, wall] = NANOSECONDS.map(|word| self.words()[word].load(Relaxed));
+        999_999_999_u64.saturating_sub(monotonic.max(wall))
     }
 
     /// Returns how many of the allowed readings are left. It is negative after a reading that had to make the call.

@@ -19,7 +19,21 @@ const STACK_BYTES: usize = 24;
 
 const THREAD: c_int = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD;
 
-/// A range that `fork` would leave out or wipe.
+/// The ranges of a process that `fork` would leave out or wipe. They hold until any of its threads runs.
+#[derive(Clone, Debug)]
+pub struct ForkAdvice(Vec<Advised>);
+
+impl ForkAdvice {
+    /// Asks Linux, since `madvise` is not traced.
+    ///
+    /// # Errors
+    /// Fails if the thread is gone.
+    pub fn read(thread: &Tracee) -> io::Result<Self> {
+        list_advised(thread.id).map(Self)
+    }
+}
+
+#[derive(Clone, Debug)]
 struct Advised {
     start: u64,
     len: u64,
@@ -40,7 +54,7 @@ pub(crate) struct ThreadState {
 ///
 /// # Errors
 /// Fails if the system refuses another process or thread, or if no thread has stopped at a call.
-pub fn copy_process(threads: &mut [&mut Tracee]) -> io::Result<Vec<Tracee>> {
+pub fn copy_process(threads: &mut [&mut Tracee], advice: &ForkAdvice) -> io::Result<Vec<Tracee>> {
     // A thread's own address may be of code that is gone.
     let at_call = threads.iter().find(|thread| thread.is_at_call);
     let syscall_at = at_call
@@ -50,7 +64,7 @@ pub fn copy_process(threads: &mut [&mut Tracee]) -> io::Result<Vec<Tracee>> {
     for thread in threads {
         let state = thread.save_state();
         thread.syscall_at = syscall_at;
-        let copied = thread.copy_into(&mut copies, state);
+        let copied = thread.copy_into(&mut copies, state, advice);
         if let Err(error) = thread.restore_state(state).and(copied) {
             if let [first, others @ ..] = &mut copies[..] {
                 first.kill(others.iter_mut());
@@ -63,7 +77,7 @@ pub fn copy_process(threads: &mut [&mut Tracee]) -> io::Result<Vec<Tracee>> {
 
 impl Tracee {
     /// Adds a copy of this thread to `copies`. The first is a new process, and the others are threads of that.
-    fn copy_into(&mut self, copies: &mut Vec<Tracee>, state: ThreadState) -> io::Result<()> {
+    fn copy_into(&mut self, copies: &mut Vec<Tracee>, state: ThreadState, advice: &ForkAdvice) -> io::Result<()> {
         let is_leader = copies.is_empty();
         let copy = match copies.first_mut() {
             Some(leader) => {
@@ -74,7 +88,7 @@ impl Tracee {
                 _ = leader.restore_state(own);
                 copy
             }
-            None => self.fork()?,
+            None => self.fork(advice)?,
         };
         let copy = copies.push_mut(copy);
         // A fork has the alternate stack already, and may be running on it.
@@ -90,16 +104,15 @@ impl Tracee {
         Ok(())
     }
 
-    fn fork(&mut self) -> io::Result<Tracee> {
+    fn fork(&mut self, ForkAdvice(advised): &ForkAdvice) -> io::Result<Tracee> {
         // The copy inherits the processor.
         affinity::bring_here(self.id);
         // A library of cryptography has a page wiped, to notice a fork. It must not notice this one.
-        let advised = list_advised(self.id)?;
-        for range in &advised {
+        for range in advised {
             self.advise(range, range.advice[1])?;
         }
         let mut copy = self.start(libc::CLONE_PARENT | libc::SIGCHLD);
-        for range in &advised {
+        for range in advised {
             self.advise(range, range.advice[0])?;
             if let Ok(copy) = &mut copy {
                 copy.advise(range, range.advice[0])?;
@@ -184,7 +197,6 @@ impl Tracee {
     }
 }
 
-/// Returns the ranges that `fork` would leave out or wipe. `madvise` is not traced, so only Linux knows them.
 fn list_advised(process: libc::pid_t) -> io::Result<Vec<Advised>> {
     const FLAGS: [(&str, [c_int; 2]); 2] = [
         ("dc", [libc::MADV_DONTFORK, libc::MADV_DOFORK]),

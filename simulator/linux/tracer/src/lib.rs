@@ -55,8 +55,10 @@ mod vdso;
 
 pub use allocator::ForkSafe;
 pub use breakpoint::BREAKPOINT;
-pub use clock_page::{Answers, ClockPage, DISCARD_ADDRESS, INPUT_BYTES_MAX, WAITERS_MAX};
-pub use copy::copy_process;
+pub use clock_page::{
+    Answers, ClockPage, DISCARD_ADDRESS, INPUT_BYTES_MAX, NUDGE_NANOSECONDS, READINGS_PER_NUDGE, WAITERS_MAX,
+};
+pub use copy::{ForkAdvice, copy_process};
 pub use dirty::{TrackedFile, TrackedMapping};
 pub use fast_path::Patch;
 pub use filter::{Filter, Untraced};

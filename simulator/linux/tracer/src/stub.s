@@ -163,6 +163,14 @@ squall_fast_path_unanswered:
     je 26f
     cmp rax, {sendto}
     je 26f
+    cmp rax, {connect}
+    je 26f
+    cmp rax, {epoll_ctl}
+    je 33f
+    cmp rax, {setsockopt}
+    je 33f
+    cmp rax, {poll}
+    je 34f
     cmp rax, {openat}
     je 32f
     cmp rax, {newfstatat}
@@ -182,7 +190,10 @@ squall_fast_path_word:
     mov [r11 + {word} - 16], rdi
     mov qword ptr [r11 + {word} - 8], 4
     mov [r11 + {word}], rsi
+33:
+    // An event, the value of an option and a short list for `poll` are no longer than a timeout.
     mov rdi, r10
+34:
     test rdi, rdi
     jz 27f
 25:

@@ -5,6 +5,7 @@
 //! clocks read a page that the tracer fills in. The others make the system call.
 
 use crate::SHARED_FILE;
+use crate::clock_page::{NUDGE_NANOSECONDS, NUDGES, READINGS_PER_NUDGE};
 use crate::tracee::{Call, Tracee};
 use std::ffi::CStr;
 use std::io;
@@ -44,8 +45,8 @@ std::arch::global_asm!(
     "ja 3f",
     "movabs rax, {page}",
     "sub qword ptr [rax + 32], 1",
-    "js 3f",
-    "mov ecx, {monotonic}",
+    "js 7f",
+    "8: mov ecx, {monotonic}",
     "bt ecx, edi",
     "jc 2f",
     "mov ecx, {wall}",
@@ -59,7 +60,18 @@ std::arch::global_asm!(
     "3: mov eax, {clock_gettime}",
     "syscall",
     "ret",
-    ".org squall_vdso_stubs + 80",
+    // The readings are used up, but a nudge may be on offer.
+    "7: mov ecx, {monotonic} | {wall}",
+    "bt ecx, edi",
+    "jnc 3b",
+    "cmp qword ptr [rax + {nudges}], 0",
+    "jle 3b",
+    "dec qword ptr [rax + {nudges}]",
+    "mov qword ptr [rax + 32], {readings_per_nudge}",
+    "add qword ptr [rax + 8], {nudge_nanoseconds}",
+    "add qword ptr [rax + 24], {nudge_nanoseconds}",
+    "jmp 8b",
+    ".org squall_vdso_stubs + 120",
     // `gettimeofday`, with the place for the time in rdi. The kernel answers those that want a time zone in rsi.
     "test rdi, rdi",
     "jz 4f",
@@ -80,7 +92,7 @@ std::arch::global_asm!(
     "4: mov eax, {gettimeofday}",
     "syscall",
     "ret",
-    ".org squall_vdso_stubs + 160",
+    ".org squall_vdso_stubs + 184",
     // `time`, which may have a place in rdi too.
     "movabs rax, {page}",
     "sub qword ptr [rax + 32], 1",
@@ -93,11 +105,11 @@ std::arch::global_asm!(
     "6: mov eax, {time}",
     "syscall",
     "ret",
-    ".org squall_vdso_stubs + 208",
+    ".org squall_vdso_stubs + 224",
     "mov eax, {getcpu}",
     "syscall",
     "ret",
-    ".org squall_vdso_stubs + 224",
+    ".org squall_vdso_stubs + 232",
     "mov eax, {clock_getres}",
     "syscall",
     "ret",
@@ -108,6 +120,9 @@ std::arch::global_asm!(
     ".org squall_vdso_stubs + {bytes}",
     ".popsection",
     page = const CLOCK_PAGE,
+    nudges = const 8 * NUDGES,
+    readings_per_nudge = const READINGS_PER_NUDGE,
+    nudge_nanoseconds = const NUDGE_NANOSECONDS,
     monotonic = const 1 << libc::CLOCK_MONOTONIC
         | 1 << libc::CLOCK_MONOTONIC_RAW
         | 1 << libc::CLOCK_MONOTONIC_COARSE
@@ -129,10 +144,10 @@ unsafe extern "C" {
 /// The functions of the vDSO, each with the offset of its stub. Old kernels lack the last.
 const FUNCTIONS: [(&CStr, u64); 6] = [
     (c"__vdso_clock_gettime", 0),
-    (c"__vdso_gettimeofday", 80),
-    (c"__vdso_time", 160),
-    (c"__vdso_getcpu", 208),
-    (c"__vdso_clock_getres", 224),
+    (c"__vdso_gettimeofday", 120),
+    (c"__vdso_time", 184),
+    (c"__vdso_getcpu", 224),
+    (c"__vdso_clock_getres", 232),
     (c"__vdso_getrandom", 240),
 ];
 

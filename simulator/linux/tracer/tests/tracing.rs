@@ -6,7 +6,7 @@
     reason = "the traced code reads the clock that the tracer shows"
 )]
 
-use squall_tracer::{Call, Filter, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
+use squall_tracer::{Call, Filter, ForkAdvice, MESSAGE, SCRATCH, Stop, Template, Tracee, copy_process, exchange};
 use squall_tracer::{Observer, Point, Traps, observe};
 use std::io::{ErrorKind, Write};
 use std::os::fd::AsRawFd;
@@ -155,7 +155,8 @@ fn a_spin_loop_stops_until_its_flag_changes() {
 fn a_copy_and_its_original_go_on_apart_from_the_same_call() {
     let mut guest = Guest::start(|| report(std::process::id().into()));
     run_to_call(&mut guest.tracee, libc::SYS_getpid);
-    let mut copy = copy_process(&mut [&mut guest.tracee]).unwrap().remove(0);
+    let advice = ForkAdvice::read(&guest.tracee).unwrap();
+    let mut copy = copy_process(&mut [&mut guest.tracee], &advice).unwrap().remove(0);
     copy.answer(1);
     guest.tracee.answer(2);
     assert_eq!([take_report(&mut copy), take_report(&mut guest.tracee)], [1, 2]);
