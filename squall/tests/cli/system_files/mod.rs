@@ -42,6 +42,7 @@ mod loops;
 mod mapped_files;
 mod mistakes;
 mod native;
+mod nudges;
 mod orders;
 mod overrides;
 mod packages;

@@ -14,12 +14,12 @@ fn describe(command: &str, program: &str) -> Lab {
     lab
 }
 
-fn describe_python(program: &str) -> Lab {
+pub(super) fn describe_python(program: &str) -> Lab {
     describe("/usr/bin/python3 -u -S {here}/load.py", program)
 }
 
 /// Returns what the test has printed after `got`, in three runs of one boot. The last two start from a snapshot.
-fn list_results(lab: &Lab) -> Vec<String> {
+pub(super) fn list_results(lab: &Lab) -> Vec<String> {
     let swept = lab.call_printing("sweep calm --seeds 32..35 -j1 --verify-determinism off --system system.toml");
     let lines = swept.err.lines().filter(|line| line.starts_with("c0 t="));
     let results: Vec<String> = lines
