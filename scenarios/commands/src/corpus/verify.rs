@@ -37,6 +37,7 @@ use squall_search::code::Code;
 use squall_search::corpus::turns::{Progress, Turns, Verification};
 use squall_search::corpus::{CorpusEntry, read_entries};
 use squall_search::findings::retry::{Patience, write_captured};
+use squall_search::store::failures::set_aside_other_run;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -316,7 +317,13 @@ impl Reporter<'_> {
         let shrunk = captured.as_ref().and_then(|capsule| self.shrink(capsule));
         let needs_shrinking = shrunk.as_ref().is_none_or(|shrunk| !shrunk.finished);
         let smallest = shrunk.map(|shrunk| shrunk.capsule).or(captured);
-        let (_, path) = write_captured(&find_usual_out(), hit, smallest, self.global)?;
+        let out = find_usual_out();
+        if let Some(capsule) = &smallest {
+            attempt(self.global, || {
+                set_aside_other_run(&out, &hit.failure.signature, capsule)
+            });
+        }
+        let (_, path) = write_captured(&out, hit, smallest, self.global)?;
         Some(FailingCapsule { path, needs_shrinking })
     }
 

@@ -328,10 +328,7 @@ pub fn write_captured(
 ) -> Option<(Capsule, PathBuf)> {
     attempt(notices, || -> Result<_, Box<dyn std::error::Error>> {
         let capsule = captured.ok_or("the run that has failed does not repeat, so it has no capsule")?;
-        let path = match hit.attempt.capsule() {
-            Some(_) => failures::write_capsule(out, &hit.failure.signature, &capsule)?,
-            None => failures::write_only_capsule(out, &hit.failure.signature, &capsule)?,
-        };
+        let path = failures::write_capsule(out, &hit.failure.signature, &capsule)?;
         Ok((capsule, path))
     })
 }

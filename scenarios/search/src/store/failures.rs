@@ -120,16 +120,16 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Like [`write_capsule`], for a run of which nothing else is saved. So a trace or a summary there is of another run.
-pub fn write_only_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
+/// Sets aside the trace and the summary in a failure's directory, unless that has this `capsule` already. This is for a
+/// command that saves only a capsule, and does not go on with the finding that those files tell.
+pub fn set_aside_other_run(out: &Path, signature: &str, capsule: &Capsule) -> Result<(), FileError> {
     let folder = folder_of(out, signature);
-    let lock = lock(out)?;
+    let _lock = lock(out)?;
     let earlier = files::read_earlier_capsule(&folder.join("capsule.json"));
-    if !earlier.is_some_and(|earlier| is_same_run(&earlier, capsule)) {
-        set_aside_run(&folder, None)?;
+    if earlier.is_some_and(|earlier| is_same_run(&earlier, capsule)) {
+        return Ok(());
     }
-    drop(lock);
-    write_capsule(out, signature, capsule)
+    set_aside_run(&folder, None)
 }
 
 /// Writes the capsule of a run into the directory for its signature, and returns the file's path.
