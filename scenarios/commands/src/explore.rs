@@ -226,7 +226,9 @@ fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, gl
             failure = replayed;
         }
         findings.attach(&record, &capsule);
-        Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
+        let signature = &found.failure.signature;
+        attempt(global, || failures::set_aside_other_run(out, signature, &capsule));
+        Ok(failures::write_capsule(out, signature, &capsule)?)
     };
     let has_capsule = found.failure.why_not_recorded().is_none();
     let capsule = has_capsule.then(|| attempt(global, write)).flatten();

@@ -175,6 +175,19 @@ fn a_search_stops_at_its_first_failure_and_keeps_it() {
     assert_eq!(explored(&["--time", "0s"]).code, Some(4), "nothing was tested");
 }
 
+#[test]
+fn a_search_sets_aside_what_a_sweep_has_saved_of_another_run() {
+    let out = folder("explore-after-sweep");
+    let failure = ["leader-isolation", "--bug", "L2", "--out", out.to_str().unwrap()];
+    squall(&[&["sweep", "--shrink", "off"], &failure[..]].concat()).assert_ends(100, &[]);
+    let saved = out.join("failures/read-freshness--stale-read");
+    let history = std::fs::read_to_string(saved.join("history.jsonl")).unwrap();
+    assert_eq!(explored(&[&["--runs", "300"], &failure[..]].concat()).code, Some(100));
+    assert!(saved.join("capsule.json").exists() && !saved.join("summary.md").exists());
+    let kept = std::fs::read_to_string(saved.join("history.previous.jsonl")).unwrap();
+    assert_eq!(kept, history);
+}
+
 /// Reads a file's trials as (bug, range, blind, found).
 fn trials(path: &str) -> Vec<(String, u64, bool, bool)> {
     let text = std::fs::read_to_string(path).unwrap();
