@@ -3,7 +3,7 @@
 use crate::machine::Machine;
 use crate::setup::Setup;
 use simulator::{Endpoint, NodeId};
-use squall_base::{plain, shell};
+use squall_base::{plain, shell, spelling};
 use squall_fs::{Directory, Entry, Files, REGULAR, Volume};
 use squall_run::binding;
 use std::cell::RefCell;
@@ -157,7 +157,7 @@ fn write_directory(files: &Files, directory: Directory, target: &Path) -> io::Re
     while let listed @ [.., last] = &files.list(directory, after, LISTED_MAX)[..] {
         after = last.position;
         for it in listed.iter().filter(|it| it.name != "." && it.name != "..") {
-            let path = target.join(&it.name);
+            let path = target.join(spelling::to_path(&it.name));
             match files.find(directory, &it.name, false) {
                 // Of an image, only what programs have written is of interest.
                 Ok(entry) if files.is_pristine(&entry) => {}
@@ -165,7 +165,9 @@ fn write_directory(files: &Files, directory: Directory, target: &Path) -> io::Re
                     fs::create_dir(&path)?;
                     write_directory(files, inner, &path)?;
                 }
-                Ok(entry) if let Ok(leads_to) = files.read_link(&entry) => std::os::unix::fs::symlink(leads_to, path)?,
+                Ok(entry) if let Ok(leads_to) = files.read_link(&entry) => {
+                    std::os::unix::fs::symlink(spelling::to_path(&leads_to), path)?;
+                }
                 Ok(Entry::File(handle)) if it.status.mode & KIND == REGULAR => {
                     let file = fs::File::options()
                         .write(true)

@@ -14,6 +14,7 @@
 //! | `regular_file` | opens a path that cannot be trusted |
 //! | `reaper` | the end of child processes when Squall ends |
 //! | `signatures` | the parts of a failure's signature, and its families |
+//! | `spelling` | file names that are not UTF-8 |
 //! | `json_log` | the file format that journals, trials and ledgers share |
 //! | `zstd` | compressed streams |
 //!
@@ -47,6 +48,7 @@ pub mod recorded_scenario;
 pub mod regular_file;
 pub mod seed;
 pub mod signatures;
+pub mod spelling;
 pub mod threads;
 
 #[cfg(feature = "cli")]

@@ -6,7 +6,6 @@
 //! | `files` | [`Files`], a task's view, with a method for each operation |
 //! | `paths` | what a path means, and which of several errors comes first |
 //! | `mounts` | the volumes that a view has mounted |
-//! | `spelling` | names that are not UTF-8 |
 //! | `device` | carrying a task's operation to the node, which alone has the simulator's context |
 //! | `model` | the `FileSystem`: its page cache, its disk, and the rules between them |
 //!
@@ -39,7 +38,6 @@ mod files;
 mod model;
 mod mounts;
 mod paths;
-pub mod spelling;
 
 pub use device::{Controller, Device};
 pub use files::Files;

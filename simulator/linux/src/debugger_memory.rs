@@ -122,7 +122,7 @@ fn restore_code(mapping: &Mapping, address: u64, bytes: &mut [u8]) {
     }
     let mut own = vec![0; (end - start) as usize];
     let offset = mapping.offset + (start - mapping.addresses.start);
-    let len = File::open(&mapping.path).and_then(|file| file.read_at(&mut own, offset));
+    let len = File::open(squall_base::spelling::to_path(&mapping.path)).and_then(|file| file.read_at(&mut own, offset));
     own.truncate(len.unwrap_or_default());
     for (byte, own) in bytes[(start - address) as usize..].iter_mut().zip(own) {
         if *byte == BREAKPOINT {

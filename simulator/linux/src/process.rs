@@ -146,7 +146,7 @@ impl Process {
             survived_signal: None,
             has_executed: false,
             program: Rc::new(Program {
-                path: path.to_string_lossy().into_owned(),
+                path: squall_base::spelling::of_path(path),
                 ..Program::default()
             }),
             space,

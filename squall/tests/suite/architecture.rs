@@ -75,7 +75,7 @@ const LAYERS: [(&str, &[&str]); 37] = [
     ("squall-image", &["squall-base", "squall-fs", "squall-places"]),
     ("squall-net", &["simulator"]),
     ("squall-fs", &["simulator"]),
-    ("squall-places", &[]),
+    ("squall-places", &["squall-base"]),
     ("squall-tracer", &[]),
     (
         "squall-linux",

@@ -2,10 +2,9 @@
 
 use super::record::RealFile;
 use serde::Serialize;
-use squall_base::{plain, regular_file};
+use squall_base::{plain, regular_file, spelling};
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
-use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -107,7 +106,7 @@ struct Version {
 pub(super) fn hash_file(path: &str) -> io::Result<Option<String>> {
     // A shrinker seals many capsules, all with the same large files.
     static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
-    let Some(file) = regular_file::open(Path::new(path))? else {
+    let Some(file) = regular_file::open(&spelling::to_path(path))? else {
         return Ok(None);
     };
     let metadata = file.metadata()?;

@@ -41,7 +41,8 @@ impl<T> Cache<T> {
     /// Returns the entry for a regular file. `read` runs under the cache's lock, and so must be quick.
     pub(crate) fn get_or_read(&self, path: &str, read: fn(&str) -> Option<T>) -> Option<Arc<T>> {
         // To open a named pipe would block.
-        let metadata = std::fs::metadata(path).ok().filter(Metadata::is_file)?;
+        let metadata = std::fs::metadata(squall_base::spelling::to_path(path));
+        let metadata = metadata.ok().filter(Metadata::is_file)?;
         let version = Version::of(&metadata);
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((cached, entry)) = entries.get(path)

@@ -81,7 +81,7 @@ impl Section {
 
 impl Image {
     pub(crate) fn open(path: &str) -> Option<Self> {
-        let file = File::open(path).ok()?;
+        let file = File::open(squall_base::spelling::to_path(path)).ok()?;
         let version = Version::of(&file.metadata().ok()?);
         let elf = ElfStream::<LittleEndian, &File>::open_stream(&file).ok()?;
         let header = elf.ehdr;

@@ -6,12 +6,12 @@
 use super::{File, OpenFile};
 use crate::copy::Copier;
 use crate::fs::path::strip_folder;
-use crate::fs::spelling;
 use crate::outcome::{Outcome, require};
 use libc::{
     IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR, IN_MOVE_SELF, IN_MOVED_FROM, IN_MOVED_TO,
 };
 use rustix::io::Errno;
+use squall_base::spelling;
 use squall_fs::MountTable;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};

@@ -125,7 +125,7 @@ pub(crate) fn list_tracked_mappings(tracee: &Tracee) -> Vec<Mapping> {
 
 pub(crate) fn list_mappings_of(real_id: u32) -> Vec<Mapping> {
     let maps = std::fs::read(format!("/proc/{real_id}/maps")).unwrap_or_default();
-    String::from_utf8_lossy(&maps)
+    squall_base::spelling::to_text(&maps)
         .lines()
         .filter_map(Mapping::parse)
         .collect()

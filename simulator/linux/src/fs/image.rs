@@ -11,6 +11,7 @@ use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
 use simulator::internal::volume::VOLUME_BYTES_MAX;
+use squall_base::spelling;
 use squall_fs::{Entry, Files, Handle, LowerFile, MountTable, Opening};
 use std::fs::{self, Metadata};
 use std::rc::Rc;
@@ -117,7 +118,8 @@ impl Vfs<'_> {
         if lower.program.is_none() {
             self.kernel.files.real.note_mounted(&lower.content, self.host);
         }
-        files.copy_up(file, &fs::read(&lower.content).map_err(limits::pass_on)?);
+        let content = fs::read(spelling::to_path(&lower.content)).map_err(limits::pass_on)?;
+        files.copy_up(file, &content);
         Ok(())
     }
 
@@ -172,7 +174,7 @@ impl Vfs<'_> {
 
 /// Ends the run if something has removed or cut a file of the cache. The program must not be blamed for that.
 fn check_cached(lower: &LowerFile) -> Result<Metadata, End> {
-    match fs::metadata(&lower.content) {
+    match fs::metadata(spelling::to_path(&lower.content)) {
         Ok(metadata) if metadata.len() == lower.len => Ok(metadata),
         _ if lower.program.is_none() => Err(End::Unreadable(format!(
             "{} is in `volumes`, and has changed since Squall has started. Leave it alone during a run, or mount less",

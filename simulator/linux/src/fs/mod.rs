@@ -47,8 +47,6 @@ mod sdk_file;
 pub(crate) mod sharing;
 pub(crate) mod status;
 
-pub(crate) use squall_fs::spelling;
-
 use crate::copy::Copier;
 use crate::fd::inotify::{Announcer, Watchers};
 use crate::fd::pipe::Pipe;

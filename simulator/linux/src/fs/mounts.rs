@@ -22,6 +22,7 @@
 use super::path::strip_folder;
 use super::real::is_in_system_folder;
 use rustix::io::Errno;
+use squall_base::spelling;
 use std::borrow::Cow;
 use std::{fs, io};
 
@@ -237,6 +238,7 @@ impl Mounts {
             }
             let next = self.unalias(&next).unwrap_or(next);
             let real = self.to_real(&next).ok_or(Errno::NOENT)?;
+            let real = spelling::to_path(&real);
             let metadata = fs::symlink_metadata(&real)?;
             if metadata.is_symlink() && (follows || !names.is_empty()) {
                 links_left = links_left.checked_sub(1).ok_or(Errno::LOOP)?;
@@ -244,7 +246,7 @@ impl Mounts {
                 if target.is_absolute() {
                     resolved.clear();
                 }
-                names.extend(target.to_string_lossy().rsplit('/').map(|name| name.to_owned().into()));
+                names.extend(spelling::of_path(target).rsplit('/').map(|name| name.to_owned().into()));
             } else {
                 resolved = next;
                 is_folder = metadata.is_dir();

@@ -17,12 +17,13 @@ use crate::host::Host;
 use crate::limits;
 use crate::outcome::{Outcome, fail, require};
 use rustix::io::Errno;
+use squall_base::spelling;
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
@@ -92,9 +93,9 @@ impl RealFiles {
     pub(crate) fn declare(&mut self, path: &str) {
         let spelled = format!("/{}", squall_fs::normalize(path).join("/"));
         // Programs follow links themselves, and then look at where those lead.
-        let resolved = fs::canonicalize(path).map(|path| path.to_string_lossy().into_owned());
+        let resolved = fs::canonicalize(spelling::to_path(path)).map(spelling::of_path);
         for path in [spelled].into_iter().chain(resolved) {
-            let is_folder = Path::new(&path).is_dir();
+            let is_folder = spelling::to_path(&path).is_dir();
             self.declared.insert(path, is_folder);
         }
     }
@@ -102,7 +103,8 @@ impl RealFiles {
     /// Lets the node see the way to a program that it starts. Runtimes resolve their own path, one name at a time.
     pub(crate) fn reveal(&mut self, path: &str) {
         let mut links_left = LINKS_MAX;
-        let mut paths: Vec<PathBuf> = self.mounts.to_real(path).into_iter().map(PathBuf::from).collect();
+        let real = self.mounts.to_real(path);
+        let mut paths = Vec::from_iter(real.map(|real| spelling::to_path(&real).into_owned()));
         while let Some(path) = paths.pop() {
             for step in path.ancestors() {
                 let (Some(parent), Some(name)) = (step.parent(), step.file_name()) else {
@@ -110,8 +112,8 @@ impl RealFiles {
                 };
                 // A program that has followed the links above this name spells it in the second way.
                 let resolved = fs::canonicalize(parent).unwrap_or_else(|_| parent.to_owned());
-                for spelling in [step, &resolved.join(name)] {
-                    let names = squall_fs::normalize(&spelling.to_string_lossy()).join("/");
+                for way in [step, &resolved.join(name)] {
+                    let names = squall_fs::normalize(&spelling::of_path(way)).join("/");
                     self.revealed.insert(format!("/{names}"));
                 }
                 if links_left > 0
@@ -213,7 +215,7 @@ impl RealFiles {
         if self.is_confined && self.classify(&path) == Visibility::Undeclared {
             return None;
         }
-        let target = fs::read_link(real).ok()?.to_string_lossy().into_owned();
+        let target = spelling::of_path(fs::read_link(spelling::to_path(&real)).ok()?);
         Some(Node::Link(self.mounts.show_target(target)))
     }
 
@@ -243,7 +245,7 @@ impl RealFiles {
         let of_target = self.classify(&path);
         require(of_target != Visibility::Hidden, Errno::NOENT)?;
         let real_path = self.mounts.to_real(&path).expect("a path without a real one is hidden");
-        let metadata = metadata.map_or_else(|| fs::metadata(&real_path), Ok)?;
+        let metadata = metadata.map_or_else(|| fs::metadata(spelling::to_path(&real_path)), Ok)?;
         // Where a path ends counts, since a link in a declared folder may lead anywhere.
         let is_refused = self.is_confined && of_target == Visibility::Undeclared;
         if metadata.is_dir() {
@@ -280,7 +282,7 @@ impl RealFiles {
             return None;
         }
         let Resolved { path, metadata } = self.resolve(path, true).ok()?;
-        metadata.or_else(|| fs::metadata(self.mounts.to_real(&path)?).ok())
+        metadata.or_else(|| fs::metadata(spelling::to_path(&self.mounts.to_real(&path)?)).ok())
     }
 
     /// Returns the names in a folder, sorted, each with its inode and its kind as `getdents` gives it.
@@ -296,8 +298,8 @@ impl RealFiles {
             return Vec::new();
         }
         let mut entries = Vec::new();
-        for entry in fs::read_dir(real).into_iter().flatten().flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
+        for entry in fs::read_dir(spelling::to_path(&real)).into_iter().flatten().flatten() {
+            let name = spelling::of_path(entry.file_name());
             let path = [path.trim_end_matches('/'), "/", &name].concat();
             if let Ok(metadata) = entry.metadata()
                 && (metadata.is_file() || metadata.is_dir() || metadata.is_symlink())
@@ -332,7 +334,7 @@ impl RealFiles {
         if let Some(file) = real.file.get() {
             return Ok(file);
         }
-        let file = File::open(&real.real_path).map_err(limits::pass_on)?;
+        let file = File::open(spelling::to_path(&real.real_path)).map_err(limits::pass_on)?;
         limits::require_spare_descriptors(&file)?;
         if let Some(image) = &real.image {
             if image.program.is_none() {
@@ -409,10 +411,10 @@ impl RealFile {
         Ok(Content::Real(Rc::new(Self {
             path: path.to_owned(),
             real_path: path.to_owned(),
-            metadata: fs::metadata(path)?,
+            metadata: fs::metadata(spelling::to_path(path))?,
             image: None,
             is_declared: true,
-            file: File::open(path)?.into(),
+            file: File::open(spelling::to_path(path))?.into(),
         })))
     }
 }

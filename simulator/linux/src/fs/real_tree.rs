@@ -3,6 +3,7 @@
 
 use super::checkout;
 use super::status::number_path;
+use squall_base::spelling;
 use squall_fs::{DIRECTORY, LINK, LowerBody, LowerNode, LowerTree};
 use std::collections::BTreeSet;
 use std::io;
@@ -54,9 +55,8 @@ fn locate(path: &str, error: &io::Error) -> io::Error {
 
 fn list_names(folder: &str) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
-        let name = entry?.file_name().into_string();
-        names.push(name.or(Err(io::Error::other("a name in it is not UTF-8")))?);
+    for entry in std::fs::read_dir(spelling::to_path(folder))? {
+        names.push(spelling::of_path(entry?.file_name()));
     }
     // The real order depends on the real file system.
     names.sort();
@@ -65,7 +65,8 @@ fn list_names(folder: &str) -> io::Result<Vec<String>> {
 
 /// Returns `None` for what a node never sees of a checkout.
 fn read_node(real: &str, path: &str) -> io::Result<Option<LowerNode>> {
-    let metadata = match std::fs::symlink_metadata(real) {
+    let real = spelling::to_path(real);
+    let metadata = match std::fs::symlink_metadata(&real) {
         // Another program has just removed it.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         _ if checkout::is_cache(path) => return Ok(None),
@@ -75,7 +76,7 @@ fn read_node(real: &str, path: &str) -> io::Result<Option<LowerNode>> {
         (DIRECTORY | 0o755, LowerBody::Directory(Vec::new()))
     } else if metadata.is_symlink() {
         let target = std::fs::read_link(real)?;
-        (LINK | 0o777, LowerBody::Link(target.to_string_lossy().into_owned()))
+        (LINK | 0o777, LowerBody::Link(spelling::of_path(target)))
     } else if metadata.is_file() {
         let body = LowerBody::File {
             len: metadata.len(),

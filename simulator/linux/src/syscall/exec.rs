@@ -12,6 +12,7 @@ use crate::limits;
 use crate::loops::Looping;
 use crate::outcome::{Outcome, SyscallError, decode_answer, fail, lose_control, refuse, require};
 use crate::process::Program;
+use squall_base::spelling;
 
 use crate::rdrand;
 use crate::timer::Timers;
@@ -66,7 +67,7 @@ pub(super) fn execveat(
     let program = find_executable(caller, found, name.clone(), program)?;
     let content = program.content.clone().expect("it has been found");
     let (executable, real_loader) = loader::locate(caller, &content, &name)?;
-    let real_path = &executable.path;
+    let real_path = spelling::to_bytes(&executable.path);
 
     // Linux gives a new program the first thread of its process, so that one makes the real call.
     let leader = caller.process().leader;
@@ -75,7 +76,7 @@ pub(super) fn execveat(
     if let Some(real_loader) = &real_loader {
         loader::open_loader(caller, real_loader)?;
     }
-    let real = caller.put_in_scratch(format!("{real_path}\0").as_bytes())?;
+    let real = caller.put_in_scratch(&[&real_path[..], b"\0"].concat())?;
     // With the program's own words, Linux makes the stack large enough for them.
     let call = Call::new(libc::SYS_execve, &[real, arguments.0, environment.0]);
     // The tracer must map a page of its own into the new program, whatever the limits are.
@@ -154,7 +155,7 @@ fn find_executable(
             program.content = Some(content);
             return Ok(program);
         };
-        let line = String::from_utf8_lossy(line);
+        let line = spelling::to_text(line);
         let line = line.split('\n').next().unwrap_or_default().trim_matches([' ', '\t']);
         // All that follows the interpreter is one argument.
         let (interpreter, argument) = line.split_once([' ', '\t']).unwrap_or((line, ""));
@@ -166,9 +167,7 @@ fn find_executable(
         // execve(2): the interpreter gets its optional argument and the script's path in place of `argv[0]`.
         let words = [interpreter, argument.trim_start_matches([' ', '\t']), &name];
         let words = words.into_iter().filter(|word| !word.is_empty());
-        program
-            .arguments
-            .splice(..1, words.map(|word| word.as_bytes().to_vec()));
+        program.arguments.splice(..1, words.map(spelling::to_bytes));
         let place = caller.place_of(Fd::CWD, interpreter)?;
         let looked_up = caller.look_up(&place, true);
         // Outside an image, the reader of system files has found this mistake already.
@@ -229,7 +228,7 @@ fn build_stack(caller: &mut Caller<'_>, program: &Program, name: &str, real_path
         strings.push(0);
     }
     let name_at = strings.len();
-    strings.extend(name.as_bytes());
+    strings.extend(spelling::to_bytes(name));
     // Each name gets the same room, and zeros after that.
     strings.resize(name_at + libc::PATH_MAX as usize + 8, 0);
     let start = top - strings.len() as u64;

@@ -5,14 +5,14 @@
 
 use super::caller::{BYTES_MAX, Caller};
 use crate::fd::table::Fd;
+use crate::fs::Node;
 use crate::fs::backing::find_path_for_guest;
 use crate::fs::regular::Content;
-use crate::fs::{Node, spelling};
 use crate::host::End;
 use crate::limits;
 use crate::outcome::{Outcome, SyscallError, fail, unsupported};
 use rustix::io::Errno;
-use squall_base::{names, plain};
+use squall_base::{names, plain, spelling};
 use squall_places::loader::{DESCRIPTOR, Loader};
 use std::fs::File;
 use std::io::Write;
@@ -92,7 +92,7 @@ fn copy_to_memory(caller: &mut Caller<'_>, content: &Content) -> Outcome<RealCop
 /// Gives the process a real descriptor of its loader, which `execve` closes once Linux has loaded that.
 pub(super) fn open_loader(caller: &mut Caller<'_>, loader: &RealCopy) -> Outcome<()> {
     let closing = libc::O_CLOEXEC as u64;
-    let path = caller.put_in_scratch(format!("{}\0", loader.path).as_bytes())?;
+    let path = caller.put_in_scratch(&spelling::to_bytes(&format!("{}\0", loader.path)))?;
     let opened = match caller.inject(libc::SYS_open, &[path, closing]) {
         Err(SyscallError::Failed(errno)) => return Err(limits::pass_on(errno.into())),
         opened => opened? as u64,

@@ -16,6 +16,7 @@ use crate::outcome::{Outcome, SyscallError, encode_answer, fail, require, unsupp
 use crate::rdrand;
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use rustix::io::Errno;
+use squall_base::spelling;
 use squall_tracer::Call;
 
 /// The bit of a segment's mode that says that it has been removed.
@@ -132,7 +133,7 @@ impl Request {
 
     /// The process has the real file open only for this moment.
     fn map_path(&self, caller: &mut Caller<'_>, path: &str, mode: i32) -> Outcome {
-        let path = caller.put_in_scratch(format!("{path}\0").as_bytes())?;
+        let path = caller.put_in_scratch(&spelling::to_bytes(&format!("{path}\0")))?;
         let real_fd = match caller.inject(libc::SYS_open, &[path, mode as u64]) {
             Err(SyscallError::Failed(errno)) => return Err(limits::pass_on(errno.into())),
             opened => opened?,

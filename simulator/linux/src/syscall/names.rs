@@ -8,12 +8,12 @@ use crate::fs::directory::DirectoryEntry;
 use crate::fs::memory::MemoryFiles;
 use crate::fs::path::Place;
 use crate::fs::real::Visibility;
-use crate::fs::{Folder, Found, Node, spelling};
+use crate::fs::{Folder, Found, Node};
 use crate::intercept::FileOperation;
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
 use rustix::io::Errno;
+use squall_base::spelling;
 use squall_fs::{FileError, Files, Renaming};
-use std::path::Path;
 
 /// What a `linux_dirent64` has before its name.
 const HEADER_BYTES: usize = 19;
@@ -81,7 +81,7 @@ fn note_if_uncovered(caller: &mut Caller<'_>, place: &Place) {
         return;
     }
     let files = &caller.files().real;
-    let is_file = |(_, real): (String, String)| Path::new(&real).is_file();
+    let is_file = |(_, real): (String, String)| spelling::to_path(&real).is_file();
     if files.classify(&place.absolute) == Visibility::Declared && files.locate(&place.absolute, true).is_ok_and(is_file)
     {
         caller.note_ignored("a real file has that name too, and shows again. Give the host a copy on its disk");

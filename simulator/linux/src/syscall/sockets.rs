@@ -11,12 +11,13 @@ use crate::fd::socket::unix::{Key, Unix};
 use crate::fd::socket::{Protocol, Socket};
 use crate::fd::table::Fd;
 use crate::fd::{File, IN, OUT, OpenFile};
-use crate::fs::{Node, spelling};
+use crate::fs::Node;
 use crate::host::Contact;
 use crate::outcome::{Outcome, Restart, SyscallError, fail, require, unsupported};
 use crate::thread::Wait;
 use libc::{AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM};
 use rustix::io::Errno;
+use squall_base::spelling;
 use std::cell::RefMut;
 use std::rc::Rc;
 

@@ -41,6 +41,7 @@ mod linux_files;
 mod loops;
 mod mapped_files;
 mod mistakes;
+mod names;
 mod native;
 mod nudges;
 mod orders;

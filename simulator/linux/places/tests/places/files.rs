@@ -47,7 +47,7 @@ fn only_executable_segments_have_code() {
     assert!(code.len() as u64 >= function.len);
     assert!(bytes[function.offset as usize..].starts_with(code));
     for outside in [function.offset + code.len() as u64, bytes.len() as u64, u64::MAX] {
-        assert_eq!(program.file.code_at(outside), []);
+        assert_eq!(program.file.code_at(outside), [0; 0]);
         assert_eq!(program.file.find_function(outside), None);
     }
     assert_eq!(program.file.list_places(usize::MAX), []);

@@ -2,11 +2,11 @@
 
 use super::Caller;
 use crate::abi::{Iovec, PAGE_BYTES, Timespec};
-use crate::fs::spelling;
 use crate::outcome::{Outcome, fail, require};
 use crate::syscall::arguments::{Ptr, Text};
 use bytemuck::Pod;
 use rustix::io::Errno;
+use squall_base::spelling;
 use squall_tracer::{Memory, PATH_BYTES};
 use std::time::Duration;
 

@@ -1,5 +1,8 @@
-//! A name on Linux is any bytes, and one on the simulated disk is text. So each byte that is not UTF-8 is kept as one
-//! of the last 128 characters of Unicode, which are for private use.
+//! A name on Linux is any bytes, and one on the simulated disk or in a capsule is text. So each byte that is not UTF-8
+//! is kept as one of the last 128 characters of Unicode, which are for private use.
+
+use std::borrow::Cow;
+use std::path::Path;
 
 const FIRST: u32 = 0x10_ff00;
 
@@ -12,6 +15,7 @@ fn escape(byte: u8) -> char {
     char::from_u32(FIRST + u32::from(byte)).expect("Unicode ends at 0x10ffff")
 }
 
+/// Returns the text for a name. [`to_bytes`] gives the same name back.
 pub fn to_text(bytes: &[u8]) -> String {
     if let Ok(plain) = str::from_utf8(bytes)
         && plain.is_ascii()
@@ -32,6 +36,7 @@ pub fn to_text(bytes: &[u8]) -> String {
     text
 }
 
+/// Returns the name that a text stands for.
 pub fn to_bytes(text: &str) -> Vec<u8> {
     if text.is_ascii() {
         return text.into();
@@ -44,4 +49,19 @@ pub fn to_bytes(text: &str) -> Vec<u8> {
         }
     }
     bytes
+}
+
+/// Returns the text for a path of the real machine.
+pub fn of_path(path: impl AsRef<Path>) -> String {
+    to_text(path.as_ref().as_os_str().as_encoded_bytes())
+}
+
+/// Returns the path of the real machine that a text stands for.
+pub fn to_path(text: &str) -> Cow<'_, Path> {
+    #[cfg(unix)]
+    if !text.is_ascii() {
+        use std::os::unix::ffi::OsStringExt;
+        return Cow::Owned(std::ffi::OsString::from_vec(to_bytes(text)).into());
+    }
+    Cow::Borrowed(Path::new(text))
 }
