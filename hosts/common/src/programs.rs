@@ -1,6 +1,6 @@
 //! Finds a program on the real machine, and the folders that it must be able to read on a simulated one.
 
-use squall_base::plain;
+use squall_base::{plain, spelling};
 use squall_run::binding;
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -26,7 +26,7 @@ const OF_CODE: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
 /// Returns the absolute path of a program, as a shell finds it.
 pub fn locate(name: &str) -> Option<PathBuf> {
     let found = if name.contains('/') {
-        Some(PathBuf::from(name)).filter(|path| path.is_file())
+        Some(spelling::to_path(name).into_owned()).filter(|path| path.is_file())
     } else {
         let mut found = search(name);
         match found.next() {
@@ -85,7 +85,7 @@ pub fn list_readable(program: &Path) -> Vec<String> {
             }
         }
     }
-    paths.iter().map(|path| path.to_string_lossy().into_owned()).collect()
+    paths.iter().map(spelling::of_path).collect()
 }
 
 /// Returns the folder above a `bin` that lies beside a `lib`.
@@ -158,7 +158,7 @@ pub fn keep_out_of_home(readable: Vec<String>) -> Vec<String> {
     let mut kept = Vec::new();
     for path in readable {
         let is_local = Path::new(&path).ends_with(".local");
-        if is_local || holds_home(Path::new(&path)) {
+        if is_local || holds_home(&spelling::to_path(&path)) {
             let names = OF_CODE.iter().filter(|name| !is_local || **name != "share");
             kept.extend(names.map(|name| format!("{path}/{name}")));
         } else {
@@ -172,7 +172,7 @@ pub fn keep_out_of_home(readable: Vec<String>) -> Vec<String> {
 pub fn list_searched(value: &str) -> Vec<String> {
     // Java takes `lib/*` for all archives in `lib`.
     let paths = value.split(':').map(|path| path.trim_end_matches("/*"));
-    let real = paths.filter(|path| path.starts_with('/') && *path != "/" && Path::new(path).exists());
+    let real = paths.filter(|path| path.starts_with('/') && *path != "/" && spelling::to_path(path).exists());
     real.map(str::to_owned).collect()
 }
 

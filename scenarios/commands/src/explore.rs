@@ -27,6 +27,7 @@ use squall_search::explore::{Candidate, Exploration, ExplorationFailure, Explora
 use squall_search::findings::record::Record;
 use squall_search::findings::{Findings, OUT_DEFAULT};
 use squall_search::store::failures;
+use squall_search::store::rerun::trace_header;
 use squall_search::subject::Subject;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -227,7 +228,11 @@ fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, gl
         }
         findings.attach(&record, &capsule);
         let signature = &found.failure.signature;
-        attempt(global, || failures::set_aside_other_run(out, signature, &capsule));
+        // A sweep that has not shrunk may have saved this very seed, without a capsule.
+        let header = is_plain.then(|| trace_header(subject, seed));
+        attempt(global, || {
+            failures::set_aside_other_run(out, signature, &capsule, header.as_ref())
+        });
         Ok(failures::write_capsule(out, signature, &capsule)?)
     };
     let has_capsule = found.failure.why_not_recorded().is_none();

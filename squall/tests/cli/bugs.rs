@@ -182,7 +182,10 @@ fn a_search_sets_aside_what_a_sweep_has_saved_of_another_run() {
     squall(&[&["sweep", "--shrink", "off"], &failure[..]].concat()).assert_ends(100, &[]);
     let saved = out.join("failures/read-freshness--stale-read");
     let history = std::fs::read_to_string(saved.join("history.jsonl")).unwrap();
-    assert_eq!(explored(&[&["--runs", "300"], &failure[..]].concat()).code, Some(100));
+    let explore = |seed: &str| squall(&[&["explore", "--runs", "300", "--seed", seed], &failure[..]].concat());
+    explore("0").assert_ends(100, &["0x0000000000000001"]);
+    assert!(saved.join("summary.md").exists(), "the run is the sweep's");
+    explore("5").assert_ends(100, &[]);
     assert!(saved.join("capsule.json").exists() && !saved.join("summary.md").exists());
     let kept = std::fs::read_to_string(saved.join("history.previous.jsonl")).unwrap();
     assert_eq!(kept, history);

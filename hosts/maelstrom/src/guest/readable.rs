@@ -109,7 +109,9 @@ fn declare_file(file: &Path, declared: &mut Vec<PathBuf>) {
 
 fn list_installation(program: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let paths = programs::keep_out_of_home(programs::list_readable(program));
-    paths.into_iter().map(PathBuf::from)
+    paths
+        .into_iter()
+        .map(|path| squall_base::spelling::to_path(&path).into_owned())
 }
 
 /// Declares a folder of code, where its links lead, and the packages that its scripts can import.

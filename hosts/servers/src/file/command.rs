@@ -8,6 +8,7 @@ use super::layout::Layout;
 use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
 use super::volumes::{OwnMounts, Volumes};
+use squall_base::spelling;
 use squall_fs::{Files, Volume};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
@@ -95,12 +96,12 @@ impl Command {
         } else {
             let real = find_program(section, key, &program, layout, &directory)?;
             let starts_here = words[0].starts_with("{here}") || program.contains('/') && !program.starts_with('/');
-            readable = programs::list_readable(Path::new(&real));
+            readable = programs::list_readable(&spelling::to_path(&real));
             if !program.contains('/') {
                 layout.programs.insert(program.clone(), real.clone());
             }
             words[0] = layout.add_program(
-                Path::new(&real),
+                &spelling::to_path(&real),
                 starts_here.then(|| if program.starts_with('/') { program } else { on_disk }),
             );
         }
@@ -255,7 +256,7 @@ impl Command {
             .find(|(path, _)| self.directory.resolve(path).as_ref() == Some(&self.words[0]))
         {
             Some((path, text)) => script::check_own(section, path, text.as_str().unwrap_or_default(), &around),
-            None => script::check_real(section, Path::new(&layout.to_real(&self.words[0])), &around),
+            None => script::check_real(section, &spelling::to_path(&layout.to_real(&self.words[0])), &around),
         }
     }
 
@@ -377,14 +378,16 @@ fn find_program(
     let in_real_directory = in_real_directory.map(|path| layout.to_real(&path));
     let program = match &in_real_directory {
         Some(path) if program.contains('/') && !program.starts_with('/') => path,
-        Some(path) if !program.contains('/') && programs::locate(program).is_none() && Path::new(path).is_file() => {
+        Some(path)
+            if !program.contains('/') && programs::locate(program).is_none() && spelling::to_path(path).is_file() =>
+        {
             let what = format!("\"{name}\" lies in `directory`, and not on the PATH");
             return refuse(what, &format!("write ./{name}"));
         }
         _ => program,
     };
     if !program.starts_with('/') && (program.contains('/') || programs::locate(program).is_none()) {
-        if Path::new(&layout.here).join(program).is_file() {
+        if spelling::to_path(&layout.here).join(program).is_file() {
             let remedy = format!(
                 "a command starts on its machine's own disk: write {{here}}/{}, or set directory = \"{{here}}\"",
                 name.trim_start_matches("./")
@@ -398,7 +401,7 @@ fn find_program(
         return refuse(format!("there is no program \"{name}\" on the PATH"), remedy);
     }
     match programs::locate(program) {
-        Some(path) if programs::is_executable(&path) => Ok(path.to_string_lossy().into_owned()),
+        Some(path) if programs::is_executable(&path) => Ok(spelling::of_path(path)),
         Some(_) => refuse(
             format!("\"{name}\" is not executable"),
             "use `chmod +x`, or name its interpreter before it",

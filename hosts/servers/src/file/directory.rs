@@ -3,8 +3,8 @@
 use super::keys::NAMES;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
+use squall_base::spelling;
 use squall_scenario::scenario::nearest;
-use std::path::Path;
 
 /// The kernel makes up what lies in these.
 pub(super) const OF_KERNEL: [&str; 3] = ["dev", "proc", "sys"];
@@ -45,12 +45,12 @@ impl WorkingDirectory {
         if OF_KERNEL.contains(&top) || path.split('/').any(|it| it.len() > 255) {
             return refuse(format!("\"{name}\" cannot be a folder on a machine's disk"), usual);
         }
-        if is_real && is_fixed && !Path::new(&layout.to_real(&path)).is_dir() {
+        if is_real && is_fixed && !spelling::to_path(&layout.to_real(&path)).is_dir() {
             let remedy = "check its name. For an empty folder on the machine's disk, write a path such as /data";
             return refuse(format!("there is no folder \"{name}\""), remedy);
         }
         // Other tools take a relative path from their file. An empty folder in its place would only puzzle.
-        if !is_real && !text.starts_with('/') && Path::new(&layout.here).join(text).is_dir() {
+        if !is_real && !text.starts_with('/') && spelling::to_path(&layout.here).join(text).is_dir() {
             let real = format!("{{here}}/{}", name.trim_start_matches("./"));
             let real = real.trim_end_matches("/.").trim_end_matches('/');
             return refuse(

@@ -1,5 +1,6 @@
 //! Gives `{here}` and each installation a fixed path, so that the same files give the same run wherever they lie.
 
+use squall_base::spelling;
 use squall_fs::LowerTree;
 use squall_hosting::programs::{SEARCH_PATHS, list_links};
 use squall_image::Image;
@@ -30,15 +31,11 @@ pub(super) struct Layout {
     pub real_trees: BTreeMap<String, Arc<LowerTree>>,
 }
 
-fn to_text(path: &Path) -> String {
-    path.to_string_lossy().into_owned()
-}
-
 /// Returns whether a folder may lie elsewhere on another machine. The system's packages have their place, and need it.
 fn is_movable(folder: &Path) -> bool {
     let is_local = folder.parent().is_some_and(|above| above.starts_with("/usr/local"));
     let is_environment = folder.join("conda-meta").is_dir() || folder.join("pyvenv.cfg").is_file();
-    folder.parent().is_some() && (!is_in_system_folder(&to_text(folder)) || is_local || is_environment)
+    folder.parent().is_some() && (!is_in_system_folder(&spelling::of_path(folder)) || is_local || is_environment)
 }
 
 impl Layout {
@@ -47,25 +44,21 @@ impl Layout {
         let path = std::path::absolute(path).unwrap_or_default();
         let folder = path.parent().unwrap_or(Path::new("/"));
         // Links are followed, so that all ways to name a file give the same runs.
-        let here = to_text(&folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
+        let here = spelling::of_path(folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
         let mut mounts = Mounts::default();
         // A program that works in a folder above `{here}`, or imports from it, needs the real names below that: Python
         // finds the package `tests` in the listing of its parent.
-        let above = Path::new(&here).ancestors().take(count_levels_up(table) + 1);
-        let project = to_text(
-            above
-                .filter(|it| it.parent().is_some())
-                .last()
-                .unwrap_or(Path::new(&here)),
-        );
+        let real_here = spelling::to_path(&here);
+        let above = real_here.ancestors().take(count_levels_up(table) + 1);
+        let project = spelling::of_path(above.filter(|it| it.parent().is_some()).last().unwrap_or(&real_here));
         let seen_here = mounts.add("here", &project) + &here[project.len()..];
-        for (link, target) in list_links(Path::new(&here)) {
+        for (link, target) in list_links(&real_here) {
             // A relative link leads to the same fixed path in every checkout.
             let is_absolute = link.read_link().is_ok_and(|text| text.is_absolute());
             let folder = target.ancestors().find(|it| it.is_dir()).unwrap_or(&target);
-            if is_absolute && !folder.starts_with(&here) && is_movable(folder) {
+            if is_absolute && !folder.starts_with(&real_here) && is_movable(folder) {
                 let name = link.file_name().unwrap_or_default().to_string_lossy();
-                mounts.add(&format!("link-{name}"), &to_text(folder));
+                mounts.add(&format!("link-{name}"), &spelling::of_path(folder));
             }
         }
         Self {
@@ -81,9 +74,9 @@ impl Layout {
 
     /// Returns `{here}`, and where its links lead. Programs follow links themselves, and then look at their targets.
     pub(super) fn list_readable(&self) -> Vec<String> {
-        let targets = list_links(Path::new(&self.here))
+        let targets = list_links(&spelling::to_path(&self.here))
             .into_iter()
-            .map(|(_, target)| to_text(&target));
+            .map(|(_, target)| spelling::of_path(target));
         targets.chain([self.here.clone()]).collect()
     }
 
@@ -104,7 +97,7 @@ impl Layout {
         let seen = below_here.unwrap_or_else(|| self.add_installation(real));
         if real.is_symlink()
             && let Ok(target) = real.canonicalize()
-            && !target.starts_with(&self.here)
+            && !target.starts_with(spelling::to_path(&self.here))
         {
             self.add_installation(&target);
         }
@@ -121,14 +114,14 @@ impl Layout {
         let below = program.strip_prefix(folder).expect("it is one of its ancestors");
         let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
         if !is_movable(&folder) {
-            return to_text(&folder.join(below));
+            return spelling::of_path(folder.join(below));
         }
-        let folder = to_text(&folder);
+        let folder = spelling::of_path(&folder);
         let known = self.installations.iter().position(|known| *known == folder);
         let name = format!("program{}", known.unwrap_or(self.installations.len()) + 1);
         let seen = self.mounts.add(&name, &folder);
         self.installations.extend(known.is_none().then_some(folder));
-        format!("{seen}/{}", to_text(below))
+        format!("{seen}/{}", spelling::of_path(below))
     }
 
     /// Replaces the real path of an installation in an argument or a variable, such as `-cp /opt/app/lib/app.jar`.

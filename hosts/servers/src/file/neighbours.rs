@@ -4,6 +4,7 @@ use super::File;
 use super::command::{Command, check_names};
 use super::layout::Layout;
 use super::section::{Mistake, Result, Section, shown};
+use squall_base::spelling;
 use std::path::Path;
 
 const ARCHIVE_ENDINGS: [&str; 5] = [".tar", ".tar.gz", ".tgz", ".tar.zst", ".tzst"];
@@ -12,7 +13,7 @@ const ARCHIVE_ENDINGS: [&str; 5] = [".tar", ".tar.gz", ".tgz", ".tar.zst", ".tzs
 fn advise_on_image(mistake: Mistake, section: &Section<'_>, key: &str, layout: &Layout) -> Mistake {
     let text = section.table.get(key).and_then(toml::Value::as_str).unwrap_or_default();
     let path = text.split(':').next().unwrap_or_default();
-    let real = Path::new(&layout.here).join(path.strip_prefix("{here}/").unwrap_or(path));
+    let real = spelling::to_path(&layout.here).join(path.strip_prefix("{here}/").unwrap_or(path));
     let is_archive = ARCHIVE_ENDINGS.iter().any(|it| path.ends_with(it)) && !path.contains(' ');
     let is_image = is_archive || !path.is_empty() && real.join("oci-layout").is_file();
     if !is_image || mistake.path != section.path_of(key) {

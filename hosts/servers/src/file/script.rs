@@ -3,6 +3,7 @@
 use super::directory::WorkingDirectory;
 use super::layout::Layout;
 use super::section::{Result, Section, shown};
+use squall_base::spelling;
 use squall_hosting::programs;
 use std::io::Read;
 use std::path::Path;
@@ -138,7 +139,7 @@ impl Surroundings<'_> {
         } else {
             self.directory.find_real().map(|_| &*absolute)
         };
-        let is_real = real.is_some_and(|real| programs::is_executable(Path::new(&self.layout.to_real(real))));
+        let is_real = real.is_some_and(|real| programs::is_executable(&spelling::to_path(&self.layout.to_real(real))));
         is_real || path.contains('{') || self.files.contains(&&*absolute)
     }
 

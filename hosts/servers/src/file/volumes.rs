@@ -4,13 +4,12 @@ use super::directory::OF_KERNEL;
 use super::layout::Layout;
 use super::section::{Result, Section, from_root, shown};
 use simulator::{ClientId, Endpoint, NodeId};
-use squall_base::plain;
+use squall_base::{plain, spelling};
 use squall_engine::checker::internal::sort;
 use squall_fs::{Directory, Entry, Files, LOANS_MAX, LowerTree, Mount, strip_folder};
 use squall_linux::{Tmpfs, read_real_tree};
 use squall_scenario::scenario::nearest;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::Arc;
 
 const TMPFS: &str = "tmpfs";
@@ -223,8 +222,8 @@ fn read_real(volumes: &Section<'_>, key: &str, layout: &mut Layout) -> Result<(S
     let text = volumes.text(key);
     let name = shown(text);
     let refuse = |what: String, remedy: &str| volumes.refuse(key, what, remedy);
-    let real =
-        strip_folder(text, HERE).and_then(|rest| Path::new(&format!("{}{rest}", layout.here)).canonicalize().ok());
+    let real = strip_folder(text, HERE)
+        .and_then(|rest| spelling::to_path(&format!("{}{rest}", layout.here)).canonicalize().ok());
     let Some(real) = real.filter(|real| real.is_dir() || real.is_file()) else {
         let remedy = "check its name. For a folder that begins empty, write the name of a volume, such as \"data\"";
         return refuse(format!("there is no folder or file \"{name}\""), remedy);
@@ -239,7 +238,7 @@ fn read_real(volumes: &Section<'_>, key: &str, layout: &mut Layout) -> Result<(S
     } else if ["/proc", "/sys"].iter().any(|top| real.starts_with(top)) {
         return refuse(format!("\"{name}\" leads into the real machine's kernel"), "remove it");
     }
-    let path = real.to_string_lossy().into_owned();
+    let path = spelling::of_path(&real);
     let (folder, only) = match path.rsplit_once('/') {
         Some((folder, file)) if real.is_file() => (folder, Some(file)),
         _ => (&*path, None),

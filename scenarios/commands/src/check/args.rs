@@ -67,7 +67,8 @@ pub(crate) struct CheckArgs {
     /// input. gzip and zstd are decompressed
     #[arg(required = true, value_name = "HISTORY")]
     pub(super) paths: Vec<String>,
-    /// Guess nothing: read only what the options name, and need `--model`. Stop if another field changes the verdict
+    /// Guess nothing: read only what the options name, and need `--model`. Stop if another field changes the verdict,
+    /// unless that field may name a replica, as `zone` does
     #[arg(long)]
     pub(super) no_guess: bool,
     /// The model to check against (`squall list models`), `kafka`, `effects`, or `auto` for the first one that fits all

@@ -320,7 +320,7 @@ impl Reporter<'_> {
         let out = find_usual_out();
         if let Some(capsule) = &smallest {
             attempt(self.global, || {
-                set_aside_other_run(&out, &hit.failure.signature, capsule)
+                set_aside_other_run(&out, &hit.failure.signature, capsule, None)
             });
         }
         let (_, path) = write_captured(&out, hit, smallest, self.global)?;

@@ -2,6 +2,7 @@
 
 use super::hashes::hash_file;
 use super::record::{RealFile, RealView, SeenPath};
+use squall_base::spelling;
 use std::collections::BTreeMap;
 
 /// A [`RealView`] that has real paths in place of hashes.
@@ -42,8 +43,8 @@ impl NotedView {
         view.processor.clone_from(&self.processor);
         for (name, path) in &self.programs {
             // A program that was never started, such as that of an upgrade, has no part in the run.
-            let content = std::fs::canonicalize(path).unwrap_or_default();
-            if let Some(blake3) = hash_if_read(&content.to_string_lossy()) {
+            let content = std::fs::canonicalize(spelling::to_path(path)).unwrap_or_default();
+            if let Some(blake3) = hash_if_read(&spelling::of_path(content)) {
                 let path = path.clone();
                 view.programs.insert(name.clone(), RealFile { path, blake3 });
             }

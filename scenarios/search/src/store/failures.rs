@@ -120,16 +120,21 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Sets aside the trace and the summary in a failure's directory, unless that has this `capsule` already. This is for a
-/// command that saves only a capsule, and does not go on with the finding that those files tell.
-pub fn set_aside_other_run(out: &Path, signature: &str, capsule: &Capsule) -> Result<(), FileError> {
+/// Sets aside the trace and the summary in a failure's directory, unless that has this `capsule` already, or a trace
+/// with its `header`. This is for a command that saves only a capsule, and does not go on with the earlier finding.
+pub fn set_aside_other_run(
+    out: &Path,
+    signature: &str,
+    capsule: &Capsule,
+    header: Option<&TraceHeader>,
+) -> Result<(), FileError> {
     let folder = folder_of(out, signature);
     let _lock = lock(out)?;
     let earlier = files::read_earlier_capsule(&folder.join("capsule.json"));
     if earlier.is_some_and(|earlier| is_same_run(&earlier, capsule)) {
         return Ok(());
     }
-    set_aside_run(&folder, None)
+    set_aside_run(&folder, header)
 }
 
 /// Writes the capsule of a run into the directory for its signature, and returns the file's path.

@@ -23,7 +23,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
@@ -34,8 +33,9 @@ const HIDDEN: [&str; 4] = ["proc", "sys", "dev", "run"];
 /// Returns the entry of the user's home folder that a real path lies in, if its name begins with a dot. Keys and tokens
 /// are kept in those.
 fn find_private(real: &str) -> Option<&str> {
-    static HOME: LazyLock<Option<PathBuf>> = LazyLock::new(|| std::env::home_dir()?.canonicalize().ok());
-    let below = real.strip_prefix(HOME.as_ref()?.to_str()?)?.strip_prefix("/.")?;
+    static HOME: LazyLock<Option<String>> =
+        LazyLock::new(|| std::env::home_dir()?.canonicalize().ok().map(spelling::of_path));
+    let below = real.strip_prefix(HOME.as_deref()?)?.strip_prefix("/.")?;
     let rest = below.find('/').map_or(0, |end| below.len() - end);
     Some(&real[..real.len() - rest])
 }

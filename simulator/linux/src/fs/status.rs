@@ -5,6 +5,7 @@ use super::{Node, Vfs, proc};
 use crate::abi::PAGE_BYTES;
 use crate::outcome::Outcome;
 use simulator::LocalTime;
+use squall_base::spelling;
 use squall_fs::{Entry, FileTime};
 use std::fs::Metadata;
 use std::time::Duration;
@@ -170,7 +171,7 @@ impl Vfs<'_> {
             Node::Pipe(_) => status.mode = libc::S_IFIFO | 0o600,
             Node::Link(target) => {
                 status.mode = libc::S_IFLNK | 0o777;
-                status.len = target.len() as u64;
+                status.len = spelling::to_bytes(target).len() as u64;
             }
             Node::Anonymous { kind, .. } => status.mode = kind | if *kind == 0 { 0o600 } else { 0o777 },
         }

@@ -4,6 +4,7 @@ use super::arguments::{Ptr, Text};
 use super::caller::Caller;
 use super::memory_limits;
 use crate::abi::Rlimit;
+use squall_base::spelling;
 
 use crate::outcome::{Outcome, SyscallError, fail, require, unsupported};
 use crate::pid::Pid;
@@ -190,11 +191,11 @@ pub(super) fn prctl(caller: &mut Caller<'_>, option: i32, argument: Ptr<u8>) -> 
             // A longer name is cut.
             let name = caller.load_string(Text(argument.0), NAME_BYTES, Errno::TOOBIG);
             let name = name.or_else(|_| caller.load_bytes(argument, NAME_BYTES - 1))?;
-            caller.thread().name = String::from_utf8_lossy(&name).into_owned();
+            caller.thread().name = spelling::to_text(&name);
             Ok(0)
         }
         libc::PR_GET_NAME => {
-            let mut name = caller.thread().name.clone().into_bytes();
+            let mut name = spelling::to_bytes(&caller.thread().name);
             name.truncate(NAME_BYTES - 1);
             name.resize(NAME_BYTES, 0);
             caller.store_bytes(argument, &name).map(|_| 0)

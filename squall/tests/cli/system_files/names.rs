@@ -13,7 +13,8 @@ echo text >donn${e}es; ln -s donn${e}es li$e; cp /bin/cat ex${e}c; cp /bin/sh in
 /// Lists, reads, follows and starts what is in that folder.
 const USE: &str = r#"e=$(printf '\351'); cd "$1"/caf*
 [ "$(echo *)" = "donn${e}es ex${e}c interpr${e}te li$e" ]
-[ "$(readlink li$e)" = donn${e}es ]
+[ "$(readlink li$e) $(stat -c %s li$e)" = "donn${e}es 7" ]
+[ "$(./ex${e}c /proc/self/comm)" = ex${e}c ]
 [ "$(./ex${e}c li$e)" = text ]
 [ "$(./interpr${e}te -c 'echo $0')" = ./interpr${e}te ]"#;
 
@@ -44,6 +45,16 @@ fn a_real_file_may_have_any_name_as_on_linux() {
 #[test]
 fn a_file_in_a_volume_may_have_any_name() {
     let lab = open_lab("command = 'sh -e \"{here}/use.sh\" /v'\nvolumes.'/v' = '{here}/old'");
+    lab.run_calm().assert_ends(0, &["use 1 of 1"]);
+}
+
+#[test]
+fn a_link_beside_the_system_file_may_lead_to_any_name() {
+    let lab = open_lab("command = 'sh -e \"{here}/use.sh\" \"{here}/old\"'");
+    run_shell(
+        &lab,
+        r#"far=$(printf '../far\351'); mv old $far; ln -s "$PWD/$far" old"#,
+    );
     lab.run_calm().assert_ends(0, &["use 1 of 1"]);
 }
 

@@ -18,6 +18,7 @@ use crate::pid::Pid;
 use crate::process::Process;
 use crate::signal::SIGNALS;
 use crate::thread::{Thread, ThreadId};
+use squall_base::spelling;
 
 /// What each process seems to use. The true amount depends on the real machine.
 const RESIDENT_PAGES: u64 = 4_096;
@@ -83,9 +84,12 @@ pub(super) fn find(
             } else {
                 shown
             };
-            make_text(format_mappings(kernel, &kernel.threads[running], *name == "smaps"))
+            let mappings = format_mappings(kernel, &kernel.threads[running], *name == "smaps");
+            make_text(spelling::to_bytes(&mappings))
         }
-        [name] if let Some(text) = describe(kernel, &kernel.threads[shown], name) => make_text(text),
+        [name] if let Some(text) = describe(kernel, &kernel.threads[shown], name) => {
+            make_text(spelling::to_bytes(&text))
+        }
         _ => {
             return Some(super::report_missing(
                 kernel,
