@@ -66,10 +66,12 @@ pub(crate) fn write_if_due(run: &dyn Dumped) {
     let shown = plain::line(&folder.to_string_lossy()).into_owned();
     match write(run, &folder) {
         Ok(commands) => {
-            _ = write!(
-                io::stderr(),
-                "wrote the files, logs and cores to {shown}\n{commands}{UNMASKED}\n"
-            );
+            let what = if commands.is_empty() {
+                format!("files and logs to {shown}. No process is running at this event, so there is no core")
+            } else {
+                format!("files, logs and cores to {shown}")
+            };
+            _ = write!(io::stderr(), "wrote the {what}\n{commands}{UNMASKED}\n");
         }
         Err(error) => binding::warn_once(&format!("the dump in {shown} is incomplete: {error}")),
     }

@@ -244,7 +244,10 @@ pub fn main(commands: Vec<command::CustomCommand>) -> ExitCode {
         let global = Global::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         return run_command(&global, false, || own.run(arguments, &global));
     }
-    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    if let (CliCommand::Run(args), Some((_, given))) = (&mut cli.command, matches.subcommand()) {
+        args.is_scenario_given = given.value_source("scenario") == Some(clap::parser::ValueSource::CommandLine);
+    }
     let is_bare = matches!(&cli.command, CliCommand::Worker(args) if args.is_bare());
     run_command(&cli.global, is_bare, || dispatch(&cli))
 }

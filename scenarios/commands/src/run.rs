@@ -22,9 +22,12 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct RunArgs {
-    /// A built-in scenario (`squall list scenarios`) or a path to a .toml file
+    /// A built-in scenario (`squall list scenarios`) or a path to a .toml file. For a system file, the default is swarm
     #[arg(default_value = subject::DEFAULT)]
     scenario: String,
+    /// Whether the user has typed the scenario. Clap fills in its default before the system is known.
+    #[arg(skip)]
+    pub(crate) is_scenario_given: bool,
     /// The seed: decimal, hexadecimal with 0x, or a git hash, of which the first 16 digits are used (default: random)
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     seed: Option<u64>,
@@ -41,9 +44,14 @@ pub(crate) fn run(args: &RunArgs, global: &Global) -> Done {
     if let Some(limits) = args.isolate.limits() {
         memory_cap::enter(limits)?;
     }
+    let name = if args.scenario == subject::DEFAULT && !args.is_scenario_given {
+        subject::find_default(global.system())
+    } else {
+        &args.scenario
+    };
     let subject = Subject {
         isolated: args.isolate.limits(),
-        ..args.changes.loader(global).load(&args.scenario)?
+        ..args.changes.loader(global).load(name)?
     };
     let seed = args.seed.unwrap_or_else(squall_base::clock::fresh_seed);
     run_seed(&subject, seed, &args.outputs, global)

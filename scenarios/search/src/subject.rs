@@ -33,6 +33,12 @@ const FIRM: &str = "recovery.firm";
 /// The scenario that is run when none is named.
 pub const DEFAULT: &str = "storm";
 
+/// Returns [`DEFAULT`], or the scenario that takes its place for the servers of a system file.
+pub fn find_default(system: &Info) -> &'static str {
+    let has_default = system.scenarios.iter().any(|builtin| builtin.name == DEFAULT);
+    if has_default { DEFAULT } else { "swarm" }
+}
+
 /// The path of an override that a [`Loader`] replaces by one skip for each property that is specific to the scenario's
 /// system. Its value is not read.
 pub const GENERIC_ONLY: &str = "expect.generic-only";

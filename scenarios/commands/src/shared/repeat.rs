@@ -122,7 +122,10 @@ fn choose_subject(args: &RunToRepeat, seed: u64, global: &Global) -> Result<Subj
         }
     }
     let Some(StoredFinding { record, .. }) = chosen else {
-        let name = args.scenario.as_deref().unwrap_or(subject::DEFAULT);
+        let name = args
+            .scenario
+            .as_deref()
+            .unwrap_or(subject::find_default(global.system()));
         return Ok(args.changes.loader(global).load(name)?);
     };
     let signature = plain::line(&record.signature);

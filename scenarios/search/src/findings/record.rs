@@ -70,7 +70,8 @@ impl ReplaySpec {
     /// Returns the system that is named, or else `usual`.
     fn find_system(&self, usual: &'static Info) -> Result<&'static Info, LoadError> {
         let named = self.system.as_deref().map(registry::find).transpose();
-        let named = named.map_err(|error| LoadError::Usage(error.to_string()))?;
+        let remedy = "If a system file describes it, add --system FILE.toml";
+        let named = named.map_err(|error| LoadError::Usage(format!("{error}. {remedy}")))?;
         Ok(named.unwrap_or(usual))
     }
 

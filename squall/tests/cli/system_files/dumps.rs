@@ -42,6 +42,26 @@ fn a_dump_keeps_modes_but_stays_the_users_and_is_never_set_user_id() {
 }
 
 #[test]
+fn a_dump_says_if_no_process_is_there_to_give_a_core() {
+    let lab = Lab::new(&format!(
+        "{}[[test]]\nname = 'check'\nphase = 'end'\ncommand = 'false'\n",
+        super::SERVER
+    ));
+    let crash = "fault = [{ kind = 'crash', at = '1s', for = '5s' }]";
+    lab.write(
+        "down.toml",
+        &format!("schema = 'squall-scenario/1'\nname = 'down'\ntime.chaos = '10s'\n{crash}"),
+    );
+    lab.squall("run down.toml --seed 0 --capsule c.json --trace t.jsonl")
+        .assert_ends(100, &[]);
+    let trace = lab.read("t.jsonl");
+    let mut after = trace.lines().skip_while(|line| !line.contains("\"kind\":\"crash\""));
+    let event = &serde_json::from_str::<serde_json::Value>(after.nth(1).unwrap()).unwrap()["seq"];
+    let dumped = lab.squall(&format!("replay c.json --break-at {event} --dump dump"));
+    dumped.assert_ends(0, &["there is no core"]);
+}
+
+#[test]
 fn a_core_has_neither_unused_memory_nor_unchanged_files() {
     let lab = Lab::new("");
     lab.compile("dumps", &[]);

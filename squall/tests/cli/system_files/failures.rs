@@ -72,6 +72,20 @@ fn a_dump_in_the_middle_of_a_power_cut_waits_for_its_end() {
 }
 
 #[test]
+fn a_run_needs_no_scenario() {
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}[workload]\noperations = 3\n"));
+    lab.squall("run --seed 0").assert_ends(0, &["swarm"]);
+    lab.squall("run storm --seed 0").assert_ends(2, &["storm"]);
+}
+
+#[test]
+fn a_retry_without_the_system_file_asks_for_it() {
+    let retried = lose_a_write("--shrink off").call("sweep --failed");
+    assert!(retried.code != Some(0), "{retried:?}");
+    assert!((retried.out + &retried.err).contains("--system FILE.toml"));
+}
+
+#[test]
 fn a_printed_command_repeats_the_run() {
     let lab = Lab::new(&format!("{CLIENT}{SERVER}[workload]\noperations = 3\n"));
     let file = lab.0.join("system.toml");
