@@ -74,7 +74,7 @@ const LAYERS: [(&str, &[&str]); 37] = [
     ),
     ("squall-image", &["squall-base", "squall-fs", "squall-places"]),
     ("squall-net", &["simulator"]),
-    ("squall-fs", &["simulator", "squall-base"]),
+    ("squall-fs", &["simulator"]),
     ("squall-places", &["squall-base"]),
     ("squall-tracer", &[]),
     (

@@ -11,7 +11,6 @@ use crate::{
 };
 use simulator::internal::volume::{Drive, FileRule};
 use simulator::{LocalTime, Stream, Topic};
-use squall_base::spelling;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -107,7 +106,7 @@ impl Node {
             + match &self.body {
                 Body::File(content) => content.weigh(),
                 Body::Directory(_) | Body::Lower(_) => 0,
-                Body::Link(target) => spelling::to_bytes(target).len() as u64,
+                Body::Link(target) => target.len() as u64,
             }
     }
 }
@@ -248,7 +247,7 @@ impl FileSystem {
             Body::Lower(len) => (node.names, *len, len.div_ceil(PAGE_BYTES)),
             // It has its name, its own `.`, and the `..` of each directory in it.
             Body::Directory(listing) => (node.names * (2 + listing.subdirectories), 0, 1),
-            Body::Link(target) => (node.names, spelling::to_bytes(target).len() as u64, 0),
+            Body::Link(target) => (node.names, target.len() as u64, 0),
         };
         Status {
             inode,

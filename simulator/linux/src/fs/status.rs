@@ -199,6 +199,12 @@ impl Vfs<'_> {
         status.mode = facts.mode;
         status.links = facts.links;
         status.len = if facts.is_directory() { PAGE_BYTES } else { facts.len };
+        // The disk counts the bytes of the target's text, which has more if the target is not UTF-8.
+        if facts.mode & libc::S_IFMT == libc::S_IFLNK
+            && let Ok(target) = self.kernel.view_files().read_link(entry)
+        {
+            status.len = spelling::to_bytes(&target).len() as u64;
+        }
         status.allocated = Some(facts.allocated);
         status.accessed = to_wall(facts.accessed);
         status.modified = to_wall(facts.modified);
