@@ -22,5 +22,6 @@ fn the_capsules_fail_as_recorded() {
 #[test]
 fn merging_safely_mends_the_first_capsule() {
     let binary = env!("CARGO_BIN_EXE_noraft-kv");
-    checks::assert_mended(binary, "noraft-1", "merges_messages = true", "merges_safely = true");
+    let unsafely = r"merges_messages = true\nmerges_safely = false";
+    checks::assert_mended(binary, "noraft-1", unsafely, "merges_safely = true");
 }
